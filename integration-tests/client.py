@@ -378,7 +378,10 @@ def main(address):
     first = log.append(b"the first")
     print("appended one:", first)
 
-    payloads = [b""] + [random.randbytes(random.randrange(2000)) for _ in range(999)]
+    payloads = [b""] + [random.randbytes(random.randrange(2000)) for _ in range(998)]
+    # After a mebibyte a time mark is due. One may stand before any append, also before a repeat.
+    payloads.append(bytes(1 << 20))
+    mark_or_nothing = (0, 41)
     places = log.append_many(payloads)
     check(len(places) == 1000, "1000 appends, 1000 places")
     check(all(a[1] <= b[0] for a, b in zip([first] + places, places)), "places lie in the order of the appends")
@@ -393,12 +396,11 @@ def main(address):
 
     end = log.end(True)[1]
     again = log.deliver([Append(1001, payloads[-1])])[0]
-    # The cluster may have written a time mark of 41 bytes meanwhile.
-    check(again == places[-1] and log.end(True)[1] - end in (0, 41),
+    check(again == places[-1] and log.end(True)[1] - end in mark_or_nothing,
           f"a repeat is answered with the first place, not {again}")
     print("repeated the last append with its old sequence:", again)
 
-    woken = []
+    woken, end = [], log.end(True)[1]
     def wait():
         began = time.monotonic()
         woken.append((log.read(end, 1 << 16, wait_ms=20_000), time.monotonic() - began))
@@ -408,7 +410,8 @@ def main(address):
     check(reader.is_alive(), "a read at the end waits")
     place = other.append(b"wake up")
     reader.join(25)
-    check(woken and woken[0][1] < 10 and len(woken[0][0]) == place[1] - end, "a waiting read is woken by an append")
+    check(woken and woken[0][1] < 10 and woken[0][0], "a waiting read is woken by an append")
+    check(end + len(woken[0][0]) in place[:2], "it gets the entry, or the time mark before it")
     check([entry[3] for entry in log.entries(*place[:2])] == [b"wake up"], "and finds it")
     print(f"a waiting read was woken after {woken[0][1]:.3f} s by an append at {place[0]} from a second connection")
 
@@ -418,14 +421,16 @@ def main(address):
     print(f"a read at the end timed out empty after {time.monotonic() - began:.3f} s")
 
     place = log.append(b"on condition", expected_end=end)
-    check(place[0] == end, "a conditional append lies where it was expected")
+    check(place[0] - end in mark_or_nothing, "a conditional append lies where it was expected")
     try:
         log.append(b"too late", expected_end=end)
         check(False, "a conditional append conflicts")
     except LogLogError as error:
-        check((error.code, error.retryable, error.may_have_happened, error.detail) == (CONFLICT, False, False, place[1]), str(error))
+        check((error.code, error.retryable, error.may_have_happened) == (CONFLICT, False, False),
+              str(error))
+        check(error.detail - place[1] in mark_or_nothing, "a conflict names the end")
         print("a conditional append conflicted:", error)
-    check(log.append(b"after all")[0] == place[1], "the writer goes on after a conflict")
+    check(log.append(b"after all")[0] - place[1] in mark_or_nothing, "the writer goes on")
 
     start, end = log.end(True)
     try:
