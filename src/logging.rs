@@ -16,7 +16,7 @@ mod levels;
 mod queue;
 
 use std::io;
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 use loglog_actors::LogControl;
@@ -40,7 +40,7 @@ pub struct Logging {
     level: LevelHandle,
     queue: Arc<Queue>,
     /// Dropping it writes what waits. Only [`Drop`] takes it.
-    flush: Option<slog_async::AsyncGuard>,
+    flush: Option<[slog_async::AsyncGuard; 2]>,
 }
 
 /// A process that ends waits no longer than this for standard error, which may be a pipe
@@ -62,14 +62,17 @@ impl Logging {
     where
         D: Drain<Ok = (), Err = Never> + Send + 'static,
     {
-        let (core, flush) = slog_async::AsyncCore::custom(drain)
-            .chan_size(QUEUE_RECORDS)
-            .thread_name("log".to_owned())
-            .build_with_guard();
-        let queue = Arc::new(Queue::new(core));
+        let drain = Arc::new(Mutex::new(drain).ignore_res());
+        let [(core, flush), (audit, flush_audit)] = ["log", "audit"].map(|name| {
+            slog_async::AsyncCore::custom(Arc::clone(&drain))
+                .chan_size(QUEUE_RECORDS)
+                .thread_name(name.to_owned())
+                .build_with_guard()
+        });
+        let queue = Arc::new(Queue::new(core, audit));
         let level = LevelHandle::new(levels);
         let logger = Logger::root(LevelFilter::new(Arc::clone(&queue), level.clone()), o!());
-        Self { logger, level, queue, flush: Some(flush) }
+        Self { logger, level, queue, flush: Some([flush_audit, flush]) }
     }
 
     /// The root logger. Make a child for each actor: `logger.new(o!("actor" => …))`.

@@ -58,6 +58,9 @@ pub enum StartError {
     /// The node failed to start, for example because another one uses its directory.
     #[error(transparent)]
     Node(#[from] NodeError),
+    /// The node's own client cannot use the files in `tls.dir`.
+    #[error(transparent)]
+    Client(loglog_client::Error),
     /// The system cannot start a thread.
     #[error("cannot start a thread for the node: {0}")]
     Thread(#[source] io::Error),
@@ -142,6 +145,7 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
     let (tell_start, started) = oneshot::channel();
     let (tell_end, ended) = watch::channel(None);
     let name = format!("loglog-node-{}", options.settings.node.id);
+    let tls = options.settings.tls.dir.clone();
     let live = move || {
         let end = actix_rt::System::new().block_on(live(options, log, tell_start, stopped));
         // Nobody may be waiting for it.
@@ -160,8 +164,12 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
         }
     };
     let local = LocalEndpoint::new(Port(about.local.clone()));
-    let log = Client::builder().cluster(about.cluster).local(local);
-    Ok(Node { log, about, stop, ended })
+    let mut client = Client::builder().cluster(about.cluster);
+    // On a follower the client goes to the leader's port, with this node's certificate.
+    if let Some(dir) = tls {
+        client = client.tls(dir).map_err(StartError::Client)?;
+    }
+    Ok(Node { log: client.local(local), about, stop, ended })
 }
 
 async fn live(

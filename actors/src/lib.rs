@@ -23,6 +23,7 @@ pub mod ticket;
 mod tree;
 pub mod view;
 
+pub use access::AUDIT_TAG;
 pub use admin::health::Health;
 pub use connection::local_port::{LocalChannels, LocalPort};
 pub use node::{Node, NodeError, NodeOptions};

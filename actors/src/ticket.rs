@@ -14,6 +14,7 @@ use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
 
+use crate::access::AuditedChange;
 use crate::connection::admission::Held;
 use crate::runtime::handle::Tell;
 use crate::state::NodeState;
@@ -43,6 +44,8 @@ pub struct Ticket {
     route: Arc<Route>,
     id: RequestId,
     is_open: bool,
+    /// Logged with the answer, also if the client has hung up by then.
+    audit: Option<Box<AuditedChange>>,
 }
 
 impl Route {
@@ -58,7 +61,12 @@ impl Route {
 
 impl Ticket {
     pub(crate) fn new(route: &Arc<Route>, id: RequestId) -> Self {
-        Self { route: Arc::clone(route), id, is_open: true }
+        Self { route: Arc::clone(route), id, is_open: true, audit: None }
+    }
+
+    pub(crate) fn audited(mut self, change: Option<AuditedChange>) -> Self {
+        self.audit = change.map(Box::new);
+        self
     }
 
     /// Answers this one request.
@@ -68,6 +76,11 @@ impl Ticket {
 
     fn close(&mut self, answer: Answer) -> Response {
         self.is_open = false;
+        match (self.audit.take(), &answer) {
+            (Some(change), Answer::Managed(managed)) => change.answered(&managed.message),
+            (Some(change), Answer::Refused(why)) => change.answered(format_args!("refused: {why}")),
+            _ => {}
+        }
         let body = match answer {
             Answer::Appended(appended) => ResponseBody::Appended(appended),
             Answer::Uploaded => ResponseBody::Uploaded,

@@ -140,5 +140,8 @@ fn welcome(node: NodeId, members: &[MemberAddress]) -> Welcome {
         limits,
         start: Offset::ZERO,
         end: Offset::ZERO,
+        name: None,
+        may: None,
+        writer_prefix: None,
     }
 }

@@ -67,17 +67,24 @@ impl ClientBuilder {
     /// # Errors
     /// [`Error::Credentials`] says which file cannot be used, and why.
     pub fn tls(mut self, dir: impl AsRef<Path>) -> Result<Self, Error> {
-        self.hub.credentials.set_tls(dir.as_ref())?;
+        self.hub
+            .credentials
+            .set_tls(dir.as_ref())
+            .map_err(|it| Error::Credentials(it.to_string()))?;
         Ok(self)
     }
 
     /// Says who the client is by the token in this file, where it has no certificate (`loglog certs
-    /// token`). Beyond this machine that needs [`ClientBuilder::tls`], with `ca.crt` alone.
+    /// token`). Beyond this machine that needs [`ClientBuilder::tls`], with `ca.crt` alone. The
+    /// file is read again when it changes.
     ///
     /// # Errors
     /// [`Error::Credentials`] says why the file cannot be used.
     pub fn token_file(mut self, file: impl AsRef<Path>) -> Result<Self, Error> {
-        self.hub.credentials.set_token(file.as_ref())?;
+        self.hub
+            .credentials
+            .set_token(file.as_ref())
+            .map_err(|it| Error::Credentials(it.to_string()))?;
         Ok(self)
     }
 

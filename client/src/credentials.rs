@@ -1,66 +1,49 @@
 //! How a client and a node make sure of each other.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
-use std::{fmt, fs, io};
 
 use loglog_platform::tls::CredentialsDir;
-use loglog_platform::{FileError, Socket, check_private};
-use loglog_proto::certificates::{CLIENT_PROTOCOL, NODE_NAME};
+use loglog_platform::{FileError, Socket, Watched, read_private};
+use loglog_proto::certificates::{CLIENT_PROTOCOL, NODE_NAME, Token};
 
 use crate::endpoints::Endpoint;
 use crate::error::Error;
 
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Credentials {
     /// `None`: connections are not encrypted.
-    pub(crate) tls: Option<Arc<CredentialsDir>>,
-    pub(crate) token: Option<Arc<str>>,
-}
-
-impl fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The token is a secret.
-        f.debug_struct("Credentials").field("tls", &self.tls.is_some()).finish_non_exhaustive()
-    }
+    tls: Option<Arc<CredentialsDir>>,
+    token: Option<Arc<Watched<Token>>>,
 }
 
 impl Credentials {
     /// Takes those of a folder with `ca.crt`, `tls.crt` and `tls.key`.
-    ///
-    /// # Errors
-    /// Which file is at fault, and why.
-    pub(crate) fn set_tls(&mut self, dir: &Path) -> Result<(), Error> {
-        let opened =
-            CredentialsDir::open(dir).map_err(|error| Error::Credentials(error.to_string()))?;
-        self.tls = Some(Arc::new(opened));
+    pub(crate) fn set_tls(&mut self, dir: &Path) -> Result<(), FileError> {
+        self.tls = Some(Arc::new(CredentialsDir::open(dir)?));
         Ok(())
     }
 
-    /// # Errors
-    /// Why the file cannot be used.
-    pub(crate) fn set_token(&mut self, file: &Path) -> Result<(), Error> {
-        let read = check_private(file).and_then(|()| {
-            fs::read_to_string(file).map_err(|error| FileError::new(file, error.to_string()))
-        });
-        let read = read.map_err(|error| Error::Credentials(error.to_string()))?;
-        self.token = Some(read.trim().into());
+    pub(crate) fn set_token(&mut self, file: &Path) -> Result<(), FileError> {
+        self.token = Some(Arc::new(Watched::open(file, &[], read_token)?));
         Ok(())
     }
 
-    /// Refuses to send a token where others could read it.
+    /// The token for the hello at `endpoint`.
     ///
     /// # Errors
-    /// The endpoint is on another machine, and the connection would not be encrypted.
-    pub(crate) fn check(&self, endpoint: &Endpoint) -> Result<(), Error> {
-        if self.token.is_some() && self.tls.is_none() && !endpoint.means_own_machine() {
+    /// Others could read it: the endpoint is on another machine, and there is no TLS.
+    pub(crate) fn token_for(&self, endpoint: &Endpoint) -> Result<Option<Token>, Error> {
+        let Some(token) = &self.token else { return Ok(None) };
+        if self.tls.is_none() && !endpoint.means_own_machine() {
             let message = format!(
-                "a token is sent to {endpoint} only if the connection is encrypted: give the client \
-                 the cluster's ca.crt, too (--tls)"
+                "a token is sent to {endpoint} only if the connection is encrypted: give the \
+                 client the cluster's ca.crt, too (--tls)"
             );
             return Err(Error::Credentials(message));
         }
-        Ok(())
+        Ok(Some(Token::clone(&token.renewed())))
     }
 
     /// Encrypts a connection to a node, if there are credentials.
@@ -71,4 +54,8 @@ impl Credentials {
         let Some(dir) = &self.tls else { return Ok(socket) };
         dir.renewed().connect(socket, CLIENT_PROTOCOL, NODE_NAME).await
     }
+}
+
+fn read_token(file: &Path) -> Result<Token, FileError> {
+    Ok(Token::new(read_private(file)?.trim()))
 }

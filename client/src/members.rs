@@ -233,6 +233,9 @@ mod tests {
             limits,
             start: Offset::ZERO,
             end: Offset::ZERO,
+            name: None,
+            may: None,
+            writer_prefix: None,
         }
     }
 

@@ -161,8 +161,10 @@ impl NamedWriter {
         }
         let payload = payload.into();
         let mut answer = self.send(position, &payload).await;
-        if matches!(&answer, Err(Error::Refused(it)) if it.code == Code::UnknownWriter) {
-            // The name was released, or a new leader has not read all names yet.
+        if matches!(&answer, Err(Error::Refused(it)) if [Code::UnknownWriter, Code::Forbidden].contains(&it.code))
+        {
+            // The name was released, a new leader has not read all names yet, or this connection
+            // has not asked for a name that another client made (S42).
             let known = self.last;
             *self = self.client.writer(&self.name).await?;
             if let Some(last) = self.last.filter(|_| self.last > known) {

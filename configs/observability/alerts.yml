@@ -98,3 +98,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} repaired its log from other nodes"
           description: "Its disk had damaged data. The damaged files are kept in the data directory. Check the disk."
+
+      - alert: LogLogCertificateEnds
+        expr: loglog_certificate_expires_unix_seconds - time() < 30 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          description: "Then nobody can connect to it. Issue a new one (loglog certs node)."

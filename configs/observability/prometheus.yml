@@ -13,5 +13,9 @@ rule_files:
 scrape_configs:
   # The alerts and the dashboard need this name.
   - job_name: loglog
+    # For nodes with certificates (docs/security.md):
+    #   scheme: https
+    #   tls_config: { ca_file: certs/ca.crt, server_name: node.loglog }
+    #   authorization: { credentials_file: token }
     static_configs:
       - targets: ["127.0.0.1:19196", "127.0.0.1:19296", "127.0.0.1:19396"]

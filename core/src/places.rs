@@ -104,6 +104,15 @@ impl<A: Copy + Eq + Hash> Places<A> {
         self.strangers.remove(&connection);
     }
 
+    /// It has said hello, and counts for `holder` in place of its address.
+    pub fn greet_as(&mut self, connection: Connection, holder: A) {
+        if self.taken.contains_key(&connection) {
+            self.leave(connection);
+            self.enter(connection, holder);
+            self.greet(connection);
+        }
+    }
+
     /// It is gone, or about to go.
     pub fn leave(&mut self, connection: Connection) {
         self.strangers.remove(&connection);

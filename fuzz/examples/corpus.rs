@@ -138,6 +138,9 @@ fn responses() {
         limits,
         start: Offset::ZERO,
         end: Offset::new(32),
+        name: None,
+        may: None,
+        writer_prefix: None,
     };
     let appended =
         Appended { offset: Offset::new(32), end: Offset::new(69), term: TermTag::new(2) };

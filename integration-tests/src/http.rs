@@ -78,6 +78,23 @@ pub fn request(
     headers: &[(&str, &str)],
     body: &str,
 ) -> Reply {
+    let socket = TcpStream::connect(address).expect("the admin endpoint listens");
+    socket.set_read_timeout(Some(PATIENCE)).expect("a timeout can be set");
+    request_over(socket, method, path, headers, body)
+}
+
+/// The same over a connection that is open, such as one with TLS.
+///
+/// # Panics
+/// If there is no answer.
+#[must_use]
+pub fn request_over(
+    mut socket: impl Read + Write,
+    method: &str,
+    path: &str,
+    headers: &[(&str, &str)],
+    body: &str,
+) -> Reply {
     let mut text = format!(
         "{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n",
         body.len()
@@ -87,8 +104,6 @@ pub fn request(
     }
     text.push_str("\r\n");
     text.push_str(body);
-    let mut socket = TcpStream::connect(address).expect("the admin endpoint listens");
-    socket.set_read_timeout(Some(PATIENCE)).expect("a timeout can be set");
     // One that is refused early may be cut off while its body is still on the way; what was
     // answered is here all the same.
     let _ = socket.write_all(text.as_bytes());

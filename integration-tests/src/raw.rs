@@ -29,10 +29,16 @@ pub fn append(sequence: u64, payload: Option<Bytes>) -> Append {
     }
 }
 
+/// What bytes go through: a socket, or TLS over it.
+pub trait Stream: Read + Write + Send + Sync + std::fmt::Debug {}
+
+impl<T: Read + Write + Send + Sync + std::fmt::Debug> Stream for T {}
+
 /// A blocking connection.
 #[derive(Debug)]
 pub struct RawClient {
     socket: TcpStream,
+    tls: Option<Box<dyn Stream>>,
     received: BytesMut,
     next: u64,
 }
@@ -47,7 +53,21 @@ impl RawClient {
         let socket = TcpStream::connect(address).expect("somebody listens");
         socket.set_read_timeout(Some(PATIENCE)).expect("a timeout can be set");
         socket.set_write_timeout(Some(PATIENCE)).expect("a timeout can be set");
-        Self { socket, received: BytesMut::new(), next: 1 }
+        Self { socket, tls: None, received: BytesMut::new(), next: 1 }
+    }
+
+    /// Speaks through the TLS session that `encrypt` makes of the socket.
+    ///
+    /// # Panics
+    /// If there is no file descriptor left.
+    #[must_use]
+    pub fn encrypted<S: Stream + 'static>(self, encrypt: impl FnOnce(TcpStream) -> S) -> Self {
+        let socket = self.socket.try_clone().expect("a file descriptor");
+        Self { tls: Some(Box::new(encrypt(socket))), ..self }
+    }
+
+    fn stream(&mut self) -> &mut dyn Stream {
+        self.tls.as_deref_mut().unwrap_or(&mut self.socket)
     }
 
     /// Connects and says hello.
@@ -68,7 +88,7 @@ impl RawClient {
     /// # Errors
     /// As the socket.
     pub fn send_bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.socket.write_all(bytes)
+        self.stream().write_all(bytes)
     }
 
     /// Sends bytes as the content of a frame.
@@ -122,7 +142,7 @@ impl RawClient {
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(patience))?;
         socket.set_write_timeout(Some(patience))?;
-        let mut client = Self { socket, received: BytesMut::new(), next: 1 };
+        let mut client = Self { socket, tls: None, received: BytesMut::new(), next: 1 };
         match client.try_ask(RequestBody::hello(None))? {
             ResponseBody::Welcome(_) => Ok(client),
             other => Err(io::Error::other(format!("not welcome: {other:?}"))),
@@ -141,10 +161,11 @@ impl RawClient {
             {
                 return Ok(Some(frame));
             }
-            match self.socket.read(&mut chunk) {
+            match self.stream().read(&mut chunk) {
                 Ok(0) => return Ok(None),
                 Ok(read) => self.received.extend_from_slice(&chunk[..read]),
                 Err(error) if error.kind() == io::ErrorKind::ConnectionReset => return Ok(None),
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
                 // A read with a time limit ends with any signal that the process gets.
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),

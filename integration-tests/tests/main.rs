@@ -26,7 +26,6 @@ mod health;
 mod histories;
 mod hostile;
 mod integrity;
-mod intruders;
 mod leases;
 mod life;
 mod limits;

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use loglog_integration_tests::{Cluster, http, within};
+use loglog_integration_tests::{http, within};
+
+use crate::access::kit::Secured;
 
 const FILES: [&str; 3] = ["grafana-dashboard.json", "alerts.yml", "README.md"];
 
@@ -26,7 +28,8 @@ fn file(name: &str) -> String {
 fn every_metric_of_dashboard_and_alerts_is_there() {
     let used: BTreeSet<String> = FILES.iter().flat_map(|name| names(&file(name))).collect();
     assert!(used.len() > 20, "{used:?}");
-    let cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    // Some metrics are about certificates.
+    let Secured { cluster, certs: _certs } = Secured::start("access.open = true");
     let admin = cluster.admin(cluster.leader().0);
     let (told, _) =
         within("a leader with both its peers", std::time::Duration::from_secs(30), || {

@@ -56,7 +56,7 @@ fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
 
 /// Says hello and, whatever is answered, all that a leader of a late term would say to have its
 /// own log copied.
-fn take_over(cluster: &Cluster, hello: &PeerHello) -> Option<Refusal> {
+pub(crate) fn take_over(mut port: Stranger, hello: &PeerHello) -> Option<Refusal> {
     let member = Member {
         id: hello.from,
         peer_address: hello.address.clone(),
@@ -81,7 +81,6 @@ fn take_over(cluster: &Cluster, hello: &PeerHello) -> Option<Refusal> {
         context: content.encode(),
         ..leads.clone()
     };
-    let mut port = Stranger::at(cluster, hello.to.node().get());
     port.say(&PeerMessage::Hello(hello.clone()));
     let answer = port.hear();
     for message in [leads, snapshot] {
@@ -120,7 +119,7 @@ fn s22_a_node_that_is_alone_believes_no_peer() {
     let mut hello = stranger(&cluster, 1, "");
     let liar = liar(&hello, &[hello.from, hello.to]);
     liar.address().clone_into(&mut hello.address);
-    let refusal = take_over(&cluster, &hello).expect("a refusal");
+    let refusal = take_over(Stranger::at(&cluster, 1), &hello).expect("a refusal");
     println!("told: {refusal}");
     let own = [CLUSTER.to_owned(), before.incarnation.clone()];
     assert!(!own.iter().any(|own| refusal.message.contains(own)), "{refusal}");
@@ -148,7 +147,7 @@ fn s22_nobody_takes_a_members_place_whether_it_is_up_or_down() {
         let mut hello = PeerHello { from, to, ..stranger(cluster, to.node().get(), "") };
         let liar = liar(&hello, &ids);
         liar.address().clone_into(&mut hello.address);
-        take_over(cluster, &hello)
+        take_over(Stranger::at(cluster, to.node().get()), &hello)
     };
     for (from, to) in ids.iter().flat_map(|from| ids.iter().map(move |to| (*from, *to))) {
         if from != to {

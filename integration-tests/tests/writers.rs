@@ -84,7 +84,7 @@ fn s28_a_strangers_entry_is_not_acknowledged_as_ones_own() {
 }
 
 /// `bytes` with other last four, so that their CRC-32C is `crc`: it is linear in its bits.
-fn with_crc(bytes: &[u8], crc: u32) -> Bytes {
+pub(crate) fn with_crc(bytes: &[u8], crc: u32) -> Bytes {
     let at = bytes.len() - 4;
     let with = |end: u32| {
         let mut bytes = bytes.to_vec();

@@ -23,4 +23,4 @@ pub use names::pass_over;
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket};
 pub use system::unix_socket;
-pub use watched::{FileError, LOOK_INTERVAL, Watched, check_private};
+pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private};

@@ -230,6 +230,11 @@ impl ReceiveHalf {
 }
 
 impl SendHalf {
+    #[must_use]
+    pub const fn is_encrypted(&self) -> bool {
+        matches!(self, Self::Tls(..))
+    }
+
     /// Sends as much as possible now. `WouldBlock` means nothing, and the same bytes must come
     /// next: some of them may be encrypted already. After any other error the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-/// How often files are to be looked at.
-pub const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+/// How often files are checked for changes. A check costs a few system calls, and a right that was
+/// taken away should end soon.
+pub const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A file that has not changed for so long is complete.
 const SETTLED_AFTER: Duration = Duration::from_secs(1);
@@ -67,37 +68,39 @@ impl<T> Watched<T> {
     /// The same, after a look at the files if one is due.
     pub fn renewed(&self) -> Arc<T> {
         let is_due = self.lock().looked.elapsed() >= LOOK_INTERVAL;
-        if is_due {
-            // The old content stays.
-            let _ = self.look();
+        if is_due && self.has_changed() {
+            // After an error the old content stays.
+            let _ = self.reload(|_| Ok(()));
         }
         self.current()
     }
 
-    /// Looks at the files.
+    /// Whether the files differ from those that were read, and nobody writes them any more. Half a
+    /// file may look like a whole one.
+    pub fn has_changed(&self) -> bool {
+        let stamps = stamps(&self.path, self.files);
+        let mut state = self.lock();
+        state.looked = Instant::now();
+        // A file from another machine may have a time in the future.
+        let is_settled = |(modified, ..): &Stamp| {
+            modified.elapsed().unwrap_or_else(|ahead| ahead.duration()) >= SETTLED_AFTER
+        };
+        stamps != state.stamps && stamps.iter().flatten().all(is_settled)
+    }
+
+    /// Reads the files now, and uses their content if `check` accepts it.
     ///
     /// # Errors
-    /// Why newer files are not used.
-    pub fn look(&self) -> Result<(), FileError> {
-        let stamps = stamps(&self.path, self.files);
-        {
+    /// Why the old content stays.
+    pub fn reload(&self, check: impl FnOnce(&T) -> Result<(), String>) -> Result<(), FileError> {
+        let before = stamps(&self.path, self.files);
+        let read = (self.read)(&self.path)?;
+        check(&read).map_err(|why| FileError::new(&self.path, why))?;
+        if stamps(&self.path, self.files) == before {
             let mut state = self.lock();
-            state.looked = Instant::now();
-            let is_settled =
-                |(modified, ..): &Stamp| modified.elapsed().is_ok_and(|age| age >= SETTLED_AFTER);
-            // A file that is just being written may be half of one, and look like a whole one.
-            if stamps == state.stamps || !stamps.iter().flatten().all(is_settled) {
-                return Ok(());
-            }
+            state.content = Arc::new(read);
+            state.stamps = before;
         }
-        // Files may be written one after the other: after an error they are read again at the next
-        // look.
-        let read = Arc::new((self.read)(&self.path)?);
-        if self::stamps(&self.path, self.files) != stamps {
-            return Ok(());
-        }
-        let mut state = self.lock();
-        (state.content, state.stamps) = (read, stamps);
         Ok(())
     }
 
@@ -111,16 +114,26 @@ fn stamps(path: &Path, files: &[&str]) -> Vec<Option<Stamp>> {
         let found = fs::metadata(path).ok()?;
         Some((found.modified().ok()?, found.len(), found.ino()))
     };
-    let mut stamps: Vec<_> = files.iter().map(|name| stamp(&path.join(name))).collect();
-    stamps.push(stamp(path));
-    stamps
+    if files.is_empty() {
+        return vec![stamp(path)];
+    }
+    files.iter().map(|name| stamp(&path.join(name))).collect()
+}
+
+/// The text of a file that only its owner may read.
+///
+/// # Errors
+/// It cannot be read, or others may read it, too.
+pub fn read_private(path: &Path) -> Result<String, FileError> {
+    check_private(path)?;
+    fs::read_to_string(path).map_err(|error| FileError::new(path, error.to_string()))
 }
 
 /// Refuses a file that others may read. Root's may be readable by its group, as secrets often are.
 ///
 /// # Errors
 /// Says which command ends that.
-pub fn check_private(path: &Path) -> Result<(), FileError> {
+pub(crate) fn check_private(path: &Path) -> Result<(), FileError> {
     let found = fs::metadata(path).map_err(|error| FileError::new(path, error.to_string()))?;
     let allowed = if found.uid() == 0 { 0o640 } else { 0o600 };
     if found.mode() & 0o077 & !allowed != 0 {

@@ -1,5 +1,7 @@
-//! The names under which nodes are known in certificates, and what TLS calls the protocols of their
-//! ports (ALPN, RFC 7301). Source: docs/security.md.
+//! How nodes and clients are known: names in certificates, tokens, and what TLS calls the protocols
+//! of the ports (ALPN, RFC 7301). Source: docs/security.md.
+
+use std::fmt;
 
 use crate::ids::{ClusterId, NodeId};
 
@@ -43,6 +45,45 @@ pub fn cluster_of(names: &[String], node: NodeId) -> Option<ClusterId> {
 #[must_use]
 pub fn is_of_a_node(name: &str) -> bool {
     name.ends_with(NODES)
+}
+
+/// Checks that a certificate has one owner. Its first name says whose it is, and a node's may go on
+/// with host names.
+///
+/// # Errors
+/// It begins with a client's name and has a node's, too.
+pub fn check_owner(names: &[String]) -> Result<(), String> {
+    match names.iter().position(|name| is_of_a_node(name)) {
+        None | Some(0) => Ok(()),
+        Some(at) => Err(format!(
+            "the certificate names a client and a node, '{}' and '{}': a node's must begin with \
+             its name below {NODES}",
+            names[0], names[at]
+        )),
+    }
+}
+
+/// A client's secret, which `Debug` does not print.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Token(String);
+
+impl Token {
+    #[must_use]
+    pub fn new(secret: &str) -> Self {
+        Self(secret.to_owned())
+    }
+
+    /// The secret itself, to be sent or hashed.
+    #[must_use]
+    pub fn reveal(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Token(..)")
+    }
 }
 
 #[cfg(test)]

@@ -179,6 +179,19 @@ impl fmt::Display for RaftId {
 impl WriterId {
     /// The writer of Raft's own entries.
     pub const NONE: Self = Self(0);
+
+    /// This id with the top 16 bits that a welcome names, if it names any.
+    #[must_use]
+    pub fn with_prefix(self, prefix: Option<u16>) -> Self {
+        let low = (self.0 << 16 >> 16).max(1);
+        prefix.map_or(self, |prefix| Self(u64::from(prefix) << 48 | low))
+    }
+
+    /// Whether it has these top 16 bits. Every id has the prefix `None`.
+    #[must_use]
+    pub fn has_prefix(self, prefix: Option<u16>) -> bool {
+        prefix.is_none_or(|prefix| self.0 >> 48 == u64::from(prefix))
+    }
 }
 
 impl fmt::Display for WriterId {

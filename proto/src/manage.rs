@@ -1,6 +1,8 @@
 //! Requests that trim the log, change its members or move the lead. They are rare, so they travel
 //! as maps that can grow. Source: docs/protocol.md, "Manage".
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{NodeId, WriterId};
@@ -37,6 +39,31 @@ pub enum Change {
     /// No change: the answer lists the names.
     Names,
     Name(NameChange),
+}
+
+impl fmt::Display for Manage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.dry_run { "dry run: " } else { "" })?;
+        match &self.what {
+            Change::List => f.write_str("list the members"),
+            Change::Trim(before) => write!(f, "trim before {before}"),
+            Change::Add(new) | Change::Replace(new) => {
+                let verb = if matches!(self.what, Change::Add(_)) { "add" } else { "replace" };
+                let address = new.peer.as_deref().unwrap_or("its old address");
+                write!(f, "{verb} node {} at {address}", new.node)
+            }
+            Change::Promote(node) => write!(f, "promote node {node}"),
+            Change::Remove(node) => write!(f, "remove node {node}"),
+            Change::Lead(node) => write!(f, "let node {node} lead"),
+            Change::Upgrade => f.write_str("upgrade"),
+            Change::Names => f.write_str("list the names"),
+            Change::Name(NameChange::Writer { name, .. }) => write!(f, "open writer '{name}'"),
+            Change::Name(NameChange::Cursor { name, offset }) => {
+                write!(f, "set cursor '{name}' to {offset}")
+            }
+            Change::Name(NameChange::Release(name)) => write!(f, "release '{name}'"),
+        }
+    }
 }
 
 /// A change of a name that the log remembers until it is released.

@@ -121,6 +121,9 @@ fn welcome() -> Welcome {
         },
         start: Offset::ZERO,
         end: Offset::new(32),
+        name: None,
+        may: None,
+        writer_prefix: None,
     }
 }
 

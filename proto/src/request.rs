@@ -2,6 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 
+use crate::certificates::Token;
 use crate::crc32c;
 use crate::frame::{FrameError, Reader, Writer};
 use crate::ids::{ClusterId, RequestId, Sequence, WriterId};
@@ -40,8 +41,8 @@ pub enum RequestBody {
         versions: Versions,
         /// The expected cluster; `None` for any.
         cluster: Option<ClusterId>,
-        /// Reserved; nil for now.
-        credentials: Option<String>,
+        /// Says who the client is, if no certificate does.
+        credentials: Option<Token>,
     },
     /// Brings payloads ahead of their appends.
     Upload(Upload),
@@ -235,7 +236,7 @@ impl Request {
                 let mut to = begin(out, kind::HELLO, 4);
                 to.versions(*versions);
                 to.optional(cluster.map(ClusterId::get));
-                match credentials {
+                match credentials.as_ref().map(Token::reveal) {
                     Some(text) => to.text(text),
                     None => to.nil(),
                 }
@@ -314,7 +315,7 @@ impl Request {
                     ),
                     None => None,
                 };
-                let credentials = from.optional_text("credentials")?.map(str::to_owned);
+                let credentials = from.optional_text("credentials")?.map(Token::new);
                 // Later versions may add fields.
                 return Ok(Self {
                     id,

@@ -60,6 +60,15 @@ pub struct Welcome {
     pub start: Offset,
     /// The next byte to be committed.
     pub end: Offset,
+    /// The name by which the node knows the client, if it asks for names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The rights of that name: some of `read`, `append`, `trim` and `manage`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub may: Option<Vec<String>>,
+    /// The top 16 bits of the writer ids that belong to that name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writer_prefix: Option<u16>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -41,7 +41,7 @@ pub enum ConfigError {
     #[error("configuration file {} is not TOML: {message}", .path.display())]
     Syntax {
         path: PathBuf,
-        /// The parser's message, with the position; several lines.
+        /// The parser's message, with the position.
         message: String,
     },
     /// A variable cannot be read.

@@ -61,7 +61,7 @@ impl Sources {
             let sections = read(&File::from_str(&text, FileFormat::Toml)).map_err(|error| {
                 ConfigError::Syntax {
                     path: path.clone(),
-                    message: error.to_string().trim().to_owned(),
+                    message: without_quotes(&error.to_string()),
                 }
             })?;
             for (section, value) in sections {
@@ -113,6 +113,14 @@ fn read_file(path: &Path) -> io::Result<String> {
 fn read(source: &impl Source) -> Result<BTreeMap<String, Value>, config::ConfigError> {
     let values = source.collect()?.into_iter();
     values.map(|(key, value)| Ok((key, value.try_deserialize()?))).collect()
+}
+
+/// The parser's message without the lines that quote the file, which may be a secret one.
+fn without_quotes(message: &str) -> String {
+    let is_quote = |line: &str| {
+        line.trim_start_matches(|it: char| it == ' ' || it.is_ascii_digit()).starts_with('|')
+    };
+    message.trim().lines().filter(|line| !is_quote(line)).collect::<Vec<_>>().join(": ")
 }
 
 impl Effective {

@@ -167,7 +167,9 @@ impl<D: Drain<Ok = (), Err = Never>> Drain for LevelFilter<D> {
     type Err = Never;
 
     fn log(&self, record: &Record<'_>, values: &OwnedKVList) -> Result<(), Never> {
-        if self.handle.allows(record.level(), record.module()) {
+        // Otherwise a client could hide what it does by lowering the level first.
+        let is_audit = record.tag() == loglog_actors::AUDIT_TAG;
+        if is_audit || self.handle.allows(record.level(), record.module()) {
             self.drain.log(record, values)
         } else {
             Ok(())

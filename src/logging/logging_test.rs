@@ -89,6 +89,22 @@ fn a_full_queue_never_blocks_and_the_loss_is_counted_and_told() {
 }
 
 #[test]
+fn neither_a_flood_nor_the_level_hides_an_audit_record() {
+    let (began, records) = channel();
+    let (go, wait) = channel();
+    let logging = Logging::with_drain(Slow { began, go: wait }, &LevelSpec::info());
+    info!(logging.logger(), "held");
+    assert_eq!(records.recv().unwrap(), "held");
+    for _ in 0..2 * QUEUE_RECORDS {
+        info!(logging.logger(), "flood");
+    }
+    logging.level().set(LevelSpec::all(FilterLevel::Off));
+    info!(logging.logger(), #loglog_actors::AUDIT_TAG, "trimmed");
+    drop((go, logging));
+    assert!(records.iter().any(|record| record == "trimmed"));
+}
+
+#[test]
 fn dependencies_are_captured_once() {
     let bytes = Bytes::default();
     let logging = Logging::with_drain(format::json(bytes.clone()), &LevelSpec::info());

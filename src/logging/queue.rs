@@ -3,11 +3,14 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use loglog_actors::AUDIT_TAG;
 use slog::{Drain, Never, OwnedKVList, Record, b, o, record};
 use slog_async::AsyncCore;
 
 pub(super) struct Queue {
     core: AsyncCore,
+    /// Audit records wait apart, so that a flood of other records loses none of them.
+    audit: AsyncCore,
     /// Lost, and not yet reported.
     unreported: AtomicU64,
     /// Lost since the start.
@@ -15,8 +18,8 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub(super) const fn new(core: AsyncCore) -> Self {
-        Self { core, unreported: AtomicU64::new(0), dropped: AtomicU64::new(0) }
+    pub(super) const fn new(core: AsyncCore, audit: AsyncCore) -> Self {
+        Self { core, audit, unreported: AtomicU64::new(0), dropped: AtomicU64::new(0) }
     }
 
     pub(super) fn dropped(&self) -> u64 {
@@ -54,7 +57,8 @@ impl Drain for Queue {
         if self.unreported.load(Ordering::Relaxed) > 0 {
             self.report();
         }
-        if self.core.log(record, values).is_err() {
+        let core = if record.tag() == AUDIT_TAG { &self.audit } else { &self.core };
+        if core.log(record, values).is_err() {
             self.unreported.fetch_add(1, Ordering::Relaxed);
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }

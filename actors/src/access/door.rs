@@ -7,31 +7,57 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use loglog_platform::tls::Callers;
 use loglog_platform::{Acceptor, DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
+use loglog_proto::certificates::{CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_owner};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
-use slog::info;
-use tokio::io::AsyncWriteExt as _;
+use rustix::process::{Resource, getrlimit};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy, sink};
 use tokio::sync::{Semaphore, mpsc};
-use tokio::task::AbortHandle;
+use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{sleep, timeout};
 
-use super::{Access, Port, SharedAccess};
+use super::clients::why_unknown;
+use super::peers::Proven;
+use super::who::{Caller, Who};
+use super::{Access, SharedAccess};
+use crate::runtime::thread::Thread;
 
 /// How long a handshake may take.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Handshakes at a time. Each holds some 20 KiB.
-const HANDSHAKES_MAX: usize = 1024;
-/// Connections that wait for the node.
-const WAITING_MAX: usize = 64;
+/// Handshakes of one port at a time. Each holds some 20 KiB.
+const HANDSHAKES_MAX: u64 = 1024;
+/// They take at most one in so many file descriptors: the log needs some, too.
+const DESCRIPTORS_SHARE: u64 = 24;
+/// Connections that are accepted before the handshakes go on, and that wait for the node.
+const AT_ONCE: usize = 8;
+/// Bytes that are read of a refused caller: more than a hello or a browser's request has.
+const REFUSED_BYTES_MAX: u64 = 16 << 10;
 /// Wait after a failed accept: the process may be out of file descriptors.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// What a browser shows that was sent to `http://` in place of `https://`.
-const HTTP_REFUSAL: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\n\
-    connection: close\r\n\r\nthis port speaks TLS only: write https://\n";
+/// What a port is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Port {
+    Clients,
+    Peers,
+    Admin,
+}
+
+/// Starts the thread for handshakes.
+pub(super) fn start() -> io::Result<Thread> {
+    let door = Thread::start()?;
+    // Under a flood of handshakes, connected clients go first. Only Linux keeps this to one thread.
+    if cfg!(target_os = "linux") {
+        door.handle().run(|| {
+            let _ = rustix::process::nice(5);
+        });
+    }
+    Ok(door)
+}
 
 /// Connections of a port, as they come.
 #[derive(Debug)]
@@ -66,43 +92,73 @@ impl Access {
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
             return Ok(Arrivals::Direct(acceptor));
         };
-        let (to, arrivals) = mpsc::channel(WAITING_MAX);
+        let (to, arrivals) = mpsc::channel(AT_ONCE);
         door.handle().spawn(greet_all(Arc::clone(self), acceptor, port, to));
         Ok(Arrivals::Greeted(arrivals))
     }
 
-    /// Finds out who is there. `None` if it is refused, which is logged.
-    async fn greet_in_time(&self, socket: Socket, port: Port, turn: &Semaphore) -> Option<Socket> {
-        let from = socket.peer_addr();
-        let greeted = timeout(HANDSHAKE_TIMEOUT, self.greet(socket, port, turn)).await;
-        match greeted.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-            Ok(socket) => Some(socket),
+    /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
+    async fn greet(&self, socket: Socket, port: Port, turn: &Semaphore) -> Option<Socket> {
+        let mut caller = Caller { who: Who::Unknown, from: socket.peer_addr()?.to_string() };
+        let what = match port {
+            Port::Clients | Port::Admin => "to connect",
+            Port::Peers => "to connect as a node",
+        };
+        let socket = match self.shake_hands(socket, port, turn).await {
+            Ok(socket) => socket,
             Err(error) => {
-                let why = error.to_string();
-                if let Some(left_out) = self.refusals.may_log(&why) {
-                    // One that is gone again has no address.
-                    let from = from.map(|from| from.to_string()).unwrap_or_default();
-                    info!(self.log, "refused a connection";
-                        "from" => from, "why" => why, "left_out_before" => left_out);
-                }
-                None
+                // Errors of the socket itself have no text: a health check connects and hangs up.
+                self.audit.refused(&caller, what, &error.get_ref()?.to_string());
+                return None;
             }
+        };
+        let Err(refusal) = self.check_arrival(&socket, port) else { return Some(socket) };
+        if let Some(certificate) = socket.certificate() {
+            caller.who = Who::Certificate(certificate.names[0].as_str().into());
+        }
+        self.audit.refused(&caller, what, &refusal.message);
+        // The caller may be gone.
+        let _ = refuse(socket, port, refusal).await;
+        None
+    }
+
+    async fn shake_hands(
+        &self,
+        socket: Socket,
+        port: Port,
+        turn: &Semaphore,
+    ) -> io::Result<Socket> {
+        let (protocol, callers) = match port {
+            Port::Clients => (CLIENT_PROTOCOL, Callers::Anyone),
+            Port::Peers => (PEER_PROTOCOL, Callers::WithCertificate),
+            Port::Admin => (HTTP_PROTOCOL, Callers::Anyone),
+        };
+        match &self.tls {
+            Some(tls) if tls::begins(&socket).await? => {
+                tls.current().accept(socket, protocol, callers, turn).await
+            }
+            _ => Ok(socket),
         }
     }
 
-    async fn greet(&self, socket: Socket, port: Port, turn: &Semaphore) -> io::Result<Socket> {
-        let Some(tls) = &self.tls else { return Ok(socket) };
-        if !tls::begins(&socket).await? {
-            return if self.is_open { Ok(socket) } else { refuse_plain(socket, port).await };
+    /// Refuses what can be refused before the hello, so that it costs the node's own thread nothing.
+    fn check_arrival(&self, socket: &Socket, port: Port) -> Result<(), Refusal> {
+        let unknown = |why| Refusal::new(Code::Unknown, why);
+        if !socket.is_encrypted() {
+            return if self.is_open() { Ok(()) } else { Err(unknown(why_unknown(&Who::Plain))) };
         }
-        tls.current().accept(socket, port.protocol(), self.callers(port), turn).await
+        let takes_tokens = || self.rights().is_some_and(|rights| rights.has_tokens());
+        match (socket.certificate(), port, self.cluster.get()) {
+            (Some(_), Port::Peers, Some(cluster)) => Proven::by(socket, *cluster).map(drop),
+            (Some(certificate), ..) => check_owner(&certificate.names).map_err(unknown),
+            (None, Port::Clients, _) if !takes_tokens() => Err(unknown(why_unknown(&Who::Unknown))),
+            (None, ..) => Ok(()),
+        }
     }
 }
 
-/// Tells a caller that does not encrypt why nobody listens to it.
-async fn refuse_plain(mut socket: Socket, port: Port) -> io::Result<Socket> {
-    let message = "this port speaks TLS only: give the client its certificate (--tls)";
-    let refusal = Refusal::new(Code::Unknown, message);
+/// Tells a caller why it is refused, in the protocol of the port.
+async fn refuse(mut socket: Socket, port: Port, refusal: Refusal) -> io::Result<()> {
     let mut answer = BytesMut::new();
     match port {
         Port::Clients => {
@@ -110,10 +166,17 @@ async fn refuse_plain(mut socket: Socket, port: Port) -> io::Result<Socket> {
             Response { id: RequestId::new(0), body }.encode(&mut answer);
         }
         Port::Peers => PeerMessage::Refused(refusal).encode(&mut answer),
-        Port::Admin => answer.extend_from_slice(HTTP_REFUSAL),
+        Port::Admin => {
+            let hint = if socket.is_encrypted() { "" } else { ", or write https://" };
+            let body = serde_json::json!({ "error": refusal.message + hint }).to_string();
+            let head = "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\n";
+            answer.extend(format!("{head}content-length: {}\r\n\r\n{body}", body.len()).bytes());
+        }
     }
     socket.write_all(&answer).await?;
-    Err(io::Error::new(io::ErrorKind::PermissionDenied, "a connection without TLS"))
+    socket.shutdown().await?;
+    // If bytes are unread when a socket is closed, the caller may lose the answer.
+    copy(&mut socket.take(REFUSED_BYTES_MAX), &mut sink()).await.map(drop)
 }
 
 /// Accepts until nobody wants the connections.
@@ -124,7 +187,12 @@ async fn greet_all(
     to: mpsc::Sender<io::Result<DetachedSocket>>,
 ) {
     let mut handshakes = Handshakes::default();
-    loop {
+    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let max = (descriptors / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX);
+    for accepted_before in (0..AT_ONCE).cycle() {
+        if accepted_before == 0 {
+            yield_now().await;
+        }
         let accepted = tokio::select! {
             accepted = acceptor.next() => accepted,
             () = to.closed() => return,
@@ -143,12 +211,13 @@ async fn greet_all(
         let turn = handshakes.turn(from);
         let own_turn = Arc::clone(&turn);
         let task = actix_rt::spawn(async move {
-            if let Some(socket) = access.greet_in_time(socket, port, &own_turn).await {
+            let greeted = timeout(HANDSHAKE_TIMEOUT, access.greet(socket, port, &own_turn)).await;
+            if let Ok(Some(socket)) = greeted {
                 // The node may have ended meanwhile.
                 let _ = to.send(socket.detach()).await;
             }
         });
-        handshakes.add(Handshake { from, turn, task: task.abort_handle() });
+        handshakes.add(Handshake { from, turn, task: task.abort_handle() }, max);
     }
 }
 
@@ -172,14 +241,14 @@ impl Handshakes {
         other.map_or_else(|| Arc::new(Semaphore::new(1)), |other| Arc::clone(&other.turn))
     }
 
-    /// If there are too many, the oldest gives way of the address that has most of them.
-    fn add(&mut self, new: Handshake) {
+    /// Beyond `max`, the address with the most handshakes loses its oldest one.
+    fn add(&mut self, new: Handshake, max: u64) {
         self.0.push_back(new);
-        if self.0.len() <= HANDSHAKES_MAX {
+        if self.0.len() as u64 <= max {
             return;
         }
         self.0.retain(|handshake| !handshake.task.is_finished());
-        if self.0.len() <= HANDSHAKES_MAX {
+        if self.0.len() as u64 <= max {
             return;
         }
         let mut counts = HashMap::new();

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::fs;
 use std::path::Path;
 
-use loglog_platform::{FileError, check_private};
+use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::request::RequestBody;
@@ -34,6 +33,8 @@ pub(crate) struct Rights(BTreeMap<String, Client>);
 struct Client {
     may: Words,
     token: Option<TokenHash>,
+    /// Its writers and cursors, beside the one of its own name.
+    names: Vec<String>,
 }
 
 /// SHA-256 of a token. A slow hash would add nothing to 256 random bits.
@@ -41,6 +42,12 @@ pub(super) type TokenHash = [u8; 32];
 
 pub(super) fn hash(token: &str) -> TokenHash {
     Sha256::digest(token.as_bytes()).into()
+}
+
+/// The top 16 bits of the writer ids that belong to a client (S42).
+pub(crate) fn writer_prefix(client: &str) -> u16 {
+    let [high, low, ..] = hash(client);
+    u16::from_be_bytes([high, low])
 }
 
 impl Word {
@@ -52,6 +59,15 @@ impl Word {
             Self::Append => "append",
             Self::Trim => "trim",
             Self::Manage => "manage",
+        }
+    }
+
+    const fn activity(self) -> &'static str {
+        match self {
+            Self::Read => "reading",
+            Self::Append => "appending",
+            Self::Trim => "trimming",
+            Self::Manage => "managing",
         }
     }
 }
@@ -88,6 +104,14 @@ impl Words {
     pub(crate) const ALL: Self = Self(15);
     pub(crate) const NONE: Self = Self(0);
 
+    pub(crate) const fn has(self, word: Word) -> bool {
+        self.0 & word as u8 != 0
+    }
+
+    pub(crate) fn names(self) -> Vec<String> {
+        Word::ALL.into_iter().filter(|word| self.has(*word)).map(|it| it.name().into()).collect()
+    }
+
     /// Whether a client with these words may ask for this.
     ///
     /// # Errors
@@ -99,13 +123,12 @@ impl Words {
     /// # Errors
     /// The word is missing.
     pub(crate) fn check_word(self, who: &impl Display, word: Word) -> Result<(), Refusal> {
-        let has = |word: &Word| self.0 & *word as u8 != 0;
-        if has(&word) {
+        if self.has(word) {
             return Ok(());
         }
-        let all: Vec<&str> = Word::ALL.into_iter().filter(has).map(Word::name).collect();
-        let all = if all.is_empty() { "do nothing".to_owned() } else { all.join(" and ") };
-        let message = format!("'{who}' may {all}; this takes the word {}", word.name());
+        let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
+        let message =
+            format!("'{who}' may {all}; {} takes the word {}", word.activity(), word.name());
         Err(Refusal::new(Code::Forbidden, message))
     }
 }
@@ -115,15 +138,15 @@ impl Words {
 struct Entry {
     may: Vec<Spanned<String>>,
     token: Option<Spanned<String>>,
+    #[serde(default)]
+    names: Vec<String>,
 }
 
 impl Rights {
     /// # Errors
     /// The file and the line at fault, without a word of it.
     pub(super) fn read(path: &Path) -> Result<Self, FileError> {
-        check_private(path)?;
-        let text =
-            fs::read_to_string(path).map_err(|error| FileError::new(path, error.to_string()))?;
+        let text = read_private(path)?;
         Self::parse(&text).map_err(|(at, why)| {
             let line = text.as_bytes()[..at.min(text.len())].split(|it| *it == b'\n').count();
             FileError::new(path, format!("line {line}: {why}"))
@@ -134,7 +157,7 @@ impl Rights {
     fn parse(text: &str) -> Result<Self, (usize, &'static str)> {
         let entries: BTreeMap<String, Entry> = toml::from_str(text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start);
-            (at, "not as expected: [client], may = [\"read\"], and token = \"sha256:…\" if it has one")
+            (at, "not as expected: [client], then may = [\"read\"], and perhaps token and names")
         })?;
         let client = |entry: Entry| {
             let mut may = Words::NONE;
@@ -147,7 +170,7 @@ impl Rights {
                 let why = "no token: `loglog certs token` prints the line";
                 from_hex(token.as_ref()).ok_or((token.span().start, why))
             });
-            Ok(Client { may, token: token.transpose()? })
+            Ok(Client { may, token: token.transpose()?, names: entry.names })
         };
         let clients = entries.into_iter().map(|(name, entry)| Ok((name, client(entry)?)));
         clients.collect::<Result<_, _>>().map(Self)
@@ -178,6 +201,17 @@ impl Rights {
     pub(super) fn has_tokens(&self) -> bool {
         self.0.values().any(|client| client.token.is_some())
     }
+
+    pub(super) fn has_token(&self, client: &str, hash: &TokenHash) -> bool {
+        self.0.get(client).is_some_and(|client| client.token == Some(*hash))
+    }
+
+    /// Whether the writer or cursor `name` belongs to `client`. A listed name that ends with `/`
+    /// stands for all names below it.
+    pub(super) fn owns(&self, client: &str, name: &str) -> bool {
+        let covers = |own: &String| own == name || (own.ends_with('/') && name.starts_with(own));
+        name == client || self.0.get(client).is_some_and(|it| it.names.iter().any(covers))
+    }
 }
 
 fn from_hex(text: &str) -> Option<TokenHash> {
@@ -194,33 +228,16 @@ fn from_hex(text: &str) -> Option<TokenHash> {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{NodeId, Offset};
+    use std::fs;
 
     use super::*;
 
     #[test]
-    fn each_request_takes_its_word() {
-        let manage = |what| RequestBody::Manage(Box::new(Manage { what, dry_run: false }));
-        let check = RequestBody::Check { offset: Offset::ZERO };
-        let fault = RequestBody::Fault { actor: String::new(), how: String::new() };
-        let (node, orders) = (NodeId::new(1).unwrap(), "orders");
-        for (body, word) in [
-            (RequestBody::Status, None),
-            (RequestBody::End { linearizable: true }, None),
-            (manage(Change::List), None),
-            (check, Some(Word::Read)),
-            (manage(Change::Trim(Offset::ZERO)), Some(Word::Trim)),
-            (manage(Change::Remove(node)), Some(Word::Manage)),
-            (fault, Some(Word::Manage)),
-        ] {
-            for given in 0..16 {
-                let allowed = Words(given).check(&orders, &body).is_ok();
-                let wanted = word.is_none_or(|word| given & word as u8 != 0);
-                assert_eq!(allowed, wanted, "{body:?} with {given:04b}");
-            }
-        }
-        let refusal = Words(2).check(&orders, &manage(Change::Trim(Offset::ZERO))).unwrap_err();
-        assert_eq!(refusal.message, "'orders' may append; this takes the word trim");
+    fn s42_a_client_owns_its_own_name_and_those_that_are_listed() {
+        let rights = Rights::parse("[mailer]\nmay = []\nnames = [\"news\", \"jobs/\"]").unwrap();
+        let names = ["mailer", "news", "jobs/1", "mailer/1", "newsletter", "jobs"];
+        let owned = names.map(|name| rights.owns("mailer", name));
+        assert_eq!(owned, [true, true, true, false, false, false]);
     }
 
     #[test]

@@ -14,6 +14,7 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
+use loglog_proto::certificates::Token;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,7 @@ use super::metrics::{self, Metrics};
 use super::newest::Turn;
 use super::reply::{Refused, Reply, json, text};
 use super::{answers, guard, health, page};
-use crate::access::{Who, Word, Words};
+use crate::access::{Caller, Who, Word, Words};
 use crate::runtime::faults::How;
 use crate::state::NodeState;
 
@@ -36,13 +37,6 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(5);
 const LOOK: &str = "GET, HEAD";
 
 type Answer = Result<Reply, Refused>;
-
-/// Who sends a request, as far as the connection tells.
-#[derive(Debug)]
-pub(super) struct Caller {
-    pub(super) address: SocketAddr,
-    pub(super) who: Who,
-}
 
 /// Answers every request to the endpoint at `address`.
 pub(super) struct Api {
@@ -57,11 +51,18 @@ impl Api {
         Self { address, metrics: Metrics::new(Arc::clone(&state)), state, turn: Turn::new() }
     }
 
-    pub(super) async fn answer(&self, caller: &Caller, request: Request<Incoming>) -> Reply {
+    /// `who` sends the request, as far as the connection tells.
+    pub(super) async fn answer(
+        &self,
+        from: SocketAddr,
+        who: &Who,
+        request: Request<Incoming>,
+    ) -> Reply {
         let (head, body) = request.into_parts();
+        let caller = Caller { who: who.clone(), from: from.to_string() };
         let checked = guard::check(self.address, &head);
         let answer = match checked.and_then(|()| self.check_rights(caller, &head)) {
-            Ok(()) => self.route(caller, &head, body).await,
+            Ok(caller) => self.route(from, &caller, &head, body).await,
             Err(refused) => Err(refused),
         };
         let mut reply = answer.unwrap_or_else(Reply::from);
@@ -69,27 +70,39 @@ impl Api {
         reply
     }
 
-    /// Everybody may ask for the node's health. What changes something takes the word `manage`.
-    fn check_rights(&self, caller: &Caller, head: &Parts) -> Result<(), Refused> {
-        if head.uri.path().starts_with("/health/") {
-            return Ok(());
+    /// Everybody gets the node's health, and the files of the page, which asks for a token. What
+    /// changes something takes the word `manage`.
+    fn check_rights(&self, caller: Caller, head: &Parts) -> Result<Caller, Refused> {
+        let path = head.uri.path();
+        if path.starts_with("/health/") || page::file(path).is_some() {
+            return Ok(caller);
         }
         let token = head.headers.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
-        let token = token.and_then(|it| it.strip_prefix("Bearer "));
+        let token = token.and_then(|it| it.strip_prefix("Bearer ")).map(Token::new);
         let access = &self.state.access;
-        let known = access.identify(&caller.who, token);
-        let who =
-            known.map_err(|refusal| Refused::new(StatusCode::UNAUTHORIZED, refusal.message))?;
-        let words = access.words(&who).unwrap_or(Words::NONE);
-        let needed = match (head.uri.path(), &head.method) {
-            (_, &Method::PUT | &Method::POST) => Word::Manage,
+        let who = access.identify(&caller, token.as_ref());
+        let who = who.map_err(|refusal| Refused::new(StatusCode::UNAUTHORIZED, refusal.message))?;
+        let caller = Caller { who, ..caller };
+        let needed = match (path, &head.method) {
             ("/api/entries", _) => Word::Read,
-            _ => return Ok(()),
+            (_, &Method::GET | &Method::HEAD) => return Ok(caller),
+            _ => Word::Manage,
         };
-        words.check_word(&who, needed).map_err(|refusal| Refused::forbidden(refusal.message))
+        let words = access.words(&caller.who).unwrap_or(Words::NONE);
+        if let Err(refusal) = words.check_word(&caller.who, needed) {
+            access.audit.refused(&caller, format_args!("{} {path}", head.method), &refusal.message);
+            return Err(Refused::forbidden(refusal.message));
+        }
+        Ok(caller)
     }
 
-    async fn route(&self, caller: &Caller, head: &Parts, body: Incoming) -> Answer {
+    async fn route(
+        &self,
+        from: SocketAddr,
+        caller: &Caller,
+        head: &Parts,
+        body: Incoming,
+    ) -> Answer {
         let takes = |methods: &'static str| {
             let is_taken = methods.split(", ").any(|method| head.method == method);
             if is_taken { Ok(()) } else { Err(Refused::method(methods)) }
@@ -97,16 +110,16 @@ impl Api {
         match head.uri.path() {
             "/api/entries" => {
                 takes(LOOK)?;
-                self.entries(caller, head).await
+                self.entries(from, head).await
             }
             "/api/log-level" => {
                 takes("GET, HEAD, PUT")?;
                 let new = if head.method == Method::PUT { Some(read(body).await?) } else { None };
-                level(&self.state, new)
+                level(&self.state, caller, new)
             }
             "/api/faults" => {
                 takes("POST")?;
-                inject(&self.state, body).await
+                inject(&self.state, caller, body).await
             }
             path => {
                 let shown = self.show(path, head.uri.query()).ok_or_else(|| {
@@ -149,13 +162,13 @@ impl Api {
 
     /// Answers only requests by IP address. Otherwise a web page whose name is made to point here
     /// could read the log through a browser that reaches this port.
-    async fn entries(&self, caller: &Caller, head: &Parts) -> Answer {
+    async fn entries(&self, from: SocketAddr, head: &Parts) -> Answer {
         if !guard::names_an_address(head.headers.get(HOST)) {
             let message = "entries are shown only if you open this endpoint by its IP address";
             return Err(Refused::forbidden(message));
         }
         let state = &self.state;
-        if !guard::may_read(caller.address, state.clients) {
+        if !guard::may_read(from, state.clients) {
             let message = "entries are shown only on the node's own machine, as clients elsewhere \
                 may not connect either";
             return Err(Refused::forbidden(message));
@@ -203,14 +216,18 @@ struct Level {
 }
 
 /// Sets it first if there is a `new` one.
-fn level(state: &NodeState, new: Option<Level>) -> Answer {
+fn level(state: &NodeState, caller: &Caller, new: Option<Level>) -> Answer {
     let log = state.log.as_ref().ok_or_else(|| {
         Refused::not_found(
             "the log level is not this node's: it belongs to the program that the node runs in",
         )
     })?;
     if let Some(Level { level }) = new {
-        log.set_level(&level).map_err(Refused::bad)?;
+        let change =
+            state.access.audit.change(caller, format_args!("set the log level to {level}"));
+        let set = log.set_level(&level);
+        change.answered(set.as_ref().err().map_or("done", String::as_str));
+        set.map_err(Refused::bad)?;
     }
     Ok(ok(&Level { level: log.level() }))
 }
@@ -223,19 +240,22 @@ struct FaultRequest {
     ms: Option<u64>,
 }
 
-async fn inject(state: &NodeState, body: Incoming) -> Answer {
+async fn inject(state: &NodeState, caller: &Caller, body: Incoming) -> Answer {
     if !state.are_faults_allowed {
-        return Err(Refused::forbidden(
-            "faults are not allowed on this node: start it with debug.faults = true",
-        ));
+        let message = "faults are not allowed on this node: start it with debug.faults = true";
+        state.access.audit.refused(caller, "make an actor fail", message);
+        return Err(Refused::forbidden(message));
     }
     let FaultRequest { actor, how, ms } = read(body).await?;
+    let change = state.access.audit.change(caller, format_args!("make {actor} fail: {how}"));
     let how = match (how.as_str(), ms) {
         ("stall", Some(ms)) => How::stall(ms),
         _ => how.parse(),
     };
     let how = how.map_err(Refused::bad)?;
-    state.faults.inject(&actor, how).map_err(Refused::not_found)?;
+    let injected = state.faults.inject(&actor, how);
+    change.answered(injected.as_ref().err().map_or("done", String::as_str));
+    injected.map_err(Refused::not_found)?;
     let mut done = Reply::default();
     *done.status_mut() = StatusCode::NO_CONTENT;
     Ok(done)

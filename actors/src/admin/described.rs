@@ -110,6 +110,8 @@ metrics! {
     ACTOR_HANDLED = plain("actor_handled", "Messages that this part of the node has handled.");
     LOG_RECORDS_DROPPED = plain("log_records_dropped", "Log messages of this program that were \
         lost, since they came faster than they could be written.");
+    OPEN_CONNECTIONS = plain("open_connections", "Connections of clients without TLS that \
+        access.open lets in. Turn it off once there are none.");
     CERTIFICATE_EXPIRES = seconds("certificate_expires_unix", "When the node's certificate ends, \
         in seconds since 1970. Issue a new one in time.");
     BUILD = plain("build", "The version of the program.");

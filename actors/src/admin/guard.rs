@@ -8,7 +8,7 @@
 //!   listen on loopback only, must name an address.
 //!
 //! Owns:   the checks of `Host` and `Content-Type`; the headers that every answer carries.
-//! Never:  knows who somebody is: there are no passwords yet.
+//! Never:  trusts a certificate in place of them: a browser sends it for any page.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -34,9 +34,6 @@ pub(super) const fn live() -> Live {
 
 pub(crate) fn ready(state: &NodeState) -> Health {
     let trouble = || {
-        if let Some(trouble) = state.access.trouble() {
-            return Some(trouble);
-        }
         let consensus = state.view.consensus()?;
         let is_error =
             consensus.disk_full || consensus.fork.is_some() || consensus.predecessor.is_some();
@@ -45,7 +42,12 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     };
     let hindrance = hindrance(state);
     let ready = hindrance.is_none();
-    let (severity, why) = hindrance.or_else(trouble).unzip();
+    // A certificate that ends next month must not hide a full disk.
+    let worst = || {
+        let troubles = trouble().into_iter().chain(state.access.trouble());
+        troubles.min_by_key(|(severity, _)| *severity != Severity::Error)
+    };
+    let (severity, why) = hindrance.or_else(worst).unzip();
     Health { ready, why, severity }
 }
 

@@ -183,6 +183,7 @@ impl NodeCollector {
         if let Some(log) = &self.0.log {
             out.counter(&metric::LOG_RECORDS_DROPPED, log.dropped())?;
         }
+        out.gauge(&metric::OPEN_CONNECTIONS, self.0.access.plain_connections.load(Relaxed))?;
         if let Some(ends) = self.0.access.certificate_ends() {
             let since = ends.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
             out.gauge(&metric::CERTIFICATE_EXPIRES, since.as_secs())?;

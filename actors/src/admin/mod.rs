@@ -36,7 +36,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use self::api::{Api, Caller};
+use self::api::Api;
 use crate::access::{Arrivals, Port, SharedAccess};
 use crate::state::NodeState;
 
@@ -135,9 +135,10 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         {
             oldest.abort();
         }
-        let (api, caller) = (Arc::clone(&api), Caller { address, who: access.behind(&socket) });
+        let api = Arc::clone(&api);
+        let who = access.behind(&socket);
         connections.push_back(tokio::spawn(async move {
-            http::serve(socket, |request| api.answer(&caller, request)).await;
+            http::serve(socket, |request| api.answer(address, &who, request)).await;
         }));
     }
 }

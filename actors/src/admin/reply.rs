@@ -2,7 +2,7 @@
 //!
 //! Keeps:  every error is JSON, `{"error": words that say what to do}`.
 
-use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
+use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE};
 use hyper::{Response, StatusCode};
 use serde::Serialize;
 
@@ -67,6 +67,9 @@ impl Refused {
 impl From<Refused> for Reply {
     fn from(refused: Refused) -> Self {
         let mut reply = json(refused.status, &Body { error: &refused.words });
+        if refused.status == StatusCode::UNAUTHORIZED {
+            reply.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
         if let Some(allow) = refused.allow {
             reply.headers_mut().insert(ALLOW, HeaderValue::from_static(allow));
         }

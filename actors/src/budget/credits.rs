@@ -4,7 +4,7 @@
 //! the last answer. A client that sends more is held back by the kernel's socket buffers. So memory
 //! is bounded however deep the mailboxes are.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -27,7 +27,7 @@ pub struct NodeCredits {
 }
 
 #[derive(Clone, Debug)]
-struct Budget {
+pub(super) struct Budget {
     bytes: Arc<Semaphore>,
     max: u32,
 }
@@ -39,6 +39,8 @@ pub struct Credits {
     own: Budget,
     /// What all connections share.
     shared: Budget,
+    /// The part of it that the connections of the client's name may have, once that is known.
+    of_name: Arc<OnceLock<Budget>>,
     /// The most that this connection may have of both.
     connection: Budget,
 }
@@ -48,10 +50,11 @@ pub struct Credits {
 pub struct Credit {
     _connection: OwnedSemaphorePermit,
     _own_or_shared: OwnedSemaphorePermit,
+    _of_name: Option<OwnedSemaphorePermit>,
 }
 
 impl Budget {
-    fn new(bytes: usize) -> Self {
+    pub(super) fn new(bytes: usize) -> Self {
         let max = u32::try_from(bytes).unwrap_or(u32::MAX);
         Self { bytes: Arc::new(Semaphore::new(max as usize)), max }
     }
@@ -81,11 +84,20 @@ impl NodeCredits {
     #[must_use]
     pub fn connection(&self) -> Credits {
         let connection = Budget::new(self.connection_bytes_max as usize);
-        Credits { own: Budget::new(OWN_BYTES), shared: self.all.clone(), connection }
+        Credits {
+            own: Budget::new(OWN_BYTES),
+            shared: self.all.clone(),
+            of_name: Arc::default(),
+            connection,
+        }
     }
 }
 
 impl Credits {
+    pub(super) fn limit_by(&self, of_name: &Budget) {
+        self.of_name.get_or_init(|| of_name.clone());
+    }
+
     /// Bytes that this connection's requests hold.
     #[must_use]
     pub fn held(&self) -> usize {
@@ -97,19 +109,28 @@ impl Credits {
     pub fn try_take(&self, bytes: usize) -> Option<Credit> {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.try_take(bytes)?;
-        let taken = self
-            .own
-            .try_take(bytes)
-            .or_else(|| self.shared.try_take(bytes.min(self.shared.max)))?;
-        Some(Credit { _connection: connection, _own_or_shared: taken })
+        if let Some(own) = self.own.try_take(bytes) {
+            return Some(Credit { _connection: connection, _own_or_shared: own, _of_name: None });
+        }
+        let of_name = match self.of_name.get() {
+            Some(budget) => Some(budget.try_take(bytes.min(budget.max))?),
+            None => None,
+        };
+        let shared = self.shared.try_take(bytes.min(self.shared.max))?;
+        Some(Credit { _connection: connection, _own_or_shared: shared, _of_name: of_name })
     }
 
     /// Takes `bytes`, waiting for them if need be.
     pub async fn take(&self, bytes: usize) -> Credit {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;
+        let of_name = match self.of_name.get() {
+            Some(budget) => Some(budget.take(bytes.min(budget.max)).await),
+            None => None,
+        };
         Credit {
             _connection: connection,
+            _of_name: of_name,
             _own_or_shared: self.shared.take(bytes.min(self.shared.max)).await,
         }
     }

@@ -3,7 +3,7 @@
 //! Each connection has [`OWN_BYTES`] of its own for whatever it does, which nobody can take from
 //! it. What it needs beyond comes from budgets that all connections share, and is taken before the
 //! memory is. So a client that holds all that there is to share slows down only those that need as
-//! much as it does.
+//! much as it does. Where clients have names, one name gets at most half of a budget.
 //!
 //! The table for users: docs/protocol.md, "What a client may hold".
 
@@ -13,9 +13,12 @@ mod growth;
 mod room;
 pub mod share;
 
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
 use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
-use self::credits::{Credits, NodeCredits};
+use self::credits::{Budget, Credits, NodeCredits};
 use self::share::Pool;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
@@ -23,7 +26,7 @@ use self::share::Pool;
 const WAITING_READS_MAX: usize = 1 << 16;
 
 /// A node's budgets.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Budgets {
     /// For requests until they are answered.
     credits: NodeCredits,
@@ -33,6 +36,20 @@ pub struct Budgets {
     pub answers: Pool,
     /// Reads that wait.
     pub waiting_reads: Pool,
+    /// The size of `credits`, and of `answers`.
+    shared_bytes: usize,
+    /// Only the operator makes names, so they are kept. Appends may outlive their connections.
+    names: Mutex<BTreeMap<String, Arc<NameBudgets>>>,
+}
+
+/// What all connections of one name may hold of the node's budgets.
+#[derive(Debug)]
+pub struct NameBudgets {
+    /// Tells this name from others.
+    pub number: usize,
+    credits: Budget,
+    pub answers: Pool,
+    pub waiting_reads: Pool,
 }
 
 impl Budgets {
@@ -40,11 +57,14 @@ impl Budgets {
     /// `connection_bytes` of them.
     #[must_use]
     pub fn new(bytes: usize, connection_bytes: u32) -> Self {
+        let shared_bytes = bytes / 2;
         Self {
-            credits: NodeCredits::new(bytes / 2, connection_bytes),
+            credits: NodeCredits::new(shared_bytes, connection_bytes),
             buffers: Buffers::new(bytes),
-            answers: Pool::new(bytes / 2),
+            answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),
+            shared_bytes,
+            names: Mutex::default(),
         }
     }
 
@@ -52,5 +72,47 @@ impl Budgets {
     #[must_use]
     pub fn connection(&self) -> Credits {
         self.credits.connection()
+    }
+
+    /// The budgets of `name`, which limit a connection's `credits` from now on.
+    pub fn join(&self, name: &str, credits: &Credits) -> Arc<NameBudgets> {
+        let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
+        let number = names.len();
+        let budgets = names.entry(name.to_owned()).or_insert_with(|| {
+            Arc::new(NameBudgets {
+                number,
+                credits: Budget::new(self.shared_bytes / 2),
+                answers: Pool::new(self.shared_bytes / 2),
+                waiting_reads: Pool::new(WAITING_READS_MAX / 2),
+            })
+        });
+        credits.limit_by(&budgets.credits);
+        Arc::clone(budgets)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn all_connections_of_one_name_leave_half_to_other_names() {
+        const MIB: usize = 1 << 20;
+        let budgets = Budgets::new(16 * MIB, 1 << 20);
+        let mut held = Vec::new();
+        let mut take = |name| {
+            let credits = budgets.connection();
+            let mut answers = budgets.answers.share(0);
+            answers.limit_by(&budgets.join(name, &credits).answers);
+            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB).now_or_never());
+            let is_taken = answers.resize(MIB);
+            assert_eq!(credit.is_some(), is_taken);
+            held.push((credit, answers));
+            is_taken
+        };
+        assert_eq!((0..100).filter(|_| take("greedy")).count(), 4);
+        assert!(take("modest"));
     }
 }

@@ -15,6 +15,8 @@ pub struct Share {
     /// How much is its own, and never taken from the pool.
     own: usize,
     taken: usize,
+    /// The same amount of what all connections of the client's name may hold.
+    of_name: Option<Box<Self>>,
 }
 
 impl Pool {
@@ -27,21 +29,31 @@ impl Pool {
     /// A connection's share, of which `own` is always there.
     #[must_use]
     pub fn share(&self, own: usize) -> Share {
-        Share { pool: self.clone(), own, taken: 0 }
+        Share { pool: self.clone(), own, taken: 0, of_name: None }
     }
 }
 
 impl Share {
+    /// From now on it is also taken from `pool`.
+    pub fn limit_by(&mut self, pool: &Pool) {
+        self.of_name = Some(Box::new(pool.share(self.own + self.taken)));
+    }
+
     /// How much it could hold just now.
     #[must_use]
     pub fn room(&self) -> usize {
-        self.own + self.taken + self.pool.0.available_permits()
+        let of_name = self.of_name.as_ref().map_or(usize::MAX, |share| share.room());
+        of_name.min(self.own + self.taken + self.pool.0.available_permits())
     }
 
     /// Makes it as large as `wanted`, or returns what is not wanted any more. False: there is not
     /// so much, and it stays as it was.
     #[must_use]
     pub fn resize(&mut self, wanted: usize) -> bool {
+        // All connections share a thread, so what `room` says is there.
+        if wanted > self.room() || self.of_name.as_mut().is_some_and(|it| !it.resize(wanted)) {
+            return false;
+        }
         let wanted = wanted.saturating_sub(self.own);
         if let Some(more) = wanted.checked_sub(self.taken).filter(|more| *more > 0) {
             let Ok(permits) = u32::try_from(more) else { return false };

@@ -1,35 +1,89 @@
 //! Greeting: a client says hello, and who it is.
 
+use std::sync::atomic::Ordering;
+use std::time::SystemTime;
+
+use actix::AsyncContext;
+use loglog_platform::Socket;
+use loglog_proto::ClusterId;
+use loglog_proto::certificates::Token;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::response::ResponseBody;
+use loglog_proto::response::Welcome;
 use loglog_proto::versions::{PROTOCOL, Versions};
-use loglog_proto::{ClusterId, RequestId};
 
 use super::Connection;
+use crate::access::{Who, Words, writer_prefix};
+use crate::runtime::context::Ctx;
 
 impl Connection {
+    /// Notes what the socket proves of the client.
+    pub(super) fn meet(&mut self, socket: &Socket, ctx: &mut Ctx<Self>) {
+        let access = &self.services.state.access;
+        self.caller.who = access.behind(socket);
+        match (&self.caller.who, socket.certificate()) {
+            (Who::Plain, _) => drop(access.plain_connections.fetch_add(1, Ordering::Relaxed)),
+            // No request is refused then: the client comes back with its new certificate.
+            (Who::Certificate(_), Some(certificate)) => {
+                let left = certificate.not_after.duration_since(SystemTime::now());
+                ctx.run_later(left.unwrap_or_default(), |connection, ctx| {
+                    connection.close_soon(ctx);
+                    connection.drain(ctx);
+                });
+            }
+            _ => {}
+        }
+    }
+
     /// Welcomes a client that belongs here.
     ///
     /// # Errors
-    /// Why it does not.
+    /// Why it does not. The connection of an unknown client ends.
     pub(super) fn greet(
         &mut self,
-        id: RequestId,
         versions: Versions,
         cluster: Option<ClusterId>,
-        credentials: Option<String>,
-    ) -> Result<(), Refusal> {
+        token: Option<&Token>,
+    ) -> Result<Welcome, Refusal> {
+        let access = &self.services.state.access;
+        let who = access.identify(&self.caller, token);
+        self.is_draining |= who.is_err();
+        self.caller.who = who?;
         let ours = self.services.identity.cluster;
         let version = PROTOCOL.agree(versions, "protocol version")?;
         if let Some(other) = cluster.filter(|cluster| *cluster != ours) {
             let message = format!("this is a node of cluster {ours}, not of {other}");
             return Err(Refusal::new(Code::WrongCluster, message));
         }
-        self.who = self.services.state.access.identify(&self.who, credentials.as_deref())?;
-        self.is_greeted = true;
-        self.place.greeted();
-        let welcome = self.services.welcome(version);
-        self.reply(id, ResponseBody::Welcome(Box::new(welcome)));
-        Ok(())
+        let name = access.name(&self.caller.who);
+        let may = name.as_ref().and(access.words(&self.caller.who)).map(Words::names);
+        if !std::mem::replace(&mut self.is_greeted, true) {
+            match &name {
+                Some(name) => self.count_for(name),
+                None => self.place.greeted(),
+            }
+        }
+        let writer_prefix = self.writer_prefix;
+        Ok(Welcome { name, may, writer_prefix, ..self.services.welcome(version) })
+    }
+
+    /// Counts what this connection holds for the client's name.
+    fn count_for(&mut self, name: &str) {
+        let budgets = self.services.budgets.join(name, &self.credits);
+        self.place.greeted_as(budgets.number);
+        self.reads.limit_by(&budgets.waiting_reads);
+        if let Some(outbox) = &mut self.outbox {
+            outbox.limit_by(&budgets.answers);
+        }
+        self.writer_prefix = Some(writer_prefix(name));
+    }
+
+    /// Accounts for the end of the connection.
+    pub(super) fn part(&self) {
+        let access = &self.services.state.access;
+        if self.caller.who == Who::Plain {
+            access.plain_connections.fetch_sub(1, Ordering::Relaxed);
+        } else if self.is_greeted && access.name(&self.caller.who).is_some() {
+            access.audit.ended(&self.caller, self.usage);
+        }
     }
 }

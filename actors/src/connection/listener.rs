@@ -11,16 +11,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
 use futures_util::Stream;
 use loglog_core::places::AllInUse;
 use loglog_platform::Socket;
 use serde_json::json;
 use slog::warn;
+use tokio::sync::watch;
 
 use crate::access::{Arrivals, Port};
 use crate::connection::client_socket::{ClientSocket, ClientSockets};
-use crate::connection::places::{ClientPlace, ClientPlaces, Heard, lock};
+use crate::connection::permission::RightsChanged;
+use crate::connection::places::{ClientPlace, ClientPlaces, Heard, Holder, lock};
 use crate::connection::services::{CONNECTION, Services};
 use crate::connection::{Connection, Drain};
 use crate::runtime::backoff::Restart;
@@ -101,7 +104,7 @@ impl Connections {
                 let heard = living.get(&number).map_or(now, |it| it.heard.load(Ordering::Relaxed));
                 now.saturating_sub(heard) / 1000
             };
-            let source = socket.source();
+            let source = Holder::Address(socket.source());
             if let Some(other) = places.make_room(source, silence)? {
                 places.leave(other);
                 if let Some(other) = living.get(&other) {
@@ -140,6 +143,18 @@ impl Connections {
         }
         for connection in all {
             connection.ended().await;
+        }
+    }
+
+    /// Tells every connection of each change, since an idle one would not notice.
+    async fn pass_on(self, mut changes: watch::Receiver<()>) {
+        // One may have come while the listener restarted.
+        changes.mark_changed();
+        while changes.changed().await.is_ok() {
+            for connection in lock(&self.living).values() {
+                // One that is gone needs no telling.
+                let _ = connection.handle.tell(RightsChanged);
+            }
         }
     }
 
@@ -197,6 +212,9 @@ impl Actor for Listener {
             let Connections { living, places, .. } = &listener.connections;
             json!({ "connections": lock(living).len(), "connections_max": lock(places).port.max() })
         });
+        if let Some(changes) = self.services.state.access.changes() {
+            ctx.spawn(wrap_future::<_, Self>(self.connections.clone().pass_on(changes)));
+        }
         // The socket was bound before; what fails here fails again, and the supervisor gives up on
         // it.
         self.listen(ctx).expect("a bound socket can be listened to");

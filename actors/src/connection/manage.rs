@@ -155,6 +155,10 @@ async fn find(
             let message = format!("node {node} at {peer_address} refuses: {}", refusal.message);
             Err(Refusal::new(refusal.code, message))
         }
+        // With TLS only an operator gets here, so this may be told.
+        Err(error) if let Some(refusal) = socket::refusal(&error) => {
+            bad(format!("node {node} at {peer_address}: {}", refusal.message))
+        }
         other => {
             let found =
                 other.map_or_else(|error| error.to_string(), |_| "no answer of a node".to_owned());

@@ -13,6 +13,7 @@
 pub(crate) mod admission;
 mod awake;
 pub(crate) mod client_socket;
+mod dispatch;
 mod greeting;
 pub mod listener;
 mod local;
@@ -20,12 +21,14 @@ pub(crate) mod local_port;
 mod manage;
 mod orders;
 mod outbox;
+mod permission;
 mod places;
 mod reader;
 mod reading;
 mod reads;
 pub mod services;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -36,12 +39,11 @@ use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, StreamHandler};
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
-use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_proto::{RequestId, WriterId};
 use serde_json::{Value, json};
-use slog::{debug, info, warn};
+use slog::{debug, warn};
 use tokio::sync::watch;
 use tokio::task::yield_now;
 
@@ -52,17 +54,15 @@ use self::outbox::{FileSend, Flushed, Outbox};
 use self::places::ClientPlace;
 use self::reader::RequestReader;
 use self::reads::Reads;
-use crate::access::{Who, Word, Words};
+use crate::access::{Caller, Usage, Who};
 use crate::budget::credits::Credits;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
-use crate::log::upload_buffer::{Offer, Uploads};
-use crate::messages::AskEnd;
 use crate::runtime::context::Ctx;
 use crate::runtime::faults::{Fault, fail_as_told};
 use crate::runtime::workers;
-use crate::ticket::{Replies, Route, Ticket};
+use crate::ticket::Replies;
 
 /// Silent sockets hold a place that others may want.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -91,14 +91,17 @@ pub struct Connection {
     /// Others have their turn before it goes on.
     is_yielding: bool,
     is_greeted: bool,
-    who: Who,
+    caller: Caller,
+    /// The top bits of the client's writer ids, if it has a name.
+    writer_prefix: Option<u16>,
+    /// Its named writers that have another prefix.
+    named_writers: BTreeMap<WriterId, String>,
+    usage: Usage,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
     is_draining: bool,
     count: Arc<AtomicU64>,
-    /// Where the client is.
-    address: String,
     place: ClientPlace,
 }
 
@@ -116,7 +119,8 @@ impl Connection {
         services: Arc<Services>,
         count: Arc<AtomicU64>,
     ) -> Self {
-        let (credits, address) = (services.budgets.connection(), socket.peer());
+        let credits = services.budgets.connection();
+        let caller = Caller { who: Who::Anyone, from: socket.peer() };
         let reads =
             Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
@@ -133,11 +137,13 @@ impl Connection {
             is_reading: false,
             is_yielding: false,
             is_greeted: false,
-            who: Who::Anyone,
+            caller,
+            writer_prefix: None,
+            named_writers: BTreeMap::new(),
+            usage: Usage::default(),
             in_flight: 0,
             is_draining: false,
             count,
-            address,
             place,
         }
     }
@@ -148,7 +154,7 @@ impl Connection {
         };
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
-                self.who = self.services.state.access.behind(&socket);
+                self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
                 let (receive, send) = socket.into_split();
                 let (choke, is_choked) = watch::channel(false);
@@ -174,8 +180,8 @@ impl Connection {
 
     fn observe(&self) -> Value {
         json!({
-            "peer": self.address,
-            "who": self.who.to_string(),
+            "peer": self.caller.from,
+            "who": self.caller.who.to_string(),
             "bytes_held": self.credits.held(),
             "requests_in_flight": self.in_flight + self.reads.len(),
             "unsent_bytes": self.outbox.as_ref().map_or(0, Outbox::len),
@@ -289,112 +295,6 @@ impl Connection {
         }));
     }
 
-    fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
-        let Batch { requests, refused, last, held, .. } = batch;
-        self.place.heard();
-        for (id, refusal) in refused {
-            self.refuse(id, refusal);
-        }
-        let route =
-            Route::new(self.client, Arc::new(ctx.this()), held, Arc::clone(&self.services.state));
-        // Nearly always all of one kind.
-        let (mut appends, mut uploads) = (Vec::new(), Vec::new());
-        match requests.last() {
-            Some(Request { body: RequestBody::Append(_), .. }) => {
-                appends.reserve_exact(requests.len())
-            }
-            Some(Request { body: RequestBody::Upload(_), .. }) => {
-                uploads.reserve_exact(requests.len())
-            }
-            _ => {}
-        }
-        let access = Arc::clone(&self.services.state.access);
-        let mut words = access.words(&self.who);
-        for Request { id, body } in requests {
-            if self.is_greeted
-                && let Err(refusal) = words.unwrap_or(Words::NONE).check(&self.who, &body)
-            {
-                self.log_refused(&body, &refusal, ctx);
-                self.refuse(id, refusal);
-                continue;
-            }
-            match body {
-                RequestBody::Hello { versions, cluster, credentials } => {
-                    if let Err(refusal) = self.greet(id, versions, cluster, credentials) {
-                        self.refuse(id, refusal);
-                    }
-                    words = access.words(&self.who);
-                }
-                _ if !self.is_greeted => {
-                    self.refuse(
-                        id,
-                        Refusal::new(Code::BadRequest, "a connection begins with a hello"),
-                    );
-                }
-                RequestBody::Append(append) => {
-                    self.in_flight += 1;
-                    appends.push((Ticket::new(&route, id), append));
-                }
-                RequestBody::Upload(upload) => {
-                    self.in_flight += 1;
-                    uploads.push((Ticket::new(&route, id), upload));
-                }
-                RequestBody::Read(read) => self.open_read(id, read),
-                RequestBody::End { linearizable: true } => {
-                    self.in_flight += 1;
-                    let ticket = Ticket::new(&route, id);
-                    match self.services.consensus.get() {
-                        // A question lost in a dying actor's mailbox is answered by its ticket.
-                        Some(consensus) => {
-                            let _ = consensus.tell(AskEnd(ticket));
-                        }
-                        None => {
-                            ticket.answer(loglog_core::Answer::Refused(services::unavailable()))
-                        }
-                    }
-                }
-                RequestBody::End { linearizable: false } => {
-                    let view = &self.services.state.view;
-                    let (start, end) = (view.start(), view.committed());
-                    self.reply(id, ResponseBody::End { start, end, term: None });
-                }
-                RequestBody::Status => {
-                    let status = self.services.status();
-                    self.reply(id, ResponseBody::Status(Box::new(status)));
-                }
-                RequestBody::Fault { actor, how } => self.inject(id, &actor, &how, ctx),
-                RequestBody::Manage(manage) => {
-                    self.in_flight += 1;
-                    self.manage(Ticket::new(&route, id), *manage, ctx);
-                }
-                RequestBody::Check { offset } => {
-                    self.in_flight += 1;
-                    self.check(id, offset, ctx);
-                }
-            }
-        }
-        if !uploads.is_empty() {
-            // Uploads that the buffer cannot take are answered by their tickets.
-            let _ = self.services.uploads.tell(Uploads { client: self.client, uploads });
-        }
-        if !appends.is_empty() {
-            // Appends that the buffer cannot take are answered by their tickets.
-            let _ = self.services.uploads.tell(Offer { client: self.client, appends });
-        }
-        if let Some(refusal) = last {
-            if let Some(left_out) = self.services.refusals.may_log(&refusal.message) {
-                info!(ctx.log(), "closing a connection";
-                    "why" => %refusal, "left_out_before" => left_out);
-            }
-            self.refuse(RequestId::new(0), refusal);
-            self.is_draining = true;
-        }
-        // Its name was taken out of the access file.
-        self.is_draining |= self.is_greeted && words.is_none();
-        self.set_alarm(ctx);
-        self.go_on(ctx);
-    }
-
     /// Takes no more requests; what can be answered is, then the connection ends.
     fn drain(&mut self, ctx: &mut Ctx<Self>) {
         self.is_draining = true;
@@ -432,6 +332,7 @@ impl Actor for Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        self.part();
         self.count.fetch_sub(1, Ordering::Relaxed);
         // Waiters that are down have forgotten this client already.
         let _ = self.services.waiters.tell(ClientGone(self.client));
@@ -463,6 +364,7 @@ impl Handler<Replies> for Connection {
 
     fn handle(&mut self, Replies(replies): Replies, ctx: &mut Self::Context) {
         self.in_flight = self.in_flight.saturating_sub(replies.len());
+        self.note(&replies);
         if let Some(outbox) = &mut self.outbox {
             outbox.extend(replies);
         }
@@ -474,9 +376,6 @@ impl Handler<Woken> for Connection {
     type Result = ();
 
     fn handle(&mut self, _woken: Woken, ctx: &mut Self::Context) {
-        if !self.services.state.access.may(&self.who, Word::Read) {
-            return self.drain(ctx);
-        }
         self.wake_reads(ctx);
         self.go_on(ctx);
     }

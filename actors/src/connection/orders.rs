@@ -1,6 +1,5 @@
 //! Orders: what operators and tests ask of a node through a connection: changes, checks, faults.
 
-use std::fmt::{self, Write as _};
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -8,37 +7,25 @@ use actix::ActorFutureExt;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::manage::{Change, Manage};
-use loglog_proto::request::RequestBody;
+use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
-use slog::info;
 
 use super::Connection;
 use super::services::unavailable;
+use crate::access::AuditedChange;
 use crate::messages::Ordered;
 use crate::runtime::context::Ctx;
 use crate::runtime::faults::{Fault, How};
 use crate::ticket::Ticket;
 
-/// The most of what a client has sent that is logged, bytes.
-const LOGGED_MAX: usize = 300;
-
-/// A text that takes no more than is logged.
-struct Short(String);
-
-impl fmt::Write for Short {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        let room = LOGGED_MAX.saturating_sub(self.0.len());
-        self.0.push_str(&text[..text.floor_char_boundary(room)]);
-        if room > text.len() { Ok(()) } else { Err(fmt::Error) }
-    }
-}
-
 impl Connection {
     pub(super) fn inject(&mut self, id: RequestId, actor: &str, how: &str, ctx: &mut Ctx<Self>) {
+        let audit = &self.services.state.access.audit;
+        let change = audit.change(&self.caller, format_args!("make {actor} fail: {how}"));
         if !self.services.state.are_faults_allowed {
             let message = "fault injection is off: start the node with debug.faults = true";
+            change.answered(message);
             return self.refuse(id, Refusal::new(Code::Forbidden, message));
         }
         let result = How::from_str(how).and_then(|how| {
@@ -51,35 +38,31 @@ impl Connection {
                 self.services.state.faults.inject(actor, how)
             }
         });
+        change.answered(result.as_ref().err().map_or("done", String::as_str));
         match result {
             Ok(()) => self.reply(id, ResponseBody::Injected),
             Err(message) => self.refuse(id, Refusal::new(Code::BadRequest, message)),
         }
     }
 
-    /// Logs a change that was asked for and refused, unless that is said often enough.
-    pub(super) fn log_refused(&self, body: &RequestBody, refusal: &Refusal, ctx: &Ctx<Self>) {
-        if let RequestBody::Manage(manage) = body
-            && self.services.refusals.may_log(&refusal.message).is_some()
-        {
-            self.audit(manage, &refusal.message, ctx);
-        }
-    }
-
-    /// Logs who has asked for a change.
-    fn audit(&self, manage: &Manage, answer: &str, ctx: &Ctx<Self>) {
-        if !matches!(manage.what, Change::List | Change::Names | Change::Name(_)) {
-            let mut what = Short(String::new());
-            // It ends where the text is long enough.
-            let _ = write!(what, "{:?}", manage.what);
-            info!(ctx.log(), "a change was asked for"; "audit" => true,
-                "who" => %self.who, "from" => &self.address, "what" => what.0, "answer" => answer);
+    /// The audit record of a request, if it gets one.
+    fn audit(&self, manage: &Manage) -> Option<AuditedChange> {
+        let access = &self.services.state.access;
+        match &manage.what {
+            Change::List | Change::Names => None,
+            Change::Name(NameChange::Writer { name, .. } | NameChange::Cursor { name, .. }) => {
+                // A reader may save its own place after every entry.
+                let is_foreign = access.has_owners() && !access.owns(&self.caller.who, name);
+                is_foreign.then(|| access.audit.change(&self.caller, manage))
+            }
+            _ => Some(access.audit.change(&self.caller, manage)),
         }
     }
 
     /// Looks up what an order names, then hands it on.
-    pub(super) fn manage(&self, ticket: Ticket, manage: Manage, ctx: &mut Ctx<Self>) {
-        self.audit(&manage, "allowed", ctx);
+    pub(super) fn manage(&self, ticket: Ticket, mut manage: Manage, ctx: &mut Ctx<Self>) {
+        self.keep_to_own_writers(&mut manage.what);
+        let ticket = ticket.audited(self.audit(&manage));
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
         let log = ctx.log().clone();
         let looking = async move {

@@ -100,6 +100,13 @@ impl Outbox {
         })
     }
 
+    /// Unsent answers are also taken from `pool` from now on.
+    pub(crate) fn limit_by(&mut self, pool: &Pool) {
+        if let Self::Socket(outbox) = self {
+            outbox.share.limit_by(pool);
+        }
+    }
+
     /// How many bytes of the log it can take from memory.
     pub(crate) fn room(&self) -> usize {
         match self {

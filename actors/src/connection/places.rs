@@ -8,10 +8,18 @@ use loglog_core::Places;
 
 use crate::runtime::clock::now_us;
 
+/// What a place counts for. One client may have many addresses, and many clients one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Holder {
+    Address(IpAddr),
+    /// The number of a client's name.
+    Name(usize),
+}
+
 /// Places of clients that came through the port, and of those that came through the Unix socket.
 pub(super) struct ClientPlaces {
-    pub(super) port: Places<IpAddr>,
-    pub(super) unix: Places<IpAddr>,
+    pub(super) port: Places<Holder>,
+    pub(super) unix: Places<Holder>,
 }
 
 impl ClientPlaces {
@@ -52,6 +60,13 @@ impl ClientPlace {
         let mut places = lock(&self.places);
         places.port.greet(self.number);
         places.unix.greet(self.number);
+    }
+
+    /// The client has said hello, under the name with this number.
+    pub(crate) fn greeted_as(&self, name: usize) {
+        let mut places = lock(&self.places);
+        places.port.greet_as(self.number, Holder::Name(name));
+        places.unix.greet_as(self.number, Holder::Name(name));
     }
 }
 

@@ -124,6 +124,7 @@ impl Connection {
 
     fn give(&mut self, id: RequestId, data: Data) {
         self.services.state.measures.read(data.bytes.len());
+        self.usage.bytes_read += data.bytes.len() as u64;
         self.reply(id, ResponseBody::Data(data));
     }
 
@@ -168,6 +169,7 @@ impl Connection {
                 }
                 Ok(Ok(Found::File(part))) => {
                     connection.services.state.measures.read(part.len);
+                    connection.usage.bytes_read += part.len as u64;
                     if let Some(outbox) = &mut connection.outbox {
                         outbox.push_file(id, (offset, committed), part);
                     }

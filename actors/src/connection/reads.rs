@@ -71,6 +71,11 @@ impl Reads {
         Self { open, ready, alarm: None, share, waiting }
     }
 
+    /// Open reads are also taken from `pool` from now on.
+    pub(crate) fn limit_by(&mut self, pool: &Pool) {
+        self.share.limit_by(pool);
+    }
+
     /// If there is no place for a new read, ends the wait of the oldest, which is to be looked at.
     pub(crate) fn make_room(&mut self, now: Instant) -> Option<RequestId> {
         if self.open.len() < READS_MAX && self.open.len() < self.share.room() {

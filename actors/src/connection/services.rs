@@ -118,6 +118,9 @@ impl Services {
             },
             start: self.state.view.start(),
             end: self.state.view.committed(),
+            name: None,
+            may: None,
+            writer_prefix: None,
         }
     }
 

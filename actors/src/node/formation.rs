@@ -28,12 +28,13 @@ use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Index, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
-use slog::{Logger, info};
+use slog::{Logger, info, warn};
 use tokio_util::codec::Framed;
 
 use crate::access::{Arrivals, Port, SharedAccess};
 use crate::connection::client_socket::ClientSockets;
 use crate::peer::{PeerIdentity, socket};
+use crate::runtime::seldom::Seldom;
 use crate::settings::ClusterNode;
 use crate::view::LogView;
 
@@ -111,13 +112,14 @@ pub(crate) async fn gather(
 ) -> Result<Membership, FormationError> {
     let mut known = BTreeMap::from([(identity.node, identity.raft_id())]);
     let mut level = LEVELS.newest;
+    let refusals = Seldom::default();
     info!(log, "forming a cluster: waiting for every node"; "nodes" => nodes.len());
     while known.len() < nodes.len() {
         for node in nodes.iter().filter(|node| node.id != identity.node) {
             if known.contains_key(&node.id) {
                 continue;
             }
-            if let Some(theirs) = ask(node, identity).await? {
+            if let Some(theirs) = ask(node, identity, &refusals, log).await? {
                 info!(log, "found a node"; "node" => node.id.get(), "address" => &node.peer);
                 known.insert(node.id, RaftId::new(theirs.node, theirs.incarnation));
                 level = level.min(theirs.levels.newest);
@@ -168,6 +170,8 @@ pub(crate) async fn wait_for_call(identity: &PeerIdentity) -> Result<(), Formati
 async fn ask(
     node: &ClusterNode,
     identity: &PeerIdentity,
+    refusals: &Seldom,
+    log: &Logger,
 ) -> Result<Option<Announcement>, FormationError> {
     let refused =
         |why: String| FormationError::Refused { node: node.id, address: node.peer.clone(), why };
@@ -181,7 +185,15 @@ async fn ask(
         },
         Ok(PeerMessage::Refused(refusal)) => Err(refused(refusal.message)),
         Ok(other) => Err(refused(format!("an unexpected answer: {other:?}"))),
-        Err(_) => Ok(None),
+        // New certificates can mend this while the node waits.
+        Err(error) => {
+            if let Some(Refusal { message, .. }) = socket::refusal(&error)
+                && refusals.may_log(&format!("{} {message}", node.id)).is_some()
+            {
+                warn!(log, "no TLS with a peer"; "node" => node.id.get(), "why" => message);
+            }
+            Ok(None)
+        }
     }
 }
 

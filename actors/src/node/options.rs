@@ -25,6 +25,9 @@ pub struct NodeOptions {
     pub log_control: Option<Arc<dyn LogControl>>,
     /// Told of each change of the node's health, also while it starts.
     pub health: Option<watch::Sender<Health>>,
+    /// Each value makes the node read its certificates and its access file at once. Of the settings
+    /// it takes only `access.open = false`.
+    pub reloads: Option<watch::Receiver<NodeSettings>>,
     /// The program's version, as clients and the admin endpoint see it.
     pub version: &'static str,
 }
@@ -38,6 +41,7 @@ impl NodeOptions {
             config: Vec::new(),
             log_control: None,
             health: None,
+            reloads: None,
             version,
             settings,
         }

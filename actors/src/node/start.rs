@@ -70,11 +70,14 @@ impl Node {
     pub async fn start(options: NodeOptions, log: Logger) -> Result<Self, NodeError> {
         let began = Instant::now();
         let consensus = options.consensus();
-        let access = Access::new(&options.settings, &log)?;
+        let access = Access::new(&options.settings, options.reloads.clone(), &log)?;
         let mut settings = options.settings.clone();
         // A certificate is for one cluster, so a new log is that cluster's.
         settings.cluster.id = settings.cluster.id.or_else(|| access.cluster(settings.node.id));
         let settings = &settings;
+        if let Some(cluster) = settings.cluster.id.filter(|_| settings.listen.peer.is_some()) {
+            access.check_member(settings.node.id, cluster)?;
+        }
         let upload_bytes_max = settings.upload.bytes_max.as_usize();
         let connection_bytes_max =
             u32::try_from(settings.connection.bytes_max.get()).unwrap_or(u32::MAX);
@@ -268,7 +271,7 @@ impl Node {
             Ok(()) => {}
             // It can serve all the same; only nobody can be taken in.
             Err(NodeError::NoPeerPort) if is_alone => {}
-            Err(error) if is_alone => {
+            Err(error @ NodeError::BindPeer { .. }) if is_alone => {
                 warn!(log, "cannot listen for other nodes: none can join this one until it is \
                     restarted"; "error" => %error)
             }

@@ -15,12 +15,12 @@ use actix::{Actor, ActorContext, ActorFutureExt, AsyncContext, StreamHandler};
 use bytes::BytesMut;
 use loglog_core::turns::Turns;
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
-use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{
     PEER_FRAME_BYTES_MAX, PEER_HELLO_BYTES_MAX, PeerAccepted, PeerHello, PeerMessage, RaftMessage,
 };
+use loglog_proto::{NodeId, RaftId};
 use serde_json::json;
 use slog::{debug, info};
 use std::sync::Arc;
@@ -35,7 +35,7 @@ use super::links::Links;
 use super::parts::PeerParts;
 use super::places::{PeerPlace, PeerPlaces, Row};
 use super::traffic::PeerTraffic;
-use crate::access::{Access, Proven};
+use crate::access::{Caller, Proven};
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, PeerSays};
 use crate::runtime::context::Ctx;
@@ -56,6 +56,7 @@ pub struct PeerConnection {
     socket: Option<Socket>,
     send: Option<Arc<Mutex<SendHalf>>>,
     proven: Proven,
+    caller: Caller,
     identity: SharedIdentity,
     consensus: ConsensusSlot,
     view: Arc<LogView>,
@@ -110,7 +111,9 @@ struct Peer {
 impl PeerConnection {
     /// A connection over `socket`, which has `place`.
     pub(super) fn new(socket: Socket, parts: &PeerParts, place: PeerPlace) -> Self {
+        let from = socket.peer_addr().map(|address| address.to_string()).unwrap_or_default();
         Self {
+            caller: Caller { who: parts.identity.access.behind(&socket), from },
             socket: Some(socket),
             send: None,
             proven: Proven::default(),
@@ -137,7 +140,7 @@ impl PeerConnection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        self.proven = Access::prove(&socket, self.identity.cluster).map_err(io::Error::other)?;
+        self.proven = Proven::by(&socket, self.identity.cluster).map_err(io::Error::other)?;
         socket.give_up_after(self.identity.patience)?;
         let (receive, send) = socket.into_split();
         self.send = Some(Arc::new(Mutex::new(send)));
@@ -201,7 +204,16 @@ impl PeerConnection {
         }
     }
 
+    fn check_certificate(&self, node: NodeId) -> Result<(), Refusal> {
+        let audit = &self.identity.access.audit;
+        let checked = self.proven.check(node);
+        checked.inspect_err(|it| audit.refused(&self.caller, "to connect as a node", &it.message))
+    }
+
     fn take(&mut self, messages: Vec<PeerMessage>, ctx: &mut Ctx<Self>) {
+        if self.proven.is_plain() && !self.identity.access.allows_plain() {
+            return ctx.stop();
+        }
         if self.peer().is_some_and(|peer| !self.identity.hears(peer.id, peer.secret)) {
             debug!(
                 ctx.log(),
@@ -214,7 +226,7 @@ impl PeerConnection {
             match (message, self.stage) {
                 (_, Stage::Over) => return,
                 (PeerMessage::Announce(theirs), Stage::New) => {
-                    let checked = self.proven.check(theirs.node);
+                    let checked = self.check_certificate(theirs.node);
                     let checked = checked.and_then(|()| self.identity.check_announcement(&theirs));
                     let announced =
                         checked.map(|()| PeerMessage::Announced(self.identity.announcement()));
@@ -225,7 +237,7 @@ impl PeerConnection {
                         .tell(self.identity.confirm(&asked).map(PeerMessage::Confirmed), ctx);
                 }
                 (PeerMessage::Hello(hello), Stage::New) => {
-                    match self.proven.check(hello.from.node()) {
+                    match self.check_certificate(hello.from.node()) {
                         Ok(()) => self.judge(hello, ctx),
                         Err(refusal) => return self.refuse(refusal, ctx),
                     }

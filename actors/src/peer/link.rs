@@ -21,7 +21,7 @@ use futures_util::StreamExt as _;
 use loglog_core::consensus::Flow;
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
 use loglog_proto::codec::Codec;
-use loglog_proto::error::{Code, Refusal};
+use loglog_proto::error::Code;
 use loglog_proto::peer::{
     PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage, PeerStanding, RaftKind, RaftMessage,
 };
@@ -180,13 +180,16 @@ impl PeerLink {
     /// Why a peer does not hear this node is told once for each reason; that it is not up yet is
     /// nothing to tell.
     fn tell_refusal(&mut self, error: &io::Error, ctx: &mut Ctx<Self>) {
-        let refusal = error.get_ref().and_then(|error| error.downcast_ref::<Refusal>());
+        let refusal = socket::refusal(error);
         let Some(refusal) = refusal.filter(|refusal| refusal.code != Code::Unavailable) else {
             return debug!(ctx.log(), "no link to a peer yet"; "error" => %error);
         };
         if self.told != refusal.message {
             self.told.clone_from(&refusal.message);
-            warn!(ctx.log(), "a peer refuses this node"; "why" => %refusal);
+            match refusal.code {
+                Code::Unknown => warn!(ctx.log(), "no TLS with a peer"; "why" => %refusal),
+                _ => warn!(ctx.log(), "a peer refuses this node"; "why" => %refusal),
+            }
         }
         if refusal.code == Code::NotMember && !self.identity.is_removed() {
             self.ask_whether_removed(ctx);
@@ -285,6 +288,9 @@ impl PeerLink {
 
     fn flush(&mut self, by: By, ctx: &mut Ctx<Self>) {
         let Some(line) = self.lines.as_mut().map(|lines| &mut lines[by as usize]) else { return };
+        if !line.send.is_encrypted() && !self.identity.access.allows_plain() {
+            return self.lost(&io::Error::other("it has no TLS, and access.open is off"), ctx);
+        }
         while !line.queue.is_empty() && !line.is_full {
             match line.send.try_write(&line.queue) {
                 Ok(sent) => {

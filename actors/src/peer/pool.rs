@@ -77,6 +77,7 @@ impl Pool {
         heard: &Heard,
     ) -> io::Result<PeerMessage> {
         let idle = self.of(peer.id, |it| it.idle.pop());
+        let idle = idle.filter(|it| it.is_encrypted() || self.identity.access.allows_plain());
         let mut connection = match idle {
             Some(connection) => connection,
             None => socket::open(&self.identity, peer.id).await?,

@@ -13,6 +13,7 @@ use loglog_core::silence::Silence;
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;
+use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{PEER_ANSWER_BYTES_MAX, PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::{Decoder as _, Framed};
@@ -150,6 +151,15 @@ pub(crate) async fn ask_for_much(
             heard();
         }
         first.get_or_insert(now);
+    }
+}
+
+/// Why one of two nodes refuses the other, by a message or in the TLS handshake.
+pub(crate) fn refusal(error: &io::Error) -> Option<Refusal> {
+    let inner = error.get_ref()?;
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => Some(Refusal::new(Code::Unknown, inner.to_string())),
+        _ => inner.downcast_ref().cloned(),
     }
 }
 

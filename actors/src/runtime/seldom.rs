@@ -1,20 +1,23 @@
 //! Seldom: which lines are logged that anybody who reaches a port can cause, at any rate.
 //!
-//! Owns:   what was logged within the last minute, and how much was left out.
+//! Owns:   what was logged lately, and how much was left out.
 //! Never:  writes the line.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// For so long a line is not repeated.
+/// For so long a line is not repeated, by default.
 const WINDOW: Duration = Duration::from_secs(60);
 /// The most lines within that time.
 const LINES_MAX: usize = 10;
 
 /// A limit that is shared by all who log lines of a kind.
-#[derive(Debug, Default)]
-pub struct Seldom(Mutex<State>);
+#[derive(Debug)]
+pub struct Seldom {
+    window: Duration,
+    state: Mutex<State>,
+}
 
 #[derive(Debug, Default)]
 struct State {
@@ -22,7 +25,22 @@ struct State {
     left_out: u64,
 }
 
+impl Default for Seldom {
+    fn default() -> Self {
+        Self::within(WINDOW)
+    }
+}
+
 impl Seldom {
+    pub(crate) fn within(window: Duration) -> Self {
+        Self { window, state: Mutex::default() }
+    }
+
+    /// How many lines were left out that no later line has counted.
+    pub(crate) fn take_left_out(&self) -> u64 {
+        std::mem::take(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner).left_out)
+    }
+
     /// Whether to log a line that says `text`; and how many were left out before it.
     pub(crate) fn may_log(&self, text: &str) -> Option<u64> {
         self.may_log_at(text, Instant::now())
@@ -30,10 +48,11 @@ impl Seldom {
 
     fn may_log_at(&self, text: &str, now: Instant) -> Option<u64> {
         let State { logged, left_out } =
-            &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        while logged.pop_front_if(|(at, _)| now.saturating_duration_since(*at) >= WINDOW).is_some()
-        {
-        }
+            &mut *self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        while logged
+            .pop_front_if(|(at, _)| now.saturating_duration_since(*at) >= self.window)
+            .is_some()
+        {}
         if logged.len() >= LINES_MAX || logged.iter().any(|(_, line)| line == text) {
             *left_out += 1;
             return None;

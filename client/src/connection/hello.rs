@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
 use loglog_proto::codec::Codec;
-use loglog_proto::error::Code;
+use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::{Response, ResponseBody, Welcome};
@@ -72,34 +72,39 @@ pub(super) fn too_late(endpoint: &Endpoint, after: Duration) -> Error {
 
 async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, Error> {
     let cluster = greeting.cluster;
-    greeting.credentials.check(endpoint)?;
+    let credentials = greeting.credentials.token_for(endpoint)?;
     let address = || endpoint.to_string();
     let lost = |error: std::io::Error| Error::Lost { address: address(), why: error.to_string() };
     let protocol = |what: String| Error::Protocol { address: address(), what };
-    let connected = match endpoint {
-        Endpoint::Tcp(address) => match loglog_platform::connect(address).await {
-            Ok(socket) => greeting.credentials.protect(socket).await,
-            Err(error) => Err(error),
-        },
-        Endpoint::Unix(path) => Socket::connect_unix(path).await,
+    let lost_or_refused = |error: std::io::Error| match error.kind() {
+        ErrorKind::PermissionDenied if error.raw_os_error().is_none() => {
+            Error::Refused(Refusal::new(Code::Unknown, format!("{endpoint}: {error}")))
+        }
+        _ => lost(error),
+    };
+    let socket = match endpoint {
+        Endpoint::Tcp(address) => {
+            let socket = loglog_platform::connect(address).await.map_err(lost)?;
+            greeting.credentials.protect(socket).await.map_err(lost_or_refused)?
+        }
+        Endpoint::Unix(path) => Socket::connect_unix(path).await.map_err(lost)?,
         // Uploads to a node in this program go through its address.
         Endpoint::Local(_) => {
             return Err(protocol("a node in this program has no socket".to_owned()));
         }
     };
-    let socket = connected.map_err(lost)?;
     let mut socket =
         Framed::with_capacity(socket, Codec::<Response>::new(FRAME_BYTES_MAX), RECEIVE_BYTES);
     let asked = Instant::now();
-    let credentials = greeting.credentials.token.as_deref().map(str::to_owned);
     let body = RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
-    socket.send(&Request { id: RequestId::new(HELLO_ID), body }).await.map_err(lost)?;
+    // If the node has closed the connection, what it said before tells why.
+    let _ = socket.send(&Request { id: RequestId::new(HELLO_ID), body }).await;
     let reply = match socket.next().await {
         Some(Ok(reply)) => reply,
         Some(Err(error)) if error.kind() == ErrorKind::InvalidData => {
             return Err(protocol(error.to_string()));
         }
-        Some(Err(error)) => return Err(lost(error)),
+        Some(Err(error)) => return Err(lost_or_refused(error)),
         None => return Err(lost(std::io::Error::other("closed during the hello"))),
     };
     let round_trip = asked.elapsed();

@@ -80,6 +80,7 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
     let mut opening = FuturesUnordered::new();
     let mut tried = Vec::new();
     let mut does_not_lead = None;
+    let mut denials = Vec::new();
     loop {
         if let Some(endpoint) = waiting.pop_front() {
             if !started.contains(&endpoint) {
@@ -113,6 +114,7 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
                     if !hub.has_choice() && is_final(&error) {
                         return Err(error);
                     }
+                    denials.extend(is_denial(&error).then(|| error.clone()));
                     tried.push(match error {
                         Error::Lost { why, .. } => format!("{endpoint}: {why}"),
                         Error::Protocol { what, .. } => format!("{endpoint}: {what}"),
@@ -145,6 +147,11 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
         // There is no other node that could lead.
         Some(connection) if !hub.has_choice() => Ok(connection),
         Some(_) => Err(Error::NoLeader { tried }),
+        None if denials.len() == tried.len()
+            && let Some(denial) = denials.pop() =>
+        {
+            Err(denial)
+        }
         None => Err(Error::Unreachable { tried }),
     }
 }
@@ -165,6 +172,14 @@ fn is_final(error: &Error) -> bool {
         Error::WrongCluster { .. } | Error::Version { .. } | Error::Ended => true,
         Error::Refused(refusal) => refusal.code == Code::WrongCluster,
         _ => false,
+    }
+}
+
+/// Whether the client and a node do not accept each other. Another node may have newer files.
+fn is_denial(error: &Error) -> bool {
+    match error {
+        Error::Refused(refusal) => refusal.code == Code::Unknown,
+        error => matches!(error, Error::Credentials(_)),
     }
 }
 

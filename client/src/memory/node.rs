@@ -194,6 +194,9 @@ impl MemoryState {
             limits,
             start: self.lock().model.start(),
             end: *self.committed.borrow(),
+            name: None,
+            may: None,
+            writer_prefix: None,
         }
     }
 

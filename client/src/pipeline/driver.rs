@@ -205,6 +205,7 @@ impl Driver {
                 let limits = LinkLimits {
                     appends_max: at_most(limits.writer_appends_max),
                     bytes_max: at_most(limits.connection_bytes_max),
+                    writer_prefix: connection.welcome().writer_prefix,
                 };
                 self.state.connected(id, limits, self.hub.end());
                 self.hub.uploads().append_through(connection.welcome().node);

@@ -256,7 +256,7 @@ impl World {
             if self.chance(50) {
                 self.heard = self.heard.max(self.node.committed());
             }
-            let limits = LinkLimits { appends_max: self.rng.random_range(1..20), bytes_max: 64 };
+            let limits = LinkLimits::of(self.rng.random_range(1..20), 64);
             self.say(|| format!("{link:?} up"));
             self.state.connected(link, limits, self.heard);
         }

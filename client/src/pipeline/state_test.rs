@@ -12,8 +12,10 @@ use super::*;
 
 #[path = "deadline_test.rs"]
 mod deadlines;
+#[path = "prefix_test.rs"]
+mod prefixes;
 
-const LIMITS: LinkLimits = LinkLimits { appends_max: 4096, bytes_max: 1 << 20 };
+const LIMITS: LinkLimits = LinkLimits::of(4096, 1 << 20);
 const KNOWN: Offset = Offset::new(500);
 
 fn limits(entries_max: usize, timeout: Option<Duration>) -> PipelineOptions {
@@ -458,7 +460,7 @@ fn the_window_and_the_nodes_limits_bound_what_is_out() {
     assert_eq!(numbers(&bench.sends()), [(Some(3), 4), (Some(4), 5)]);
 
     let mut state = State::new(limits(9, None), AfterFailure::GoOn, 1);
-    state.connected(LinkId(1), LinkLimits { appends_max: 9, bytes_max: 10 }, KNOWN);
+    state.connected(LinkId(1), LinkLimits::of(9, 10), KNOWN);
     for token in 0..3 {
         let payload = Bytes::from_static(b"12345678");
         state.append(Wish { token, payload, crc: 0, expect_end: None, called: Duration::ZERO });

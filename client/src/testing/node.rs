@@ -292,6 +292,9 @@ impl Shared {
             limits,
             start,
             end,
+            name: None,
+            may: None,
+            writer_prefix: None,
         }
     }
 }

@@ -15,6 +15,8 @@ pub struct Certificate {
     /// Its DNS names, in their order: at least one.
     pub names: Vec<String>,
     pub not_after: SystemTime,
+    /// Whether it has the extended key usage `clientAuth` (RFC 5280 §4.2.1.12).
+    pub(super) is_for_clients: bool,
 }
 
 impl Certificate {
@@ -62,6 +64,7 @@ impl Certificate {
         }
         let seconds = u64::try_from(found.validity().not_after.timestamp()).unwrap_or(0);
         let not_after = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
-        Ok(Self { names, not_after })
+        let usage = found.extended_key_usage().ok().flatten();
+        Ok(Self { names, not_after, is_for_clients: usage.is_some_and(|it| it.value.client_auth) })
     }
 }

@@ -11,13 +11,15 @@ use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier as _;
 use rustls::sign::CertifiedKey;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{CipherSuite, ClientConfig, RootCertStore, ServerConfig};
 
 use super::certificate::Certificate;
-use super::verifier::Verifier;
+use super::error::refused;
+use super::verifier::{Verifier, ended};
 use crate::watched::{FileError, Watched, check_private};
 
 const AUTHORITIES: &str = "ca.crt";
@@ -77,7 +79,11 @@ impl Credentials {
         let revoked = if revoked.exists() {
             let read = CertificateRevocationListDer::pem_file_iter(&revoked)
                 .and_then(Iterator::collect::<Result<Vec<_>, _>>);
-            read.map_err(|error| FileError::new(&revoked, describe(&error)))?
+            let lists = read.map_err(|error| FileError::new(&revoked, describe(&error)))?;
+            if lists.is_empty() {
+                return Err(FileError::new(&revoked, "there is no revocation list in PEM in it"));
+            }
+            lists
         } else {
             Vec::new()
         };
@@ -96,8 +102,7 @@ impl Credentials {
         let first = chain.first().ok_or_else(|| FileError::new(certificate, "it is empty"))?;
         let says = Certificate::read(first).map_err(|why| FileError::new(certificate, why))?;
         if says.not_after < SystemTime::now() {
-            let why =
-                format!("the certificate of {:?} has expired: issue a new one", says.names[0]);
+            let why = ended(&format!("'{}'", says.names[0]), says.not_after);
             return Err(FileError::new(certificate, why));
         }
         check_private(key)?;
@@ -119,6 +124,29 @@ impl Credentials {
         self.own.as_ref().map(|(_, says)| says)
     }
 
+    /// Checks the own certificate as another side with the same `ca.crt` would.
+    ///
+    /// # Errors
+    /// Why it would be refused.
+    pub fn check_own(&self) -> io::Result<()> {
+        let chain = self.own.as_ref().and_then(|(key, _)| key.cert.split_first());
+        let (own, issuers) = chain.ok_or_else(no_certificate)?;
+        let verifier = self.verifier(Callers::WithCertificate)?;
+        let verified = verifier.verify_client_cert(own, issuers, UnixTime::now());
+        verified.map(drop).map_err(|error| refused(&error))
+    }
+
+    fn verifier(&self, callers: Callers) -> io::Result<Verifier> {
+        let mut verifier =
+            WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
+                .with_crls(self.revoked.iter().cloned())
+                .allow_unknown_revocation_status();
+        if callers == Callers::Anyone {
+            verifier = verifier.allow_unauthenticated();
+        }
+        verifier.build().map(Verifier).map_err(io::Error::other)
+    }
+
     /// How connections are accepted that speak `protocol`.
     ///
     /// # Errors
@@ -135,21 +163,11 @@ impl Credentials {
         if let Some((_, config)) = servers.iter().find(is_same) {
             return Ok(Arc::clone(config));
         }
-        let (key, _) = self.own.as_ref().ok_or_else(|| {
-            io::Error::new(io::ErrorKind::NotFound, "the folder has no tls.crt and tls.key")
-        })?;
-        let mut verifier =
-            WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
-                .with_crls(self.revoked.iter().cloned())
-                .allow_unknown_revocation_status();
-        if callers == Callers::Anyone {
-            verifier = verifier.allow_unauthenticated();
-        }
-        let verifier = Verifier(verifier.build().map_err(io::Error::other)?);
+        let (key, _) = self.own.as_ref().ok_or_else(no_certificate)?;
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(io::Error::other)?
-            .with_client_cert_verifier(Arc::new(verifier))
+            .with_client_cert_verifier(Arc::new(self.verifier(callers)?))
             .with_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(Arc::clone(key))));
         config.alpn_protocols = vec![protocol.to_vec()];
         // Without tickets each connection is judged by the files of its time.
@@ -187,10 +205,17 @@ impl Credentials {
     }
 }
 
+fn no_certificate() -> io::Error {
+    io::Error::new(io::ErrorKind::NotFound, "the folder has no tls.crt and tls.key")
+}
+
 /// `ring` rather than `aws-lc-rs`, which takes minutes to build (docs/decisions.md).
 #[expect(deprecated, reason = "it has no post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    let mut provider = rustls::crypto::ring::default_provider();
+    // The fastest first: AES-128 is as strong as the keys of the certificates.
+    provider.cipher_suites.sort_by_key(|it| it.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
+    Arc::new(provider)
 }
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {

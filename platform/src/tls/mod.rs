@@ -10,12 +10,13 @@ pub(crate) mod session;
 mod tests;
 mod verifier;
 
-use std::io;
+use std::io::{self, BufReader, Read, Write};
 use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, Connection, ServerConnection};
 use tokio::sync::Semaphore;
+use tokio::task::yield_now;
 
 pub use certificate::Certificate;
 pub use credentials::{Callers, Credentials, CredentialsDir};
@@ -59,8 +60,24 @@ impl Credentials {
     }
 }
 
-/// An encrypted connection of a thread that waits for it.
-pub type BlockingStream = rustls::StreamOwned<ClientConnection, std::net::TcpStream>;
+/// A socket that receives many records with one system call. rustls asks for 4 KiB at a time.
+struct Buffered(BufReader<std::net::TcpStream>);
+
+impl Read for Buffered {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.0.read(into)
+    }
+}
+
+impl Write for Buffered {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.get_mut().write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
 
 impl Credentials {
     /// As [`Credentials::connect`], for a thread that may wait. The first byte waits for the
@@ -73,10 +90,12 @@ impl Credentials {
         tcp: std::net::TcpStream,
         protocol: &[u8],
         name: &str,
-    ) -> io::Result<BlockingStream> {
+    ) -> io::Result<impl Read + Write + Send + use<>> {
         let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         let tls = ClientConnection::new(Arc::new(self.client(protocol)?), name);
-        Ok(BlockingStream::new(tls.map_err(io::Error::other)?, tcp))
+        tcp.set_nodelay(true)?;
+        let tcp = Buffered(BufReader::with_capacity(session::BURST_BYTES, tcp));
+        Ok(rustls::StreamOwned::new(tls.map_err(io::Error::other)?, tcp))
     }
 }
 
@@ -91,8 +110,10 @@ async fn shake_hands(
         let ready = if tls.wants_write() {
             session::send(&mut tls, &mut Wire::Task(&tcp))
         } else {
-            // Held for no longer than this step takes.
+            tcp.readable().await?;
             let _turn = turn.acquire().await.map_err(io::Error::other)?;
+            // Meanwhile all others that share the turn queue up, so only one of them is runnable.
+            yield_now().await;
             match session::receive(&mut tls, &tcp) {
                 Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
                 received => received.map(drop),
@@ -101,9 +122,7 @@ async fn shake_hands(
         match ready {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 if tls.wants_write() {
-                    tcp.writable().await?
-                } else {
-                    tcp.readable().await?
+                    tcp.writable().await?;
                 }
             }
             ready => ready?,
@@ -111,10 +130,9 @@ async fn shake_hands(
     }
     // Not every HTTP client names its protocol. Ours do.
     if tls.alpn_protocol() != Some(protocol) && protocol != HTTP {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            "the other side did not say which protocol it speaks",
-        ));
+        Session::new(tls, None).close(&tcp);
+        let message = "the other side did not say which protocol it speaks (ALPN)";
+        return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
     }
     let certificate = tls.peer_certificates().and_then(<[_]>::first);
     let certificate = certificate.map(|der| Certificate::read(der)).transpose();
@@ -128,5 +146,8 @@ async fn shake_hands(
 /// The caller is gone.
 pub async fn begins(socket: &Socket) -> io::Result<bool> {
     let mut first = [0];
-    Ok(socket.peek(&mut first).await? > 0 && first[0] == FIRST_BYTE)
+    match socket.peek(&mut first).await? {
+        0 => Err(io::ErrorKind::UnexpectedEof.into()),
+        _ => Ok(first[0] == FIRST_BYTE),
+    }
 }

@@ -1,5 +1,6 @@
 //! One TLS session, which the two halves of a connection share.
 
+use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, BufRead, IoSlice, Read, Write};
 use std::os::unix::fs::FileExt as _;
@@ -9,22 +10,32 @@ use std::task::{Context, Poll, ready};
 use rustls::Connection;
 use tokio::io::{Interest, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::coop;
 
 use super::certificate::Certificate;
 use super::error::refused;
 use crate::system::send_pieces;
 
-/// Others on a thread have their turn after so many reads, each of some 16 KiB.
-const RECORDS_AT_ONCE: usize = 16;
+/// Others on a thread have their turn after so many reads that complete no record.
+const READS_AT_ONCE: usize = 16;
 /// A session ends that has received more than this without a byte for the caller. New keys and
 /// empty records take less.
 const IDLE_BYTES_MAX: usize = 1 << 20;
 
-/// The most plain bytes that wait encrypted for the socket: one record.
-const UNSENT_BYTES: usize = 16 << 10;
+/// The most plain bytes in one TLS record (RFC 8446 §5.1).
+const RECORD_BYTES: usize = 16 << 10;
+/// Bytes for one system call. A call for each record would cost more than its encryption.
+pub(super) const BURST_BYTES: usize = 8 * RECORD_BYTES;
 
-/// Read of a file at a time. One write of a session takes no more.
-const FILE_BYTES: usize = UNSENT_BYTES;
+/// Sessions of this process that may hold an unsent burst, 32 MiB in all. Further ones send a record
+/// at a time, so that thousands of clients that read nothing hold little memory.
+static BURSTS: Semaphore = Semaphore::const_new(256);
+
+thread_local! {
+    /// Holds bytes only within one call, so an idle session needs no buffer of this size.
+    static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; BURST_BYTES]);
+}
 
 /// What both halves of an encrypted connection work with.
 #[derive(Debug)]
@@ -39,14 +50,17 @@ struct State {
     /// Bytes of the caller's stream that are encrypted, and that the socket has not taken whole.
     /// The caller still has them and offers them again: they count as sent once they are.
     offered: usize,
+    burst: Option<SemaphorePermit<'static>>,
     /// Bytes received since there was one for the caller.
     idle_bytes: usize,
 }
 
 impl Session {
-    pub(super) fn new(mut tls: Connection, certificate: Option<Certificate>) -> Self {
-        tls.set_buffer_limit(Some(UNSENT_BYTES));
-        Self { state: Mutex::new(State { tls, offered: 0, idle_bytes: 0 }), certificate }
+    pub(super) fn new(tls: Connection, certificate: Option<Certificate>) -> Self {
+        Self {
+            state: Mutex::new(State { tls, offered: 0, burst: None, idle_bytes: 0 }),
+            certificate,
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -59,13 +73,31 @@ impl Session {
         tcp: &TcpStream,
         task: &mut Context<'_>,
     ) -> Poll<io::Result<()>> {
+        self.poll_read(tcp, task, &mut ReadBuf::new(&mut []))
+    }
+
+    pub(crate) fn poll_read(
+        &self,
+        tcp: &TcpStream,
+        task: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        // As tokio's own sockets do: a stream that never ends must not keep the thread.
+        let step = ready!(coop::poll_proceed(task));
         let mut state = self.lock();
-        for _ in 0..RECORDS_AT_ONCE {
-            if state.has_bytes()? {
+        let before = into.filled().len();
+        for _ in 0..READS_AT_ONCE {
+            let received = match state.hand_over(into)? {
+                Left::Nothing => state.receive_into(tcp, into),
+                Left::BytesOrEnd => Ok(0),
+            };
+            if state.hand_over(into)? == Left::BytesOrEnd || into.filled().len() > before {
+                // An error comes again at the next read, or the end does.
                 state.idle_bytes = 0;
+                step.made_progress();
                 return Poll::Ready(Ok(()));
             }
-            match receive(&mut state.tls, tcp) {
+            match received {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     ready!(tcp.poll_read_ready(task))?;
                 }
@@ -79,34 +111,6 @@ impl Session {
         // Others on this thread have their turn.
         task.waker().wake_by_ref();
         Poll::Pending
-    }
-
-    pub(crate) fn poll_read(
-        &self,
-        tcp: &TcpStream,
-        task: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        ready!(self.poll_readable(tcp, task))?;
-        let mut state = self.lock();
-        for _ in 0..RECORDS_AT_ONCE {
-            if into.remaining() == 0 || !state.has_bytes()? {
-                break;
-            }
-            let mut reader = state.tls.reader();
-            let bytes = match reader.fill_buf() {
-                Ok([]) | Err(_) => break,
-                Ok(bytes) => &bytes[..bytes.len().min(into.remaining())],
-            };
-            into.put_slice(bytes);
-            let count = bytes.len();
-            reader.consume(count);
-            if into.remaining() > 0 {
-                // What fails here fails again at the next read.
-                let _ = receive(&mut state.tls, tcp);
-            }
-        }
-        Poll::Ready(Ok(()))
     }
 
     /// Sends as much of a stream's next bytes as possible now. After `WouldBlock` the same bytes
@@ -139,9 +143,10 @@ impl Session {
         position: u64,
         count: usize,
     ) -> io::Result<usize> {
-        let mut piece = vec![0; count.min(FILE_BYTES)];
-        let read = file.read_at(&mut piece, position)?;
-        self.lock().offer(&[IoSlice::new(&piece[..read])], &mut Wire::Thread(tcp))
+        SCRATCH.with_borrow_mut(|scratch| {
+            let read = file.read_at(&mut scratch[..count.min(BURST_BYTES)], position)?;
+            self.lock().offer(&[IoSlice::new(&scratch[..read])], &mut Wire::Thread(tcp))
+        })
     }
 
     pub(crate) const fn certificate(&self) -> Option<&Certificate> {
@@ -157,24 +162,70 @@ impl Session {
     }
 }
 
+/// What a session still has for the caller.
+#[derive(PartialEq, Eq)]
+enum Left {
+    Nothing,
+    BytesOrEnd,
+}
+
 impl State {
-    /// Whether there are bytes for the caller, or the stream has ended.
-    fn has_bytes(&mut self) -> io::Result<bool> {
-        match self.tls.reader().fill_buf() {
-            Ok(_) => Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
-            // Frames say how long they are, so an end without a farewell cuts nothing unseen.
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(true),
-            Err(error) => Err(error),
+    /// Gives the caller as much of what is decrypted as it takes.
+    fn hand_over(&mut self, into: &mut ReadBuf<'_>) -> io::Result<Left> {
+        let mut reader = self.tls.reader();
+        loop {
+            let bytes = match reader.fill_buf() {
+                Ok(bytes) => bytes,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    return Ok(Left::Nothing);
+                }
+                // Frames say how long they are, so an end without `close_notify` hides nothing.
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => &[],
+                Err(error) => return Err(error),
+            };
+            let count = bytes.len().min(into.remaining());
+            if count == 0 {
+                return Ok(Left::BytesOrEnd);
+            }
+            into.put_slice(&bytes[..count]);
+            reader.consume(count);
         }
+    }
+
+    /// As [`receive`], with one system call for many records. It receives no more than the caller
+    /// takes, so at most the record that had begun is left over, and rustls has space for that.
+    fn receive_into(&mut self, tcp: &TcpStream, into: &mut ReadBuf<'_>) -> io::Result<usize> {
+        // Reports a damaged record that came behind the bytes of the last call.
+        decrypt(&mut self.tls, tcp)?;
+        if into.remaining() < RECORD_BYTES {
+            return receive(&mut self.tls, tcp);
+        }
+        SCRATCH.with_borrow_mut(|scratch| {
+            let received = tcp.try_read(&mut scratch[..into.remaining().min(BURST_BYTES)])?;
+            let mut rest = &scratch[..received];
+            loop {
+                let taken = self.tls.read_tls(&mut rest)?;
+                decrypt(&mut self.tls, tcp)?;
+                self.hand_over(into)?;
+                if rest.is_empty() || taken == 0 {
+                    return Ok(received);
+                }
+            }
+        })
     }
 
     fn offer(&mut self, pieces: &[IoSlice<'_>], wire: &mut Wire<'_>) -> io::Result<usize> {
         send(&mut self.tls, wire)?;
         if self.offered == 0 {
+            if pieces.iter().map(|piece| piece.len()).sum::<usize>() > RECORD_BYTES {
+                self.burst = BURSTS.try_acquire().ok();
+            }
+            let limit = if self.burst.is_some() { BURST_BYTES } else { RECORD_BYTES };
+            self.tls.set_buffer_limit(Some(limit));
             self.offered = self.tls.writer().write_vectored(pieces)?;
             send(&mut self.tls, wire)?;
         }
+        self.burst = None;
         Ok(std::mem::take(&mut self.offered))
     }
 }
@@ -182,14 +233,15 @@ impl State {
 /// Receives once, and decrypts what is complete. Returns the number of bytes, 0 at the end.
 pub(super) fn receive(tls: &mut Connection, tcp: &TcpStream) -> io::Result<usize> {
     let received = tls.read_tls(&mut Wire::Task(tcp))?;
-    match tls.process_new_packets() {
-        Ok(_) => Ok(received),
-        Err(error) => {
-            // The alert that says why.
-            let _ = send(tls, &mut Wire::Task(tcp));
-            Err(refused(&error))
-        }
-    }
+    decrypt(tls, tcp).map(|()| received)
+}
+
+fn decrypt(tls: &mut Connection, tcp: &TcpStream) -> io::Result<()> {
+    tls.process_new_packets().map(drop).map_err(|error| {
+        // The alert that says why.
+        let _ = send(tls, &mut Wire::Task(tcp));
+        refused(&error)
+    })
 }
 
 /// Sends all that is encrypted, or fails with `WouldBlock`.

@@ -1,9 +1,11 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair,
+};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
@@ -27,6 +29,8 @@ fn issue(dir: &Path, authority: &Authority, trusted: &Authority, names: &[&str],
     let mut params = CertificateParams::new(names).unwrap();
     params.not_before = time::OffsetDateTime::now_utc() - time::Duration::days(1);
     params.not_after = params.not_before + time::Duration::days(days);
+    params.extended_key_usages =
+        vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];
     let key = KeyPair::generate().unwrap();
     fs::write(dir.join("ca.crt"), trusted.pem()).unwrap();
     fs::write(dir.join("tls.crt"), params.signed_by(&key, authority).unwrap().pem()).unwrap();
@@ -34,14 +38,10 @@ fn issue(dir: &Path, authority: &Authority, trusted: &Authority, names: &[&str],
     fs::set_permissions(dir.join("tls.key"), fs::Permissions::from_mode(0o600)).unwrap();
 }
 
-/// Makes the files as old as those that nobody writes any more.
-fn settle(dir: &Path) {
-    let before = std::time::SystemTime::now() - Duration::from_secs(10);
+fn set_modified(dir: &Path, time: SystemTime) {
     for file in fs::read_dir(dir).unwrap() {
-        let file = fs::File::open(file.unwrap().path()).unwrap();
-        file.set_modified(before).unwrap();
+        fs::File::open(file.unwrap().path()).unwrap().set_modified(time).unwrap();
     }
-    fs::File::open(dir).unwrap().set_modified(before).unwrap();
 }
 
 fn credentials(authority: &Authority, trusted: &Authority, names: &[&str]) -> Credentials {
@@ -118,7 +118,7 @@ async fn who_is_not_vouched_for_is_refused_in_words() {
     let stranger = credentials(&other, &authority, &["orders"]);
     let (refused, _) = shake(&server, &stranger, PROTOCOL).await;
     let error = refused.unwrap_err().to_string();
-    assert_eq!(error, "a certificate ('orders') that ca.crt does not vouch for");
+    assert_eq!(error, "'orders' has a certificate that ca.crt does not vouch for");
 
     let client = credentials(&authority, &authority, &["orders"]);
     let impostor = credentials(&authority, &authority, &["reports"]);
@@ -144,20 +144,23 @@ fn files_that_do_not_hold_together_are_refused_and_the_last_good_ones_stay() {
     assert!(why(path).ends_with("tls.key: what should be in it is missing"), "{}", why(path));
     fs::write(path.join("tls.key"), KeyPair::generate().unwrap().serialize_pem()).unwrap();
     assert!(why(path).contains("the key of another certificate"), "{}", why(path));
-    settle(path);
-    assert!(opened.look().is_err());
+    assert!(opened.reload(|_| Ok(())).is_err());
     assert_eq!(opened.current().certificate().unwrap().names, ["orders"]);
 
     issue(path, &authority, &authority, &["reports"], 30);
-    opened.look().unwrap();
-    assert_eq!(opened.current().certificate().unwrap().names, ["orders"], "just written");
-    settle(path);
-    opened.look().unwrap();
+    assert!(!opened.has_changed(), "they may still be written");
+    let hour = Duration::from_secs(3600);
+    for time in [SystemTime::now() - hour, SystemTime::now() + hour] {
+        set_modified(path, time);
+        assert!(opened.has_changed());
+    }
+    opened.reload(|_| Ok(())).unwrap();
+    assert!(!opened.has_changed());
     let new = opened.current();
     assert_eq!(new.certificate().unwrap().names, ["reports"]);
-    let left = new.certificate().unwrap().not_after.duration_since(std::time::SystemTime::now());
+    let left = new.certificate().unwrap().not_after.duration_since(SystemTime::now());
     assert!(left.unwrap() > Duration::from_secs(28 * 86_400));
 
     issue(path, &authority, &authority, &["orders"], 0);
-    assert!(why(path).contains("the certificate of \"orders\" has expired"), "{}", why(path));
+    assert!(why(path).contains("the certificate of 'orders' ended on"), "{}", why(path));
 }

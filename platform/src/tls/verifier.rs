@@ -29,12 +29,13 @@ impl ClientCertVerifier for Verifier {
     ) -> Result<ClientCertVerified, Error> {
         let says = Certificate::read(certificate);
         let why = match (self.0.verify_client_cert(certificate, chain, now), &says) {
-            (Ok(verified), Ok(_)) => return Ok(verified),
-            (Ok(_), Err(why)) => why.clone(),
-            (Err(error), says) => {
-                let owner = says.as_ref().map_or("?", |says| &says.names[0]);
-                explain(&error, owner, now)
-            }
+            (_, Err(why)) => why.clone(),
+            (Err(error), Ok(says)) => explain(&error, &format!("'{}'", says.names[0]), now),
+            (Ok(verified), Ok(says)) if says.is_for_clients => return Ok(verified),
+            (Ok(_), Ok(says)) => format!(
+                "the certificate of '{}' lacks the extended key usage clientAuth: issue a new one",
+                says.names[0]
+            ),
         };
         Err(Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(Refused(why))))))
     }
@@ -70,15 +71,16 @@ impl ClientCertVerifier for Verifier {
     }
 }
 
-fn explain(error: &Error, owner: &str, now: UnixTime) -> String {
-    let day = |time: UnixTime| date(SystemTime::UNIX_EPOCH + Duration::from_secs(time.as_secs()));
+pub(super) fn explain(error: &Error, owner: &str, now: UnixTime) -> String {
+    let system = |time: UnixTime| SystemTime::UNIX_EPOCH + Duration::from_secs(time.as_secs());
+    let day = |time| date(system(time));
     match error {
         Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
-            format!("the certificate of '{owner}' ended on {}: issue a new one", day(*not_after))
+            ended(owner, system(*not_after))
         }
         Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
             format!(
-                "the certificate of '{owner}' begins on {}, and this machine's clock says {}",
+                "the certificate of {owner} begins on {}, and this machine's clock says {}",
                 day(*not_before),
                 day(now)
             )
@@ -86,17 +88,21 @@ fn explain(error: &Error, owner: &str, now: UnixTime) -> String {
         Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => {
-            format!("a certificate ('{owner}') that ca.crt does not vouch for")
+            format!("{owner} has a certificate that ca.crt does not vouch for")
         }
         Error::InvalidCertificate(CertificateError::Revoked) => {
-            format!("the certificate of '{owner}' was revoked")
+            format!("the certificate of {owner} was revoked")
         }
-        error => format!("the certificate of '{owner}' is refused: {error}"),
+        error => format!("the certificate of {owner} is refused: {error}"),
     }
 }
 
+pub(super) fn ended(owner: &str, not_after: SystemTime) -> String {
+    format!("the certificate of {owner} ended on {}: issue a new one", date(not_after))
+}
+
 /// The date in UTC, as `2026-12-31`.
-pub(super) fn date(time: SystemTime) -> String {
+fn date(time: SystemTime) -> String {
     let seconds = time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let time = i64::try_from(seconds)
         .ok()

@@ -4,11 +4,10 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-use loglog_platform::tls::CredentialsDir;
-use loglog_proto::certificates::{HTTP_PROTOCOL, NODE_NAME};
+use loglog_proto::certificates::HTTP_PROTOCOL;
 use serde_json::Value;
 
-use crate::connect::{Endpoints, credentials, stop};
+use crate::connect::{Endpoints, is_encrypted, protect, stop, token};
 use crate::exit::{Exit, Outcome, Stop};
 use crate::status::every;
 
@@ -121,7 +120,21 @@ fn ask(admin: &str, path: &str) -> Outcome<(u16, Vec<u8>)> {
         .map_err(|error| unavailable(host, &format!("no such host ({error})")))?;
     let socket = connect(addresses)
         .map_err(|error| unavailable(host, &format!("no admin endpoint: {error}")))?;
-    let answer = exchange(socket, credentials()?, (host, path)).map_err(|error| {
+    let is_private = is_encrypted()
+        || socket.peer_addr().is_ok_and(|address| address.ip().to_canonical().is_loopback());
+    let authorization = match token()? {
+        Some(token) if is_private => format!("Authorization: Bearer {}\r\n", token.reveal()),
+        Some(_) => {
+            let message = format!("a token is sent to {host} only with --tls");
+            return Err(Stop::new(Exit::Usage, message));
+        }
+        None => String::new(),
+    };
+    let request = format!(
+        "GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: application/json, */*\r\n\
+         {authorization}Connection: close\r\n\r\n"
+    );
+    let answer = exchange(socket, &request).map_err(|error| {
         unavailable(host, &format!("no answer from the admin endpoint: {error}"))
     })?;
     let (status, body) = split(&answer).ok_or_else(|| no_endpoint(admin))?;
@@ -153,26 +166,10 @@ fn connect(addresses: impl Iterator<Item = SocketAddr>) -> std::io::Result<TcpSt
     Err(last)
 }
 
-fn exchange(
-    socket: TcpStream,
-    credentials: Option<CredentialsDir>,
-    (host, path): (&str, &str),
-) -> std::io::Result<Vec<u8>> {
+fn exchange(socket: TcpStream, request: &str) -> std::io::Result<Vec<u8>> {
     socket.set_read_timeout(Some(READ_TIMEOUT))?;
     socket.set_write_timeout(Some(READ_TIMEOUT))?;
-    match credentials {
-        Some(dir) => {
-            ask_through(dir.current().blocking(socket, HTTP_PROTOCOL, NODE_NAME)?, host, path)
-        }
-        None => ask_through(socket, host, path),
-    }
-}
-
-fn ask_through(mut socket: impl Read + Write, host: &str, path: &str) -> std::io::Result<Vec<u8>> {
-    let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: application/json, */*\r\nConnection: \
-         close\r\n\r\n"
-    );
+    let mut socket = protect(socket, HTTP_PROTOCOL)?;
     socket.write_all(request.as_bytes())?;
     let mut answer = Vec::new();
     socket.take(ANSWER_BYTES_MAX).read_to_end(&mut answer)?;

@@ -25,6 +25,8 @@ use crate::output::Output;
 use crate::table::table;
 
 const DAY: Duration = Duration::from_secs(86_400);
+/// How long a certificate is valid by default.
+pub(crate) const DAYS: u32 = 365;
 const CA_DAYS: u32 = 3650;
 /// Clocks differ, and a certificate should work at once.
 const BEFORE: Duration = Duration::from_secs(3600);
@@ -47,6 +49,9 @@ pub(crate) enum Certs {
         /// Names or IP addresses by which browsers and Prometheus reach its admin endpoint. Clients
         /// and nodes need none
         hosts: Vec<String>,
+        /// The cluster's id, if it is not the authority's: `loglog recover` makes a new one
+        #[arg(long, value_name = "ID")]
+        cluster: Option<ClusterId>,
         #[command(flatten)]
         at: At,
         #[command(flatten)]
@@ -74,6 +79,11 @@ pub(crate) enum Certs {
         #[command(flatten)]
         at: At,
     },
+    /// Show the names in a certificate, and until when it is valid
+    Show {
+        /// A certificate in PEM, such as tls.crt
+        file: PathBuf,
+    },
 }
 
 #[derive(clap::Args)]
@@ -86,7 +96,7 @@ pub(crate) struct At {
 #[derive(clap::Args)]
 pub(crate) struct Valid {
     /// For how many days it is valid
-    #[arg(long, value_name = "N", default_value_t = 365,
+    #[arg(long, value_name = "N", default_value_t = DAYS,
         value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
 }
@@ -94,23 +104,40 @@ pub(crate) struct Valid {
 pub(crate) fn run(what: &Certs) -> Outcome {
     let made = match what {
         Certs::New { at, cluster } => new(&at.dir, *cluster),
-        Certs::Node { node, hosts, at, valid } => {
-            let authority = Authority::open(&at.dir)?;
-            let mut names = vec![member_name(*node, authority.cluster), NODE_NAME.to_owned()];
-            names.extend_from_slice(hosts);
-            authority.issue(&at.dir.join(format!("node-{node}")), &names, valid.days)
+        Certs::Node { node, hosts, cluster, at, valid } => {
+            issue_node(&at.dir, *node, *cluster, hosts, valid.days)
         }
-        Certs::Client { name, at, valid } => {
-            check_client(name)?;
-            let authority = Authority::open(&at.dir)?;
-            authority.issue(&at.dir.join(name), std::slice::from_ref(name), valid.days)
-        }
-        Certs::Token { name } => token(name),
+        Certs::Client { name, at, valid } => issue_client(&at.dir, name, valid.days),
+        Certs::Token { name } => check_client(name).map(|()| {
+            let token = draw_token(name);
+            eprintln!("{}", token_line(&token));
+            token
+        }),
         Certs::List { at } => return list(&at.dir),
+        Certs::Show { file } => return show(vec![file.clone()]),
     };
     let mut output = Output::new();
     output.line(made?)?;
     output.flush()
+}
+
+pub(crate) fn issue_node(
+    dir: &Path,
+    node: NodeId,
+    cluster: Option<ClusterId>,
+    hosts: &[String],
+    days: u32,
+) -> Outcome<String> {
+    let authority = Authority::open(dir)?;
+    let mut names =
+        vec![member_name(node, cluster.unwrap_or(authority.cluster)), NODE_NAME.to_owned()];
+    names.extend_from_slice(hosts);
+    authority.issue(&dir.join(format!("node-{node}")), &names, days)
+}
+
+pub(crate) fn issue_client(dir: &Path, name: &str, days: u32) -> Outcome<String> {
+    check_client(name)?;
+    Authority::open(dir)?.issue(&dir.join(name), &[name.to_owned()], days)
 }
 
 /// What signs the certificates of one cluster.
@@ -125,7 +152,7 @@ fn authority_name(cluster: ClusterId) -> String {
     format!("ca.{cluster}.loglog")
 }
 
-fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
+pub(crate) fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
     let cluster = cluster.or_else(|| ClusterId::new(rand::random())).ok_or_else(|| {
         Stop::failed("the cluster's id cannot be 0: try again, or name one with --cluster")
     })?;
@@ -193,12 +220,13 @@ impl Authority {
     }
 }
 
-fn token(name: &str) -> Outcome<String> {
-    check_client(name)?;
-    let secret: [u8; 32] = rand::random();
-    let token = format!("ll_{name}_{}", hex(&secret));
-    eprintln!("token = \"sha256:{}\"", hex(&Sha256::digest(token.as_bytes())));
-    Ok(token)
+pub(crate) fn draw_token(name: &str) -> String {
+    format!("ll_{name}_{}", hex(&rand::random::<[u8; 32]>()))
+}
+
+/// What an access file says of a token.
+pub(crate) fn token_line(token: &str) -> String {
+    format!("token = \"sha256:{}\"", hex(&Sha256::digest(token.as_bytes())))
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -239,6 +267,10 @@ fn list(dir: &Path) -> Outcome {
     files.retain(|file| file.exists());
     files.sort();
     files.insert(0, dir.join("ca.crt"));
+    show(files)
+}
+
+fn show(files: Vec<PathBuf>) -> Outcome {
     let mut rows = vec![vec!["valid until".to_owned(), "names".to_owned(), "file".to_owned()]];
     for file in files {
         let read = fs::read(&file).map_err(|error| at(&file, &error))?;
@@ -257,7 +289,7 @@ fn list(dir: &Path) -> Outcome {
 }
 
 /// Puts a file in its place in one step, so that a node that reads it meanwhile finds it whole.
-fn write(path: &Path, text: &str, mode: u32) -> Outcome {
+pub(crate) fn write(path: &Path, text: &str, mode: u32) -> Outcome {
     let beside = path.with_extension("new");
     let written = || {
         // What a command that was stopped has left may have other permissions.

@@ -1,13 +1,16 @@
 //! Connects to nodes, and turns the client's errors into messages and exit codes.
 
-use std::net::SocketAddr;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
+use loglog_platform::read_private;
 use loglog_platform::tls::CredentialsDir;
+use loglog_proto::certificates::{NODE_NAME, Token};
 
 use crate::exit::{Exit, Outcome, Stop};
 
@@ -36,10 +39,27 @@ pub(crate) fn builder() -> Outcome<ClientBuilder> {
     Ok(builder)
 }
 
-/// What --tls names, if anything.
-pub(crate) fn credentials() -> Outcome<Option<CredentialsDir>> {
-    let open = |dir: &PathBuf| CredentialsDir::open(dir);
-    TLS.get().map(open).transpose().map_err(|error| Stop::new(Exit::Usage, error.to_string()))
+/// A blocking connection, with or without TLS.
+pub(crate) trait Stream: Read + Write + Send {}
+
+impl<T: Read + Write + Send> Stream for T {}
+
+pub(crate) fn is_encrypted() -> bool {
+    TLS.get().is_some()
+}
+
+/// Encrypts a connection to a node's port that speaks `protocol`, if --tls asks for it.
+pub(crate) fn protect(socket: TcpStream, protocol: &[u8]) -> io::Result<Box<dyn Stream>> {
+    let Some(dir) = TLS.get() else { return Ok(Box::new(socket)) };
+    let credentials = CredentialsDir::open(dir).map_err(io::Error::other)?.current();
+    Ok(Box::new(credentials.blocking(socket, protocol, NODE_NAME)?))
+}
+
+/// The token in the file that [`TOKEN_FILE`] names, if any.
+pub(crate) fn token() -> Outcome<Option<Token>> {
+    let text = std::env::var_os(TOKEN_FILE).map(|file| read_private(file.as_ref())).transpose();
+    let text = text.map_err(|error| Stop::new(Exit::Usage, error.to_string()))?;
+    Ok(text.map(|text| Token::new(text.trim())))
 }
 
 #[derive(Args, Clone, Debug)]
@@ -54,7 +74,8 @@ pub(crate) struct Endpoints {
     )]
     endpoints: String,
 
-    /// Encrypt connections, with ca.crt, tls.crt and tls.key of this folder (`loglog certs`)
+    /// Encrypt connections, with ca.crt, tls.crt and tls.key of this folder (`loglog certs`). With
+    /// a token in the file that LOGLOG_TOKEN_FILE names, ca.crt is enough
     #[arg(long, global = true, value_name = "DIR", env = "LOGLOG_TLS")]
     tls: Option<PathBuf>,
 }

@@ -2,13 +2,15 @@
 //! matters.
 
 use std::net::{SocketAddr, TcpListener};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use loglog::config::{Effective, Sources};
 use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
+use loglog_proto::NodeId;
 use tokio::sync::watch;
 
+use crate::certs;
 use crate::exit::{Outcome, Stop};
 
 /// The same for all such clusters, which other machines cannot reach.
@@ -16,6 +18,17 @@ const CLUSTER: &str = "0000109109de0001";
 /// Ports of the first node. Those of each next one are 100 higher.
 const FIRST_PORT: u16 = 19194;
 const PORT_STEP: u16 = 100;
+
+const ACCESS_FILE: &str = "access.toml";
+const RIGHTS: &str = r#"[admin]
+may = ["read", "append", "trim", "manage"]
+
+[orders]
+may = ["append"]
+
+[reports]
+may = ["read"]
+"#;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -30,9 +43,44 @@ pub(crate) struct Args {
     /// What the nodes log to standard error
     #[arg(long, value_name = "LEVEL", default_value = "warning")]
     log: LevelSpec,
+
+    /// Encrypt all connections, and make certificates for three clients with different rights
+    // It takes the place of the global --tls DIR, so clap needs the same type.
+    #[arg(long, num_args = 0, default_missing_value = "on")]
+    tls: Option<PathBuf>,
+}
+
+impl Args {
+    /// Where certificates and rights lie, if there are any.
+    fn certs(&self) -> Option<PathBuf> {
+        self.tls.as_ref().map(|_| self.data.join("certs"))
+    }
+}
+
+/// Issues all certificates anew. The authority and the access file of an earlier run stay.
+fn secure(dir: &Path, nodes: u16) -> Outcome {
+    if !dir.join("ca.key").exists() {
+        certs::new(dir, CLUSTER.parse().ok())?;
+    }
+    let hosts = ["localhost", "127.0.0.1"].map(str::to_owned);
+    for node in (1..=nodes.into()).filter_map(NodeId::new) {
+        certs::issue_node(dir, node, None, &hosts, certs::DAYS)?;
+    }
+    for client in ["admin", "orders", "reports"] {
+        certs::issue_client(dir, client, certs::DAYS)?;
+    }
+    if dir.join(ACCESS_FILE).exists() {
+        return Ok(());
+    }
+    let token = certs::draw_token("reports");
+    certs::write(&dir.join("reports/token"), &format!("{token}\n"), 0o600)?;
+    certs::write(&dir.join(ACCESS_FILE), &format!("{RIGHTS}{}\n", certs::token_line(&token)), 0o600)
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {
+    if let Some(dir) = args.certs() {
+        secure(&dir, args.nodes)?;
+    }
     let logging = Logging::start(LogFormat::Auto, &args.log);
     actix_rt::System::new().block_on(serve(args, &logging))
 }
@@ -83,17 +131,28 @@ fn tell(nodes: &[Node], args: &Args) {
         endpoints.len(),
         args.data.display()
     );
+    let scheme = if args.tls.is_some() { "https" } else { "http" };
     for (number, (endpoint, node)) in endpoints.iter().zip(nodes).enumerate() {
-        let page = node.admin_address().map(|page| format!("  http://{page}/")).unwrap_or_default();
+        let page =
+            node.admin_address().map(|page| format!("  {scheme}://{page}/")).unwrap_or_default();
         eprintln!("  node {}  {endpoint}{page}", number + 1);
     }
     eprintln!("\ntry, in another terminal:\n");
     eprintln!("  export LOGLOG_ENDPOINTS={list}");
+    let certs = args.certs().map(|dir| std::path::absolute(&dir).unwrap_or(dir));
+    if let Some(dir) = &certs {
+        eprintln!("  export LOGLOG_TLS={}/admin", dir.display());
+    }
     eprintln!("  echo hello | loglog append");
     eprintln!("  loglog tail -f");
     eprintln!("  loglog status");
     eprintln!("  loglog members list");
     eprintln!("  loglog top");
+    if let Some(dir) = certs.as_deref().map(Path::display) {
+        eprintln!("  loglog --tls {dir}/orders tail    # refused: it may only append");
+        eprintln!("\nrights: {dir}/{ACCESS_FILE}");
+        eprintln!("a token for the pages: {dir}/reports/token");
+    }
     eprintln!();
 }
 
@@ -134,5 +193,9 @@ fn configured(args: &Args, at: u16) -> Outcome<Effective> {
     let mut effective = sources.load().map_err(|error| Stop::failed(error.to_string()))?;
     // A path need not be valid text.
     effective.config.settings.data.dir = args.data.join((at + 1).to_string());
+    if let Some(dir) = args.certs() {
+        effective.config.settings.tls.dir = Some(dir.join(format!("node-{}", at + 1)));
+        effective.config.settings.access.file = Some(dir.join(ACCESS_FILE));
+    }
     Ok(effective)
 }

@@ -261,6 +261,11 @@ fn for_people(status: &Status) -> String {
         rows.retain(|(name, _)| *name != "peers");
     }
     let trouble: String = sentences([status].into_iter()).map(|it| it + "\n\n").collect();
+    // Only a client that may manage is told of the directory and the actors.
+    if status.actors.is_empty() {
+        rows.retain(|(name, _)| *name != "data");
+        return format!("{trouble}{}", facts(&rows));
+    }
     format!("{trouble}{}\n{}", facts(&rows), actors(&status.actors))
 }
 

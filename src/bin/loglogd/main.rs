@@ -4,13 +4,15 @@ mod notify;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::convert::Infallible;
+use std::error::Error;
 use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::Parser;
 use loglog::config::{DaemonArgs, Effective};
 use loglog::logging::{self, Logging};
-use loglog_actors::{Health, Node, NodeOptions};
+use loglog_actors::settings::NodeSettings;
+use loglog_actors::{Health, Node, NodeError, NodeOptions};
 use slog::{Logger, error, info, warn};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -57,10 +59,13 @@ fn main() -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(reason) => {
-            error!(log, "loglogd ends"; "error" => &reason);
+            error!(log, "loglogd ends"; "error" => %reason);
             drop(logging);
             complain(&reason);
-            ExitCode::FAILURE
+            match reason.downcast_ref() {
+                Some(NodeError::Access(_)) => ExitCode::from(EXIT_USAGE),
+                _ => ExitCode::FAILURE,
+            }
         }
     }
 }
@@ -94,7 +99,11 @@ fn complain(reason: &dyn std::fmt::Display) {
     logging::for_a_while(move || drop(writeln!(std::io::stderr(), "{line}")));
 }
 
-async fn run(args: &DaemonArgs, effective: &Effective, logging: &Logging) -> Result<(), String> {
+async fn run(
+    args: &DaemonArgs,
+    effective: &Effective,
+    logging: &Logging,
+) -> Result<(), Box<dyn Error>> {
     let log = logging.logger();
     // Done first, since a signal during recovery must not kill the process.
     let deaf = |error| format!("cannot listen to signals: {error}");
@@ -102,10 +111,15 @@ async fn run(args: &DaemonArgs, effective: &Effective, logging: &Logging) -> Res
     let hangups = signal(SignalKind::hangup()).map_err(deaf)?;
     let _too_large = survive_file_size_limit().map_err(deaf)?;
     let health = watch::Sender::new(Health::default());
-    let options = NodeOptions { health: Some(health.clone()), ..effective.options(Some(logging)) };
+    let reloads = watch::Sender::new(effective.config.settings.clone());
+    let options = NodeOptions {
+        health: Some(health.clone()),
+        reloads: Some(reloads.subscribe()),
+        ..effective.options(Some(logging))
+    };
     tokio::select! {
-        ended = serve(options, effective, log, stop) => ended,
-        never = reload_levels(args, logging, hangups) => match never {},
+        ended = serve(options, effective, log, stop) => Ok(ended?),
+        never = reload(args, logging, hangups, reloads) => match never {},
         never = notify::tell(health.subscribe()) => match never {},
     }
 }
@@ -115,12 +129,10 @@ async fn serve(
     effective: &Effective,
     log: &Logger,
     stop: impl Future<Output = ()>,
-) -> Result<(), String> {
+) -> Result<(), NodeError> {
     tokio::pin!(stop);
     let node = tokio::select! {
-        node = Node::start(options, log.clone()) => {
-            node.map_err(|error| error.to_string())?
-        }
+        node = Node::start(options, log.clone()) => node?,
         // Nothing is served yet, so nothing is in flight.
         () = &mut stop => return Ok(()),
     };
@@ -157,7 +169,7 @@ async fn serve(
             "members" => members
         ),
     }
-    node.serve(stop).await.map_err(|error| error.to_string())
+    node.serve(stop).await
 }
 
 /// Raises the limit of file descriptors as far as the system allows: connections and segments need
@@ -190,8 +202,13 @@ fn survive_file_size_limit() -> std::io::Result<Signal> {
     signal(SignalKind::from_raw(rustix::process::Signal::XFSZ.as_raw()))
 }
 
-/// Reads the log level again at each SIGHUP.
-async fn reload_levels(args: &DaemonArgs, logging: &Logging, mut hangups: Signal) -> Infallible {
+/// Reads the log level, `access.open`, certificates and rights again at each SIGHUP.
+async fn reload(
+    args: &DaemonArgs,
+    logging: &Logging,
+    mut hangups: Signal,
+    node: watch::Sender<NodeSettings>,
+) -> Infallible {
     let log = logging.logger();
     loop {
         hangups.recv().await;
@@ -200,9 +217,10 @@ async fn reload_levels(args: &DaemonArgs, logging: &Logging, mut hangups: Signal
                 let level = effective.config.log.level;
                 info!(log, "log level reloaded"; "log.level" => %level);
                 logging.level().set(level);
+                node.send_replace(effective.config.settings);
             }
             Err(error) => {
-                warn!(log, "the configuration cannot be read, the log level stays";
+                warn!(log, "the configuration cannot be read, nothing is reloaded";
                     "error" => %error)
             }
         }

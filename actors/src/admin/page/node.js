@@ -17,24 +17,33 @@ const PATHS = {
   ready: "health/ready",
 };
 
+/** Kept in memory only. A cookie would also go with requests that other sites cause. */
+let token = null;
+/** What this token may not see. It is asked once, since each refusal is in the audit log. */
+const forbidden = new Map();
+
 /** GET. What the node refuses comes as {error}; no answer at all is an exception. */
 export async function get(path) {
+  if (forbidden.has(path)) return forbidden.get(path);
   const response = await fetch(path, {
+    headers: token ? { Authorization: `Bearer ${token}` } : {},
     cache: "no-store",
     signal: AbortSignal.timeout(PATIENCE_MS),
   });
   const answer = await response.json();
   // Not being ready is an answer, too.
-  return response.ok || "ready" in answer
-    ? answer
-    : { error: answer.error ?? `status ${response.status}` };
+  if (response.ok || "ready" in answer) return answer;
+  const refusal = { error: answer.error ?? `status ${response.status}`, status: response.status };
+  if (response.status === 403) forbidden.set(path, refusal);
+  return refusal;
 }
 
 /**
  * Asks again and again. `heard` gets each round's answers; `lost` is told since when the node has
- * not answered, with each round in which it does not.
+ * not answered, with each round in which it does not. `askToken` gets the node's reason for wanting
+ * a token, and promises one.
  */
-export function watch({ heard, lost }) {
+export function watch({ heard, lost, askToken }) {
   let since = null;
   let timer = null;
   let busy = false;
@@ -51,6 +60,12 @@ export function watch({ heard, lost }) {
     } catch {
       // A page that is hidden meanwhile, or a machine that slept, lost nothing.
       if (!document.hidden) since ??= began;
+    }
+    if (answers?.actors.status === 401) {
+      token = await askToken(answers.actors.error);
+      forbidden.clear();
+      busy = false;
+      return round();
     }
     busy = false;
     timer = setTimeout(round, Math.max(100, INTERVAL_MS - (Date.now() - began)));

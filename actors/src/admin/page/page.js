@@ -22,7 +22,22 @@ let restarts = new Map();
 let name = "LogLog";
 
 onChoose(drawer.show);
-watch({ heard, lost });
+watch({ heard, lost, askToken });
+
+async function askToken(why) {
+  const form = byId("sign-in");
+  const isFirstTry = why.startsWith("say who");
+  verdict(isFirstTry ? "sign in: `loglog certs token` makes a token" : why, "warning");
+  byId("banner").hidden = true;
+  mark(document.body, "class", "unknown");
+  form.token.focus();
+  await new Promise((resolve) => {
+    form.onsubmit = (event) => resolve(event.preventDefault());
+  });
+  const token = form.token.value.trim();
+  form.reset();
+  return token;
+}
 
 function heard(answers) {
   if (!byId("banner").hidden) say(byId("news"), "The node answers again.");

@@ -29,6 +29,8 @@
 //!   program's memory, or somebody who read the id in the log. The same follows, since each attempt
 //!   names its predecessor with the CRC of its payload, so nothing of ours was written after the
 //!   foreign entry.
+//! - **Forbidden** for a writer id that lacks the connection's prefix means that the client has
+//!   another name by now (S42). It counts as UnknownWriter.
 //! - **An impossible OutOfOrder** names a sequence before one that was known to be in the log
 //!   before this attempt was sent. The log has lost entries, as after a restore from a backup. It
 //!   counts as UnknownWriter.
@@ -87,6 +89,8 @@ impl<T> State<T> {
         if let Some(last) = last {
             self.learn_last(sequence, last);
         }
+        let is_foreign = matches!(self.link, Link::Up { limits, .. }
+            if !self.identity.writer.has_prefix(limits.writer_prefix));
         if let Some(at) = found {
             let waiting = &mut self.queue[at];
             waiting.stage = Stage::Refused;
@@ -98,6 +102,10 @@ impl<T> State<T> {
                 }
                 Code::Conflict => Some(waiting.conflict(&refusal, self.identity.writer)),
                 Code::UnknownWriter | Code::SequenceTaken => {
+                    waiting.forgotten = true;
+                    None
+                }
+                Code::Forbidden if is_foreign => {
                     waiting.forgotten = true;
                     None
                 }

@@ -355,6 +355,9 @@ impl<T> State<T> {
                 return;
             }
         };
+        if !self.identity.exposed {
+            self.identity.writer = self.identity.writer.with_prefix(limits.writer_prefix);
+        }
         let appends_max = self.options.entries_max.min(limits.appends_max).max(1);
         let window_end = front.sequence.get().saturating_add(appends_max as u64);
         while let Some(waiting) = self.queue.get_mut(self.sent) {

@@ -26,6 +26,15 @@ pub(crate) struct Attempt {
 pub(crate) struct LinkLimits {
     pub(crate) appends_max: usize,
     pub(crate) bytes_max: usize,
+    /// The top 16 bits of the writer ids that it takes from this client.
+    pub(crate) writer_prefix: Option<u16>,
+}
+
+#[cfg(test)]
+impl LinkLimits {
+    pub(crate) const fn of(appends_max: usize, bytes_max: usize) -> Self {
+        Self { appends_max, bytes_max, writer_prefix: None }
+    }
 }
 
 /// What a failed append means for those behind it.

@@ -9,8 +9,10 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use loglog_proto::Offset;
+use loglog_proto::certificates::CLIENT_PROTOCOL;
 
 use super::wire::{self, Head};
+use crate::connect::{Stream, protect};
 
 /// As large as in [`super::sendfile`].
 pub(super) const BUFFER: usize = 256 << 10;
@@ -46,7 +48,7 @@ pub(super) fn read_all(plan: &Plan) -> io::Result<u64> {
 }
 
 struct Connection {
-    socket: TcpStream,
+    socket: Box<dyn Stream>,
     buffer: Box<[u8]>,
     /// The part of the buffer that was received and not yet handled.
     have: Range<usize>,
@@ -57,6 +59,7 @@ impl Connection {
         let socket = TcpStream::connect(&plan.address)?;
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(PATIENCE))?;
+        let socket = protect(socket, CLIENT_PROTOCOL)?;
         let mut connection = Self { socket, buffer: vec![0; BUFFER].into(), have: 0..0 };
         connection.socket.write_all(&wire::hello())?;
         match connection.next()? {

@@ -1,0 +1,146 @@
+//! Finds out who a client is, and what it may do now.
+
+use loglog_platform::Socket;
+use loglog_proto::certificates::{Token, is_of_a_node, member_of};
+use loglog_proto::error::{Code, Refusal};
+
+use super::Access;
+use super::rights::{Words, hash};
+use super::who::{Caller, Who};
+
+/// The longest token, in bytes. Ours have under 100.
+const TOKEN_BYTES_MAX: usize = 1024;
+
+impl Access {
+    /// Who is behind a socket, as far as that tells.
+    pub(crate) fn behind(&self, socket: &Socket) -> Who {
+        if let Some(user) = socket.user() {
+            return Who::User(user);
+        }
+        if let Some(certificate) = socket.certificate() {
+            let member = self.cluster.get().and_then(|it| member_of(&certificate.names, *it));
+            let client = || Who::Certificate(certificate.names[0].as_str().into());
+            return member.map_or_else(client, Who::Node);
+        }
+        match socket.is_encrypted() {
+            false if self.is_open() || self.tls.is_some() => Who::Plain,
+            false if self.rights.is_none() => Who::Anyone,
+            _ => Who::Unknown,
+        }
+    }
+
+    /// Who a caller is that also shows `token`.
+    ///
+    /// # Errors
+    /// It is not known. That is in the audit log.
+    pub(crate) fn identify(&self, caller: &Caller, token: Option<&Token>) -> Result<Who, Refusal> {
+        let known = self.with_token(&caller.who, token).and_then(|who| match self.words(&who) {
+            Some(_) => Ok(who),
+            None => Err(Refusal::new(Code::Unknown, why_unknown(&who))),
+        });
+        known.inspect_err(|refusal| self.audit.refused(caller, "to connect", &refusal.message))
+    }
+
+    fn with_token(&self, who: &Who, token: Option<&Token>) -> Result<Who, Refusal> {
+        let Some(token) = token.map(Token::reveal) else { return Ok(who.clone()) };
+        if token.len() > TOKEN_BYTES_MAX {
+            let message = format!("a token has at most {TOKEN_BYTES_MAX} bytes");
+            return Err(Refusal::new(Code::BadRequest, message));
+        }
+        let unknown = |message: &str| Err(Refusal::new(Code::Unknown, message));
+        let hash = hash(token);
+        let rights = self.rights();
+        match (who, rights.as_ref().and_then(|rights| rights.holder(&hash))) {
+            (Who::Anyone | Who::Plain | Who::User(_), _) => Ok(who.clone()),
+            (_, None) => unknown("this name and token are not known here"),
+            (Who::Unknown, Some(holder)) => Ok(Who::Token(holder.into(), hash)),
+            (Who::Certificate(name) | Who::Token(name, _), Some(holder)) if **name == *holder => {
+                Ok(who.clone())
+            }
+            (_, Some(_)) => unknown("certificate and token name two different clients"),
+        }
+    }
+
+    /// The name to which a client's writers and its share of the node belong, if it has one.
+    pub(crate) fn name(&self, who: &Who) -> Option<String> {
+        match who {
+            Who::Anyone | Who::Plain | Who::Unknown => None,
+            Who::User(_) if self.rights.is_none() => None,
+            who => Some(who.to_string()),
+        }
+    }
+
+    /// What a client may do now. `None` if it is not known, or not any more.
+    pub(crate) fn words(&self, who: &Who) -> Option<Words> {
+        let is_owner = |user| user == 0 || user == rustix::process::getuid().as_raw();
+        match (who, self.rights()) {
+            (Who::Anyone, _) => Some(Words::ALL),
+            (Who::Plain, _) => self.is_open().then_some(Words::ALL),
+            (Who::Node(node), _) => self.is_member(*node).then_some(Words::ALL),
+            (Who::User(user), Some(rights)) if !is_owner(*user) => {
+                Some(rights.of(&who.to_string()).unwrap_or(Words::NONE))
+            }
+            (Who::User(_), _) => Some(Words::ALL),
+            (Who::Certificate(name), Some(rights)) => rights.of(name),
+            // Staging and production may share an authority.
+            (Who::Certificate(name), None) => (!is_of_a_node(name)).then_some(Words::ALL),
+            // The name may have another token by now.
+            (Who::Token(name, hash), Some(rights)) if rights.has_token(name, hash) => {
+                rights.of(name)
+            }
+            (Who::Token(..) | Who::Unknown, _) => None,
+        }
+    }
+
+    /// Whether writers and cursors belong to clients.
+    pub(crate) const fn has_owners(&self) -> bool {
+        self.rights.is_some()
+    }
+
+    /// Whether a client without the word `manage` may use the writer or cursor `name` (S42).
+    pub(crate) fn owns(&self, who: &Who, name: &str) -> bool {
+        self.rights().is_some_and(|rights| rights.owns(&who.to_string(), name))
+    }
+}
+
+/// Why a client has no words at all.
+pub(crate) fn why_unknown(who: &Who) -> String {
+    match who {
+        Who::Unknown => "say who you are: a certificate (--tls) or a token".to_owned(),
+        Who::Plain => "this port speaks TLS only: give the client its certificate (--tls)".into(),
+        Who::Node(_) => format!("'{who}' is no member of this cluster"),
+        Who::Certificate(name) if is_of_a_node(name) => {
+            format!("'{who}' is no member of this cluster")
+        }
+        Who::Token(..) => format!("the token of '{who}' is not in the node's access file"),
+        _ => format!("'{who}' is not in the node's access file"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use loglog_platform::Watched;
+    use loglog_proto::NodeId;
+
+    use super::super::rights::{Rights, Word};
+    use super::*;
+
+    #[test]
+    fn a_removed_node_and_a_replaced_token_have_no_rights_left() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let digits: String = hash("new").iter().map(|byte| format!("{byte:02x}")).collect();
+        let text = format!("[reports]\nmay = [\"read\"]\ntoken = \"sha256:{digits}\"\n");
+        fs::write(file.path(), text).unwrap();
+        let rights = Watched::open(file.path(), &[], Rights::read).unwrap();
+        let access = Access { rights: Some(rights), ..Access::unprotected() };
+        let [here, gone] = [1, 2].map(|node| Who::Node(NodeId::new(node).unwrap()));
+        access.follow(vec![NodeId::new(1).unwrap()]);
+        assert_eq!((access.words(&here), access.words(&gone)), (Some(Words::ALL), None));
+        let [new, old] = ["new", "old"].map(|token| Who::Token("reports".into(), hash(token)));
+        let words = access.words(&new).unwrap();
+        assert!(words.has(Word::Read) && !words.has(Word::Append));
+        assert_eq!(access.words(&old), None);
+    }
+}

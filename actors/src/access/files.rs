@@ -1,0 +1,120 @@
+//! Keeps certificates and rights up to date while the node runs, and says when they need attention.
+
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use std::sync::{PoisonError, Weak};
+use std::time::SystemTime;
+
+use loglog_platform::tls::{Credentials, CredentialsDir};
+use loglog_platform::{FileError, LOOK_INTERVAL};
+use loglog_proto::certificates::{NODE_NAME, check_owner, member_name, member_of};
+use loglog_proto::response::Severity;
+use slog::{error, info};
+use tokio::sync::watch::Receiver;
+use tokio::time::sleep;
+
+use super::Access;
+use crate::settings::NodeSettings;
+
+const DAY_SECONDS: u64 = 86_400;
+/// The node warns so many days before its certificate ends: longer than an operator's holiday.
+const WARNING_DAYS: u64 = 30;
+
+pub(super) fn open_tls(dir: &Path) -> Result<CredentialsDir, FileError> {
+    let opened = CredentialsDir::open(dir)?;
+    check(&opened.current(), None).map_err(|why| FileError::new(dir, why))?;
+    Ok(opened)
+}
+
+/// Checks that others would accept a node with these credentials, and as `member` if one is given.
+fn check(credentials: &Credentials, member: Option<&str>) -> Result<(), String> {
+    credentials.check_own().map_err(|error| error.to_string())?;
+    let names = credentials.certificate().map_or(&[][..], |says| &says.names);
+    match [NODE_NAME].into_iter().chain(member).find(|name| !names.iter().any(|it| it == name)) {
+        Some(name) => Err(format!(
+            "this node's certificate needs the name {name}: `loglog certs node` makes one"
+        )),
+        None => check_owner(names),
+    }
+}
+
+/// Reads files that have changed, and all of them at each of the `reloads`, until the node ends.
+pub(super) async fn watch(access: Weak<Access>, mut reloads: Option<Receiver<NodeSettings>>) {
+    loop {
+        let reload = async {
+            let reloads = reloads.as_mut()?;
+            reloads.changed().await.ok()?;
+            Some(reloads.borrow().access.open)
+        };
+        let stays_open = tokio::select! {
+            Some(stays_open) = reload => Some(stays_open),
+            () = sleep(LOOK_INTERVAL) => None,
+        };
+        let Some(access) = access.upgrade() else { return };
+        if stays_open == Some(false) {
+            access.close();
+        }
+        access.reload(stays_open.is_some());
+        access.audit.count_left_out();
+    }
+}
+
+impl Access {
+    /// Ends `access.open`. Only a restart opens a node again.
+    fn close(&self) {
+        if self.tls.is_some() && self.is_open.swap(false, Ordering::Relaxed) {
+            info!(self.log, "access.open is off: connections without TLS are closed");
+            self.changes.send_replace(());
+        }
+    }
+
+    fn reload(&self, is_forced: bool) {
+        let tls = self.tls.as_ref().filter(|tls| is_forced || tls.has_changed()).map(|tls| {
+            tls.reload(|new| check(new, self.member_name().as_deref()))?;
+            info!(self.log, "read the certificates again");
+            Ok(())
+        });
+        let rights =
+            self.rights.as_ref().filter(|it| is_forced || it.has_changed()).map(|rights| {
+                rights.reload(|_| Ok(()))?;
+                info!(self.log, "read the access file again");
+                self.changes.send_replace(());
+                Ok(())
+            });
+        let error: Option<FileError> = tls.into_iter().chain(rights).find_map(Result::err);
+        let error = error.map(|error| format!("new files cannot be used, old ones stay: {error}"));
+        let mut last = self.file_error.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(why) = error.as_ref().filter(|why| last.as_ref() != Some(why)) {
+            error!(self.log, "{why}");
+        }
+        *last = error;
+    }
+
+    /// The name by which the other nodes know this one.
+    fn member_name(&self) -> Option<String> {
+        let cluster = *self.cluster.get()?;
+        Some(member_name(member_of(&self.own_certificate()?.names, cluster)?, cluster))
+    }
+
+    /// Why the files need attention, if they do.
+    pub(crate) fn trouble(&self) -> Option<(Severity, String)> {
+        let error = self.file_error.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        if let Some(error) = error {
+            return Some((Severity::Error, error));
+        }
+        let left = self.certificate_ends()?.duration_since(SystemTime::now());
+        let (severity, what) = match left.map(|left| left.as_secs().div_ceil(DAY_SECONDS)) {
+            Err(_) => (Severity::Error, "has ended, and nobody can connect any more".to_owned()),
+            Ok(..=1) => (Severity::Warning, "ends within a day".to_owned()),
+            Ok(days @ ..=WARNING_DAYS) => (Severity::Warning, format!("ends within {days} days")),
+            Ok(_) => return None,
+        };
+        let advice = "issue a new one (`loglog certs node`)";
+        Some((severity, format!("the node's certificate {what}: {advice}")))
+    }
+
+    /// When the node's own certificate ends.
+    pub(crate) fn certificate_ends(&self) -> Option<SystemTime> {
+        self.own_certificate().map(|says| says.not_after)
+    }
+}

@@ -1,0 +1,73 @@
+//! Reads a node's certificates and rights, and refuses settings that let strangers in.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use loglog_platform::Watched;
+use slog::{Logger, warn};
+use tokio::sync::watch;
+
+use super::audit::Audit;
+use super::rights::Rights;
+use super::{Access, AccessError, door, files};
+use crate::settings::NodeSettings;
+
+impl Access {
+    /// `reloads` is [`NodeOptions::reloads`](crate::NodeOptions::reloads).
+    ///
+    /// # Errors
+    /// The files cannot be used, or a port would be open to everybody.
+    pub(crate) fn new(
+        settings: &NodeSettings,
+        reloads: Option<watch::Receiver<NodeSettings>>,
+        log: &Logger,
+    ) -> Result<Arc<Self>, AccessError> {
+        let is_open = settings.access.open;
+        if is_open {
+            warn!(log, "access.open: connections without TLS are taken, and may do everything");
+        } else if settings.tls.dir.is_none() {
+            check_listens_here(settings)?;
+        }
+        let tls = settings.tls.dir.as_deref().map(files::open_tls).transpose();
+        let tls = tls.map_err(|error| AccessError(error.to_string()))?;
+        let rights = settings.access.file.as_ref().map(|it| Watched::open(it, &[], Rights::read));
+        let rights = rights.transpose().map_err(|error| AccessError(error.to_string()))?;
+        let door = (tls.is_some() || rights.is_some()).then(door::start).transpose();
+        let door = door.map_err(|error| AccessError(format!("no thread for access: {error}")))?;
+        let access = Arc::new(Self {
+            audit: Audit::new(log),
+            tls,
+            rights,
+            door,
+            is_open: is_open.into(),
+            log: log.clone(),
+            ..Self::unprotected()
+        });
+        access.follow(vec![settings.node.id]);
+        if let Some(door) = &access.door {
+            door.handle().spawn(files::watch(Arc::downgrade(&access), reloads));
+        }
+        Ok(access)
+    }
+}
+
+/// Refuses ports that others could reach, and where nobody would be asked who it is.
+fn check_listens_here(settings: &NodeSettings) -> Result<(), AccessError> {
+    let ports = [
+        ("listen.client", settings.listen.client),
+        ("listen.peer", settings.listen.peer),
+        ("listen.admin", settings.listen.admin),
+    ];
+    let is_reached = |address: SocketAddr| !address.ip().to_canonical().is_loopback();
+    let open: Vec<&str> =
+        ports.iter().filter(|(_, at)| at.is_some_and(is_reached)).map(|(key, _)| *key).collect();
+    if open.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "other machines could reach {} and nobody would be asked who it is: set tls.dir (`loglog \
+         certs new`), or access.open = true if this network is yours alone",
+        open.join(" and ")
+    );
+    Err(AccessError(message))
+}

@@ -1,0 +1,127 @@
+//! Hands each request of a connection to whatever answers it.
+
+use std::sync::Arc;
+
+use loglog_proto::RequestId;
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::request::{Request, RequestBody};
+use loglog_proto::response::ResponseBody;
+use slog::info;
+
+use super::admission::Batch;
+use super::{Connection, services};
+use crate::access::Word;
+use crate::log::upload_buffer::{Offer, Uploads};
+use crate::messages::AskEnd;
+use crate::runtime::context::Ctx;
+use crate::ticket::{Route, Ticket};
+
+impl Connection {
+    pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
+        let Batch { requests, refused, last, held, .. } = batch;
+        self.place.heard();
+        for (id, refusal) in refused {
+            self.refuse(id, refusal);
+        }
+        let route =
+            Route::new(self.client, Arc::new(ctx.this()), held, Arc::clone(&self.services.state));
+        // Nearly always all of one kind.
+        let (mut appends, mut uploads) = (Vec::new(), Vec::new());
+        match requests.last() {
+            Some(Request { body: RequestBody::Append(_), .. }) => {
+                appends.reserve_exact(requests.len())
+            }
+            Some(Request { body: RequestBody::Upload(_), .. }) => {
+                uploads.reserve_exact(requests.len())
+            }
+            _ => {}
+        }
+        let access = Arc::clone(&self.services.state.access);
+        let mut words = access.words(&self.caller.who);
+        for Request { id, body } in requests {
+            if self.is_greeted
+                && let Err(refusal) = self.permit(words, &body)
+            {
+                self.refuse(id, refusal);
+                continue;
+            }
+            match body {
+                RequestBody::Hello { versions, cluster, credentials } => {
+                    match self.greet(versions, cluster, credentials.as_ref()) {
+                        Ok(welcome) => self.reply(id, ResponseBody::Welcome(Box::new(welcome))),
+                        Err(refusal) => self.refuse(id, refusal),
+                    }
+                    words = access.words(&self.caller.who);
+                }
+                _ if !self.is_greeted => {
+                    let message = "a connection begins with a hello";
+                    self.refuse(id, Refusal::new(Code::BadRequest, message));
+                }
+                RequestBody::Append(append) => {
+                    self.in_flight += 1;
+                    appends.push((Ticket::new(&route, id), append));
+                }
+                RequestBody::Upload(upload) => {
+                    self.in_flight += 1;
+                    uploads.push((Ticket::new(&route, id), upload));
+                }
+                RequestBody::Read(read) => self.open_read(id, read),
+                RequestBody::End { linearizable: true } => {
+                    self.in_flight += 1;
+                    let ticket = Ticket::new(&route, id);
+                    match self.services.consensus.get() {
+                        // A question lost in a dying actor's mailbox is answered by its ticket.
+                        Some(consensus) => {
+                            let _ = consensus.tell(AskEnd(ticket));
+                        }
+                        None => {
+                            ticket.answer(loglog_core::Answer::Refused(services::unavailable()))
+                        }
+                    }
+                }
+                RequestBody::End { linearizable: false } => {
+                    let view = &self.services.state.view;
+                    let (start, end) = (view.start(), view.committed());
+                    self.reply(id, ResponseBody::End { start, end, term: None });
+                }
+                RequestBody::Status => {
+                    let mut status = self.services.status();
+                    if !words.is_some_and(|words| words.has(Word::Manage)) {
+                        status.data_dir.clear();
+                        status.actors.clear();
+                    }
+                    self.reply(id, ResponseBody::Status(Box::new(status)));
+                }
+                RequestBody::Fault { actor, how } => self.inject(id, &actor, &how, ctx),
+                RequestBody::Manage(manage) => {
+                    self.in_flight += 1;
+                    self.manage(Ticket::new(&route, id), *manage, ctx);
+                }
+                RequestBody::Check { offset } => {
+                    self.in_flight += 1;
+                    self.check(id, offset, ctx);
+                }
+            }
+        }
+        if !uploads.is_empty() {
+            // Uploads that the buffer cannot take are answered by their tickets.
+            let _ = self.services.uploads.tell(Uploads { client: self.client, uploads });
+        }
+        if !appends.is_empty() {
+            // Appends that the buffer cannot take are answered by their tickets.
+            let _ = self.services.uploads.tell(Offer { client: self.client, appends });
+        }
+        if let Some(refusal) = last {
+            if let Some(left_out) = self.services.refusals.may_log(&refusal.message) {
+                info!(ctx.log(), "closing a connection";
+                    "why" => %refusal, "left_out_before" => left_out);
+            }
+            self.refuse(RequestId::new(0), refusal);
+            self.is_draining = true;
+        }
+        // A client that is not known, or not any more, gets no second try on this connection.
+        self.is_draining |= words.is_none();
+        self.set_alarm(ctx);
+        self.go_on(ctx);
+    }
+}

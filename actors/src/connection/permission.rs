@@ -1,0 +1,135 @@
+//! Checks each request against the client's rights, and ends a connection that has lost them.
+
+use std::time::Duration;
+
+use actix::{ActorContext, AsyncContext, Handler, Message};
+use loglog_proto::WriterId;
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::manage::{Change, NameChange};
+use loglog_proto::request::RequestBody;
+use loglog_proto::response::{Response, ResponseBody};
+
+use super::Connection;
+use crate::access::{Word, Words, why_unknown};
+use crate::runtime::context::Ctx;
+
+/// How long a connection lives on without rights: enough to get its answers, and to be told why.
+const LAST_ANSWERS_WAIT: Duration = Duration::from_secs(3);
+
+/// The client may have lost a right.
+#[derive(Debug, Message)]
+#[rtype(result = "()")]
+pub struct RightsChanged;
+
+impl Connection {
+    /// Checks that a client with these `words` may ask for this.
+    ///
+    /// # Errors
+    /// Why not. That is in the audit log.
+    pub(super) fn permit(&self, words: Option<Words>, body: &RequestBody) -> Result<(), Refusal> {
+        let who = &self.caller.who;
+        let checked = match words {
+            None => Err(Refusal::new(Code::Forbidden, why_unknown(who))),
+            Some(words) if words.has(Word::Manage) => words.check(who, body),
+            Some(words) => words.check(who, body).and_then(|()| self.check_owner(body)),
+        };
+        let audit = &self.services.state.access.audit;
+        checked.inspect_err(|Refusal { message, .. }| match body {
+            RequestBody::Manage(manage) => audit.refused(&self.caller, manage, message),
+            _ => audit.refused(&self.caller, "a request", message),
+        })
+    }
+
+    /// Keeps a client to its own writers and cursors (S42).
+    fn check_owner(&self, body: &RequestBody) -> Result<(), Refusal> {
+        match body {
+            RequestBody::Append(append) => self.check_writer(append.writer),
+            RequestBody::Upload(upload) => self.check_writer(upload.writer),
+            RequestBody::Manage(manage) if let Change::Name(change) = &manage.what => {
+                self.check_name(change.name())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_writer(&self, writer: WriterId) -> Result<(), Refusal> {
+        if writer.has_prefix(self.writer_prefix) {
+            return Ok(());
+        }
+        if let Some(name) = self.named_writers.get(&writer) {
+            return self.check_name(name);
+        }
+        let message = format!(
+            "writer {writer} does not belong to '{}': begin ids with the welcome's writer_prefix",
+            self.caller.who
+        );
+        Err(Refusal::new(Code::Forbidden, message))
+    }
+
+    fn check_name(&self, name: &str) -> Result<(), Refusal> {
+        let who = &self.caller.who;
+        if self.services.state.access.owns(who, name) {
+            return Ok(());
+        }
+        let message = format!(
+            "the name '{name:.128}' does not belong to '{who}': use the name '{who}', or list \
+             this one under `names` in the access file"
+        );
+        Err(Refusal::new(Code::Forbidden, message))
+    }
+
+    /// Gives a new named writer an id of this client, so that it cannot name another's writer.
+    pub(super) fn keep_to_own_writers(&self, change: &mut Change) {
+        if let Change::Name(NameChange::Writer { id, .. }) = change {
+            *id = id.with_prefix(self.writer_prefix);
+        }
+    }
+
+    /// Counts acknowledged appends, and notes a named writer of this client that has a foreign id:
+    /// another client made it, or it is older than the access file.
+    pub(super) fn note(&mut self, replies: &[Response]) {
+        if self.writer_prefix.is_none() {
+            return;
+        }
+        for reply in replies {
+            match &reply.body {
+                ResponseBody::Appended(_) => self.usage.entries_appended += 1,
+                ResponseBody::Managed(managed) => {
+                    if let [named] = &managed.names[..]
+                        && let Some(writer) = named.writer
+                        && !writer.has_prefix(self.writer_prefix)
+                        && self.check_name(&named.name).is_ok()
+                    {
+                        self.named_writers.insert(writer, named.name.clone());
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Ends the connection also if the client takes no answers.
+    pub(super) fn close_soon(&self, ctx: &mut Ctx<Self>) {
+        ctx.run_later(LAST_ANSWERS_WAIT, |_, ctx| ctx.stop());
+    }
+}
+
+impl Handler<RightsChanged> for Connection {
+    type Result = ();
+
+    fn handle(&mut self, _changed: RightsChanged, ctx: &mut Self::Context) {
+        if !self.is_greeted {
+            return;
+        }
+        let words = self.services.state.access.words(&self.caller.who);
+        let may_read = words.unwrap_or(Words::NONE).check_word(&self.caller.who, Word::Read);
+        let Err(refusal) = may_read else { return };
+        for id in self.reads.close_waiting() {
+            self.refuse(id, refusal.clone());
+        }
+        if words.is_none() || self.reads.len() > 0 {
+            self.close_soon(ctx);
+        }
+        self.go_on(ctx);
+    }
+}

@@ -1,0 +1,112 @@
+//! Clients that say by a token who they are.
+
+use std::time::Instant;
+
+use loglog_client::{Client, Code, Error};
+use loglog_integration_tests::RawClient;
+use loglog_proto::certificates::CLIENT_PROTOCOL;
+use loglog_proto::response::ResponseBody;
+use rand::seq::SliceRandom as _;
+
+use super::kit::*;
+
+#[test]
+fn n04_a_client_without_certificate_and_token_is_asked_who_it_is() {
+    let certs = Certs::new();
+    for options in [certs.daemon(), certs.daemon_with(&certs.usual_rights())] {
+        let node = options.start();
+        let refused = refusal(knock(node.address(), &certs.path("nobody"), None).unwrap());
+        assert_eq!(refused.code, Code::Unknown);
+        assert_eq!(refused.message, "say who you are: a certificate (--tls) or a token");
+        audited(&node, "say who you are");
+    }
+}
+
+#[test]
+fn n05_an_unknown_name_and_a_wrong_token_get_the_same_words_in_the_same_time() {
+    let (certs, dir) = (Certs::new(), tempfile::tempdir().unwrap());
+    // Without TLS no handshake hides a difference.
+    let file = format!("access.file={}", certs.rights(&certs.usual_rights()));
+    let node = crate::daemon(&dir).set(&file).start();
+    let mut wrong = text(&certs.path("reports.token"));
+    wrong.replace_range(wrong.len() - 1.., "x");
+    let tokens = [wrong.replace("reports", "strange"), wrong];
+    let mut order = [0, 1].repeat(10_000);
+    order.shuffle(&mut rand::rng());
+    let mut times = [Vec::new(), Vec::new()];
+    let began = Instant::now();
+    for which in order {
+        let mut client = RawClient::silent(node.address());
+        let request = hello(Some(&tokens[which]));
+        let asked = Instant::now();
+        let answer = client.ask(request);
+        times[which].push(asked.elapsed().as_secs_f64().ln());
+        assert_eq!(refusal(answer).message, "this name and token are not known here");
+        assert_eq!(client.receive(), None, "one guess for each connection");
+    }
+    // Welch's test, on logarithms: a few stalls would hide any difference otherwise.
+    let [(mean, error), (other_mean, other_error)] = times.map(|times| {
+        let count = times.len() as f64;
+        let mean = times.iter().sum::<f64>() / count;
+        (mean, times.iter().map(|it| (it - mean).powi(2)).sum::<f64>() / (count - 1.0) / count)
+    });
+    let t = (mean - other_mean) / (error + other_error).sqrt();
+    println!("Welch's t: {t:.2}");
+    assert!(t.abs() < 4.5, "{t}");
+    let records = audited(&node, "are not known here").len() as u64;
+    assert!(records <= 10 * (began.elapsed().as_secs() + 1), "{records}");
+    audited(&node, "refused more");
+}
+
+#[test]
+fn n06_a_huge_token_is_refused_and_takes_no_memory() {
+    let certs = Certs::new();
+    let node = certs.daemon_with(&certs.usual_rights()).start();
+    let code = |bytes| {
+        let answer = knock(node.address(), &certs.path("nobody"), Some(&"x".repeat(bytes)));
+        answer.map(|answer| refusal(answer).code).ok()
+    };
+    assert_eq!(code(1025), Some(Code::BadRequest));
+    // No frame before the welcome has over 4 KiB. A client that is still sending may miss the answer.
+    assert_eq!(code(5000), Some(Code::TooLarge));
+    let before = node.resident_bytes();
+    let mut held = Vec::new();
+    for _ in 0..64 {
+        let mut client = silent(node.address(), &certs.path("nobody"), CLIENT_PROTOCOL);
+        let _ = client.send(hello(Some(&"x".repeat(1 << 20))));
+        assert!(client.try_receive().ok().is_none_or(|it| refusal(it.body).code == Code::TooLarge));
+        held.push(client);
+    }
+    assert!(node.resident_bytes() < before + (32 << 20));
+}
+
+#[test]
+fn n07_certificate_and_token_must_name_one_client() {
+    let certs = Certs::new();
+    let node = certs.daemon_with(&certs.usual_rights()).start();
+    let token = text(&certs.path("reports.token"));
+    let refused = refusal(knock(node.address(), &certs.client("orders"), Some(&token)).unwrap());
+    assert_eq!(refused.message, "certificate and token name two different clients");
+    assert_eq!(audited(&node, &refused.message)[0]["who"], "orders");
+    for dir in [certs.client("reports"), certs.path("nobody")] {
+        let Ok(ResponseBody::Welcome(welcome)) = knock(node.address(), &dir, Some(&token)) else {
+            panic!("{dir:?} is not welcome")
+        };
+        assert_eq!(welcome.name.unwrap(), "reports");
+        assert_eq!(welcome.may.unwrap(), ["read"]);
+    }
+}
+
+#[tokio::test]
+async fn n27_a_token_does_not_leave_the_machine_without_tls() {
+    let certs = Certs::new();
+    certs.token("reports");
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    // To the client this is a name, which may mean any machine.
+    let address = format!("127.1:{}", listener.local_addr().unwrap().port());
+    let builder = Client::builder().endpoints(address).token_file(certs.path("reports.token"));
+    let error = builder.unwrap().connect().await.unwrap_err();
+    assert!(matches!(error, Error::Credentials(_)), "{error}");
+    assert!(listener.accept().is_err(), "it has not even connected");
+}
