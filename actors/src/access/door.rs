@@ -1,6 +1,6 @@
 //! The door: accepts connections and finds out who is there, before the node hears of them.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -251,11 +251,8 @@ impl Handshakes {
         if self.0.len() as u64 <= max {
             return;
         }
-        let mut counts = HashMap::new();
-        for handshake in &self.0 {
-            *counts.entry(handshake.from).or_insert(0_usize) += 1;
-        }
-        let most = counts.into_iter().max_by_key(|(_, count)| *count).map(|(from, _)| from);
+        // All handshakes of an address hold its turn.
+        let most = self.0.iter().max_by_key(|it| Arc::strong_count(&it.turn)).map(|it| it.from);
         if let Some(at) = self.0.iter().position(|it| Some(it.from) == most)
             && let Some(oldest) = self.0.remove(at)
         {

@@ -207,8 +207,12 @@ pub(super) fn config(dir: &Path, protocols: &[&[u8]]) -> Arc<ClientConfig> {
     let all = |name| CertificateDer::pem_file_iter(dir.join(name)).unwrap().map(Result::unwrap);
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(all("ca.crt"));
-    #[expect(deprecated, reason = "the build has one provider")]
-    let builder = ClientConfig::builder().with_root_certificates(roots);
+    #[expect(deprecated, reason = "it has no post-quantum key exchange")]
+    let mut provider = rustls::crypto::ring::default_provider();
+    provider.kx_groups.retain(|group| group.name() == rustls::NamedGroup::X25519);
+    let builder = ClientConfig::builder_with_provider(provider.into());
+    let builder =
+        builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
     let mut config = match PrivateKeyDer::from_pem_file(dir.join("tls.key")) {
         Ok(key) => {
             let signer = builder.crypto_provider().key_provider.load_private_key(key).unwrap();

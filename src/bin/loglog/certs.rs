@@ -156,7 +156,7 @@ pub(crate) fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
     let cluster = cluster.or_else(|| ClusterId::new(rand::random())).ok_or_else(|| {
         Stop::failed("the cluster's id cannot be 0: try again, or name one with --cluster")
     })?;
-    let key = KeyPair::generate().map_err(failed)?;
+    let key = new_key()?;
     let mut params = params(&[authority_name(cluster)], CA_DAYS)?;
     params.distinguished_name.push(DnType::CommonName, authority_name(cluster));
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -210,7 +210,7 @@ impl Authority {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;
-        let key = KeyPair::generate().map_err(failed)?;
+        let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
         fs::create_dir_all(dir).map_err(|error| at(dir, &error))?;
         write(&dir.join("ca.crt"), &self.certificate, 0o644)?;
@@ -227,6 +227,11 @@ pub(crate) fn draw_token(name: &str) -> String {
 /// What an access file says of a token.
 pub(crate) fn token_line(token: &str) -> String {
     format!("token = \"sha256:{}\"", hex(&Sha256::digest(token.as_bytes())))
+}
+
+/// A key for P-256. A handshake with the library's default, P-384, takes ten times as long.
+fn new_key() -> Outcome<KeyPair> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(failed)
 }
 
 fn hex(bytes: &[u8]) -> String {
