@@ -105,7 +105,9 @@ pub(crate) struct Offering<'a>(&'a Offers, NodeId);
 impl Offers {
     /// The right to report to this node, if no other report to it is under way.
     pub(crate) fn begin(&self, node: NodeId) -> Option<Offering<'_>> {
-        self.lock().insert(node).then_some(Offering(self, node))
+        let is_free = self.lock().insert(node);
+        // An `Offering` that is made and dropped would end the other report's right.
+        if is_free { Some(Offering(self, node)) } else { None }
     }
 
     fn lock(&self) -> MutexGuard<'_, HashSet<NodeId>> {
@@ -116,5 +118,20 @@ impl Offers {
 impl Drop for Offering<'_> {
     fn drop(&mut self) {
         self.0.lock().remove(&self.1);
+    }
+}
+
+#[cfg(test)]
+mod offer_tests {
+    use super::*;
+
+    #[test]
+    fn a_second_report_to_a_node_is_declined_until_the_first_has_ended() {
+        let (offers, node) = (Offers::default(), NodeId::new(1).unwrap());
+        let first = offers.begin(node).unwrap();
+        assert!(offers.begin(node).is_none());
+        assert!(offers.begin(node).is_none());
+        drop(first);
+        assert!(offers.begin(node).is_some());
     }
 }
