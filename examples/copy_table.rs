@@ -39,7 +39,7 @@ async fn copy(log: &Client, rows: u64) -> Result<u64, Failure> {
         for row in first..=last {
             pack.push(format!("row {row}").as_bytes())?;
         }
-        match writer.append_at(last, pack.finish()).await {
+        match writer.append_range(first..=last, pack.finish()).await {
             Ok(place) => appended += u64::from(place.is_some()),
             // Go on behind the other one.
             Err(AppendAtError::Overtaken { .. }) => {}

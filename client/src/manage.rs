@@ -133,7 +133,7 @@ fn list() -> RequestBody {
     RequestBody::Manage(Box::new(Manage { what: Change::List, dry_run: false }))
 }
 
-fn managed(answer: Answer) -> Result<Managed, Error> {
+pub(crate) fn managed(answer: Answer) -> Result<Managed, Error> {
     match answer {
         Answer { body: ResponseBody::Managed(managed), .. } => Ok(*managed),
         answer => Err(answer.unexpected()),

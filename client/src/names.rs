@@ -11,6 +11,8 @@
 //! # }
 //! ```
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::{Change, Name, NameChange};
@@ -146,9 +148,6 @@ impl NamedWriter {
     /// several clients insert rows, since a row gets its key before others can see it. Take the
     /// position of the commit in the source's own log, or a number that is given under a lock.
     ///
-    /// For speed, put many events into one entry ([`PackBuilder`](crate::PackBuilder)), at the
-    /// position of the last.
-    ///
     /// # Errors
     /// [`AppendAtError`]. In any case it may be called again with the same entry.
     pub async fn append_at(
@@ -156,8 +155,22 @@ impl NamedWriter {
         position: u64,
         payload: impl Into<Bytes>,
     ) -> Result<Option<Appended>, AppendAtError> {
-        if self.last >= Some(position) {
-            return Ok(None);
+        self.append_range(position..=position, payload).await
+    }
+
+    /// As [`NamedWriter::append_at`], for an entry with the events of several positions
+    /// ([`PackBuilder`](crate::PackBuilder)), which is much faster.
+    ///
+    /// # Errors
+    /// [`AppendAtError::Overtaken`] also if the log has some of these positions already.
+    pub async fn append_range(
+        &mut self,
+        positions: RangeInclusive<u64>,
+        payload: impl Into<Bytes>,
+    ) -> Result<Option<Appended>, AppendAtError> {
+        let (first, position) = positions.into_inner();
+        if let Some(last) = self.last.filter(|last| *last >= first.min(position)) {
+            return judge(last, position);
         }
         let payload = payload.into();
         let mut answer = self.send(position, &payload).await;

@@ -21,6 +21,7 @@ pub mod payloads;
 pub mod places;
 pub mod repair;
 pub mod silence;
+pub mod since;
 pub mod sources;
 pub mod start;
 pub mod times;

@@ -86,7 +86,9 @@ pub fn read_history(
                 writers.record(&reference, entry.offset, term);
             } else {
                 times.note(entry.offset, kind, entry.payload);
-                if entry.end() <= mark
+                // The clock in a noop may look like a statement.
+                if kind == Kind::Control
+                    && entry.end() <= mark
                     && let Ok(Control::Names(statement)) = Control::decode(entry.payload)
                 {
                     writers.names.apply(entry.end(), statement);

@@ -105,8 +105,10 @@ fn s41_a_writer_that_is_known_no_more_appends_nothing_twice() {
         let mut other = log.writer("rows").await.unwrap();
         other.append_at(150, "1 to 150").await.unwrap();
         log.trim(log.end().await.unwrap()).await.unwrap();
-        let overtaken = late.append_at(200, "101 to 200").await;
-        assert!(matches!(overtaken, Err(AppendAtError::Overtaken { last: 150 })), "{overtaken:?}");
+        for _retry in 0..2 {
+            let refused = late.append_range(101..=200, "101 to 200").await;
+            assert!(matches!(refused, Err(AppendAtError::Overtaken { last: 150 })), "{refused:?}");
+        }
         let place = late.append_at(200, "151 to 200").await.unwrap();
         assert_eq!(other.append_at(200, "151 to 200").await.unwrap(), place, "it is there once");
     });
@@ -212,4 +214,15 @@ fn s41_nothing_is_printed_if_the_place_cannot_be_saved() {
     let (code, printed, said) = outcome(&node, &["tail", "--cursor", "mailer"]);
     assert!(code == Some(5) && said.contains("disk"), "{code:?} {said}");
     assert_eq!(printed, "");
+}
+
+#[test]
+fn a_command_gets_its_whole_entry_though_loglog_is_killed() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    crate::loglog(node.address(), &["append"], &[b'x'; 300_000]);
+    let each = ["tail", "--cursor", "mailer", "--each", "kill -9 $PPID; wc -c"];
+    let mut tail = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let output = tail.args(["--endpoints", node.address()]).args(each).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "300000");
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{NodeId, WriterId};
 use crate::position::Offset;
 
-/// A change for the leader to make. Every node answers `List`.
+/// A change for the leader to make. Every node answers `List` and `Since`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manage {
     pub what: Change,
@@ -39,6 +39,13 @@ pub enum Change {
     /// No change: the answer lists the names.
     Names,
     Name(NameChange),
+    /// No change: the answer says where the entries of a moment begin.
+    Since {
+        /// The moment, in milliseconds since 1970.
+        unix_ms: u64,
+        /// A committed end of the log, up to which the node searches.
+        end: Offset,
+    },
 }
 
 impl fmt::Display for Manage {
@@ -55,6 +62,7 @@ impl fmt::Display for Manage {
             Change::Promote(node) => write!(f, "promote node {node}"),
             Change::Remove(node) => write!(f, "remove node {node}"),
             Change::Lead(node) => write!(f, "let node {node} lead"),
+            Change::Since { unix_ms, .. } => write!(f, "find the time {unix_ms}"),
             Change::Upgrade => f.write_str("upgrade"),
             Change::Names => f.write_str("list the names"),
             Change::Name(NameChange::Writer { name, .. }) => write!(f, "open writer '{name}'"),
@@ -134,6 +142,9 @@ pub struct Managed {
     /// All names after [`Change::Names`], the changed one after [`Change::Name`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<Name>,
+    /// The offset that [`Change::Since`] has found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub found: Option<Offset>,
     /// From the leader: what time it is by the members' clocks, in milliseconds since 1970. `None`
     /// until it has heard enough of them, and while these differ.
     #[serde(skip_serializing_if = "Option::is_none")]

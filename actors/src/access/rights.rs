@@ -86,7 +86,7 @@ fn needs(body: &RequestBody) -> Option<Word> {
 
 fn needs_to_manage(manage: &Manage) -> Option<Word> {
     match &manage.what {
-        Change::List | Change::Names => None,
+        Change::List | Change::Names | Change::Since { .. } => None,
         Change::Trim(_) => Some(Word::Trim),
         Change::Name(NameChange::Writer { .. }) => Some(Word::Append),
         Change::Name(NameChange::Cursor { .. }) => Some(Word::Read),

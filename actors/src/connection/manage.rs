@@ -36,6 +36,7 @@ pub(crate) async fn order(
     }
     Ok(match manage.what {
         Change::List => Order::List,
+        Change::Since { .. } => unreachable!("the connection answers it"),
         Change::Trim(before) => trim(before, view).await?,
         Change::Promote(node) => Order::Members(MemberChange::Promote(node)),
         Change::Remove(node) => Order::Members(MemberChange::Remove(node)),

@@ -27,6 +27,7 @@ mod reader;
 mod reading;
 mod reads;
 pub mod services;
+mod since;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -44,7 +45,7 @@ use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::{RequestId, WriterId};
 use serde_json::{Value, json};
 use slog::{debug, warn};
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::task::yield_now;
 
 use self::admission::Batch;
@@ -97,6 +98,8 @@ pub struct Connection {
     /// Its named writers that have another prefix.
     named_writers: BTreeMap<WriterId, String>,
     usage: Usage,
+    /// Held by the one of its searches by time that is next.
+    search_turn: Option<Arc<Mutex<()>>>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
@@ -141,6 +144,7 @@ impl Connection {
             writer_prefix: None,
             named_writers: BTreeMap::new(),
             usage: Usage::default(),
+            search_turn: None,
             in_flight: 0,
             is_draining: false,
             count,

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use actix::ActorFutureExt;
 use actix::AsyncContext;
@@ -60,7 +61,10 @@ impl Connection {
     }
 
     /// Looks up what an order names, then hands it on.
-    pub(super) fn manage(&self, ticket: Ticket, mut manage: Manage, ctx: &mut Ctx<Self>) {
+    pub(super) fn manage(&mut self, ticket: Ticket, mut manage: Manage, ctx: &mut Ctx<Self>) {
+        if let Change::Since { unix_ms, end } = manage.what {
+            return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
+        }
         self.keep_to_own_writers(&mut manage.what);
         let ticket = ticket.audited(self.audit(&manage));
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);

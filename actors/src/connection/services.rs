@@ -95,6 +95,8 @@ pub struct Services {
     pub(crate) damage_check: Arc<DamageCheck>,
     /// Which closed connections are logged.
     pub(crate) refusals: Seldom,
+    /// Held by the search by time that runs.
+    pub(crate) search_turn: Arc<tokio::sync::Mutex<()>>,
     /// Where data lies.
     pub data_dir: PathBuf,
 }

@@ -343,6 +343,7 @@ impl Node {
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
             damage_check,
+            search_turn: Arc::default(),
             refusals: Seldom::default(),
             data_dir: settings.data.dir.clone(),
         });

@@ -168,7 +168,9 @@ impl MemoryState {
             RequestBody::Upload(_) => ResponseBody::Uploaded,
             RequestBody::Manage(manage) => match *manage {
                 Manage { what: Change::Trim(before), dry_run } => self.trim(before, dry_run),
-                Manage { what: Change::List, .. } => ResponseBody::Managed(Box::default()),
+                Manage { what: Change::List | Change::Since { .. }, .. } => {
+                    ResponseBody::Managed(Box::default())
+                }
                 _ => refused(Code::Forbidden, "a log in memory has no members to manage"),
             },
             _ => refused(Code::BadRequest, "a log in memory does not do that"),

@@ -91,7 +91,7 @@ impl Client {
         Ok(at)
     }
 
-    async fn read_between(
+    pub(super) async fn read_between(
         &self,
         from: Offset,
         to: Offset,

@@ -206,7 +206,11 @@ impl Roster {
     fn carry_out(&mut self, what: &Change, end: Offset) -> Result<Offset, Refusal> {
         self.changes += u64::from(*what != Change::List);
         match what {
-            Change::List | Change::Upgrade | Change::Names | Change::Name(_) => {}
+            Change::List
+            | Change::Upgrade
+            | Change::Names
+            | Change::Name(_)
+            | Change::Since { .. } => {}
             Change::Trim(before) if *before > end => {
                 return Err(Refusal::new(Code::BadRequest, "beyond the end"));
             }

@@ -172,6 +172,11 @@ impl<T> Consensus<T> {
                     );
                     return Ok(Decided::Told(self.managed(message)));
                 }
+                // Each trim writes all names again, so a flood of them would stall appends.
+                if self.ordered.iter().any(|ordered| ordered.name.is_none()) {
+                    let message = "another change is under way: try again soon";
+                    return Err(Refusal::new(Code::Busy, message));
+                }
                 let message = if to.offset == *asked {
                     format!("the log begins at {asked}")
                 } else {
@@ -461,6 +466,7 @@ impl<T> Consensus<T> {
             level: self.meta.membership.level,
             members,
             names: Vec::new(),
+            found: None,
             clock_ms: self.clocks.time().filter(|_| leads).map(marks::millis),
             log_ahead_ms: self.log_ahead().filter(|_| leads).map(marks::millis),
         }

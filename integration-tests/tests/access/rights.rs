@@ -72,6 +72,7 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
     let changes = [
         (Change::List, None),
         (Change::Names, None),
+        (Change::Since { unix_ms: 0, end: Offset::ZERO }, None),
         (Change::Trim(Offset::ZERO), Some("trim")),
         (Change::Name(cursor), Some("read")),
         (Change::Name(NameChange::Writer { name: name.into(), id: writer }), Some("append")),

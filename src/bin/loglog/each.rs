@@ -1,13 +1,16 @@
 //! `loglog tail --each`: runs a command for each entry. An entry is done once its command succeeds.
 
-use std::io::{self, Write};
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
 use std::pin::pin;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus};
 use std::task::Poll;
 
 use futures_util::stream::LocalBoxStream;
 use futures_util::{StreamExt, poll};
 use loglog_client::{Entry, Error};
+use rustix::fs::{MemfdFlags, memfd_create};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::connect::stop;
@@ -90,17 +93,13 @@ async fn run_for(command: &str, entry: &Entry) -> Outcome {
 
 /// Runs a command of the shell with the payload as its input.
 fn shell(command: &str, entry: &Entry) -> io::Result<ExitStatus> {
-    let mut child = Command::new("sh")
+    // Through a pipe, the command would take a part for the whole if this process is killed.
+    let input = File::from(memfd_create("entry", MemfdFlags::CLOEXEC)?);
+    input.write_all_at(&entry.payload, 0)?;
+    Command::new("sh")
         .args(["-c", command])
         .env("LOGLOG_OFFSET", entry.offset.to_string())
         .env("LOGLOG_END", entry.end.to_string())
-        .stdin(Stdio::piped())
-        .spawn()?;
-    let given = child.stdin.take().map_or(Ok(()), |mut input| input.write_all(&entry.payload));
-    let status = child.wait()?;
-    match given {
-        // It need not read what it does not want.
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
-        _ => Ok(status),
-    }
+        .stdin(input)
+        .status()
 }

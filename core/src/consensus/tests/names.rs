@@ -114,8 +114,11 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
         index: saved.index.next(),
         previous_term: saved.term,
     };
-    shell.consensus.manage(2, Order::Trim { asked: to.offset, to }, false);
+    for token in [2, 3] {
+        shell.consensus.manage(token, Order::Trim { asked: to.offset, to }, false);
+    }
     shell.settle();
+    assert_eq!(shell.code(3), Some(Code::Busy), "the names are not written for each");
     let stays = shell.written.iter().filter(|batch| batch.offset >= to.offset);
     let controls: Vec<Control> =
         stays.map(|batch| Control::decode(&batch.entries[0].payload).unwrap()).collect();

@@ -1,0 +1,61 @@
+//! Answers where the entries of a moment begin.
+//!
+//! Keeps:  a node runs one search at a time, since each may read a whole segment. Connections take
+//!         turns, however many searches one of them asks for.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::AsyncContext;
+use actix::fut::wrap_future;
+use loglog_core::{Answer, since};
+use loglog_proto::Offset;
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::manage::Managed;
+
+use super::Connection;
+use super::services::{Services, unavailable};
+use crate::runtime::context::Ctx;
+use crate::runtime::workers;
+use crate::ticket::Ticket;
+
+impl Connection {
+    pub(super) fn search(
+        &mut self,
+        ticket: Ticket,
+        time: Duration,
+        end: Offset,
+        ctx: &mut Ctx<Self>,
+    ) {
+        let services = Arc::clone(&self.services);
+        let own_turn = Arc::clone(self.search_turn.get_or_insert_default());
+        ctx.spawn(wrap_future::<_, Self>(async move {
+            let _own_turn = own_turn.lock().await;
+            let found = search(&services, time, end).await;
+            ticket.answer(found.map_or_else(Answer::Refused, |it| Answer::Managed(Box::new(it))));
+        }));
+    }
+}
+
+async fn search(services: &Services, time: Duration, end: Offset) -> Result<Managed, Refusal> {
+    let turn = Arc::clone(&services.search_turn).lock_owned().await;
+    let view = &services.state.view;
+    if let Some(refusal) = view.contradiction() {
+        return Err(refusal);
+    }
+    if view.committed() < end {
+        let message = format!("this node has not committed up to {end} yet: try again");
+        return Err(Refusal::new(Code::Unavailable, message));
+    }
+    let reader = view.reader().ok_or_else(unavailable)?;
+    let start = view.start();
+    let searching = workers::run(move || {
+        // The search goes on if its client hangs up.
+        let _turn = turn;
+        let bases = reader.segments().into_iter().map(|segment| segment.header.base_offset);
+        let bases: Vec<Offset> = bases.filter(|base| (start..end).contains(base)).collect();
+        since::offset_at(time, &bases, end, &|at, max| reader.read(at, max, end).ok())
+    });
+    let found = searching.await.map_err(|it| Refusal::new(Code::Internal, it.to_string()))?;
+    Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })
+}
