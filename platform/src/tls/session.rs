@@ -32,9 +32,13 @@ pub(super) const BURST_BYTES: usize = 8 * RECORD_BYTES;
 /// at a time, so that thousands of clients that read nothing hold little memory.
 static BURSTS: Semaphore = Semaphore::const_new(256);
 
+/// Bytes of a file lie so far into their buffer. rustls copies them to 5 bytes behind the begin of a
+/// page, and from a page's very begin that copy is 30 times slower on AMD's processors.
+const SKEW: usize = 2048;
+
 thread_local! {
     /// Holds bytes only within one call, so an idle session needs no buffer of this size.
-    static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; BURST_BYTES]);
+    static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; SKEW + BURST_BYTES]);
 }
 
 /// What both halves of an encrypted connection work with.
@@ -144,8 +148,9 @@ impl Session {
         count: usize,
     ) -> io::Result<usize> {
         SCRATCH.with_borrow_mut(|scratch| {
-            let read = file.read_at(&mut scratch[..count.min(BURST_BYTES)], position)?;
-            self.lock().offer(&[IoSlice::new(&scratch[..read])], &mut Wire::Thread(tcp))
+            let piece = &mut scratch[SKEW..][..count.min(BURST_BYTES)];
+            let read = file.read_at(piece, position)?;
+            self.lock().offer(&[IoSlice::new(&piece[..read])], &mut Wire::Thread(tcp))
         })
     }
 
