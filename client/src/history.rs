@@ -7,8 +7,8 @@ use crate::error::Error;
 use crate::log::Log;
 use crate::read::ReadOptions;
 
-/// Whether the log has the entry that was read at `offset`, or has trimmed it. Its term was drawn at
-/// random, so no other entry there has the same.
+/// Whether the log has the entry that was read at `offset`, or has trimmed it. Its term was drawn
+/// at random, so no other entry there has the same.
 pub(crate) async fn has_entry(
     log: &impl Log,
     offset: Offset,

@@ -93,8 +93,8 @@ impl Client {
     /// remember.
     ///
     /// # Errors
-    /// [`Error::Refused`] if it cannot: the disk is full, the name is that of a writer, or there are
-    /// too many names.
+    /// [`Error::Refused`] if it cannot: the disk is full, the name is that of a writer, or there
+    /// are too many names.
     pub async fn cursor(&self, name: &str) -> Result<Cursor, Error> {
         let managed = self.manage(Change::Names).await?;
         let saved = managed.names.into_iter().find(|it| it.name == name).and_then(|it| it.offset);
@@ -141,7 +141,8 @@ impl NamedWriter {
         self.last
     }
 
-    /// Appends an entry at `position`. Returns its place, or `None` if the log had got there already.
+    /// Appends an entry at `position`. Returns its place, or `None` if the log had got there
+    /// already.
     ///
     /// Positions must grow in the order in which the source shows its entries: what shows up later
     /// with a lower position is taken for one that is in the log. So a table's key will not do if
@@ -234,8 +235,9 @@ impl Cursor {
     /// Saves that `entry` and all before it are done.
     ///
     /// # Errors
-    /// [`Error::OtherHistory`] or [`Error::BeyondEnd`] if the log was put back from a copy since the
-    /// entry was read: read on from where [`Client::cursor`] says then. Else as [`Client::cursor`].
+    /// [`Error::OtherHistory`] or [`Error::BeyondEnd`] if the log was put back from a copy since
+    /// the entry was read: read on from where [`Client::cursor`] says then. Else as
+    /// [`Client::cursor`].
     pub async fn save(&mut self, entry: &Entry) -> Result<(), Error> {
         if !has_entry(&self.client, entry.offset, entry.term).await? {
             return Err(Error::OtherHistory { offset: entry.end });

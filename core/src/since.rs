@@ -1,9 +1,9 @@
 //! Finds where the entries of a moment begin: by the first time marks of a few segments, and a scan
 //! of one. Source: docs/format.md, "Time marks".
 //!
-//! Keeps:  the answer is never late, since a trim by age deletes what lies before it. So marks count
-//!         only if they are reached from a segment's base, entry by entry: a payload may look like
-//!         one. Whatever cannot be read makes the answer earlier.
+//! Keeps:  the answer is never late, since a trim by age deletes what lies before it. So marks
+//!         count only if they are reached from a segment's base, entry by entry: a payload may look
+//!         like one. Whatever cannot be read makes the answer earlier.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -39,7 +39,7 @@ pub fn offset_at(
         return bases.first().copied().unwrap_or(end);
     };
     let mut found = bases[0];
-    // Whether all is older than `time` that lies between the last mark and the next.
+    // Whether all entries between the last mark and the next are older than `time`.
     let mut is_older = false;
     let reached = walk(base, end, read, |offset, told| {
         if is_older || told.is_some_and(|told| told < time) {

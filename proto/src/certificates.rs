@@ -52,7 +52,7 @@ pub fn is_of_a_node(name: &str) -> bool {
 ///
 /// # Errors
 /// It begins with a client's name and has a node's, too.
-pub fn check_owner(names: &[String]) -> Result<(), String> {
+pub fn check_one_identity(names: &[String]) -> Result<(), String> {
     match names.iter().position(|name| is_of_a_node(name)) {
         None | Some(0) => Ok(()),
         Some(at) => Err(format!(

@@ -72,12 +72,12 @@ impl Access {
 
     /// What a client may do now. `None` if it is not known, or not any more.
     pub(crate) fn words(&self, who: &Who) -> Option<Words> {
-        let is_owner = |user| user == 0 || user == rustix::process::getuid().as_raw();
+        let is_root_or_own = |user| user == 0 || user == rustix::process::getuid().as_raw();
         match (who, self.rights()) {
             (Who::Anyone, _) => Some(Words::ALL),
             (Who::Plain, _) => self.is_open().then_some(Words::ALL),
             (Who::Node(node), _) => self.is_member(*node).then_some(Words::ALL),
-            (Who::User(user), Some(rights)) if !is_owner(*user) => {
+            (Who::User(user), Some(rights)) if !is_root_or_own(*user) => {
                 Some(rights.of(&who.to_string()).unwrap_or(Words::NONE))
             }
             (Who::User(_), _) => Some(Words::ALL),
@@ -136,7 +136,7 @@ mod tests {
         let rights = Watched::open(file.path(), &[], Rights::read).unwrap();
         let access = Access { rights: Some(rights), ..Access::unprotected() };
         let [here, gone] = [1, 2].map(|node| Who::Node(NodeId::new(node).unwrap()));
-        access.follow(vec![NodeId::new(1).unwrap()]);
+        access.set_members(vec![NodeId::new(1).unwrap()]);
         assert_eq!((access.words(&here), access.words(&gone)), (Some(Words::ALL), None));
         let [new, old] = ["new", "old"].map(|token| Who::Token("reports".into(), hash(token)));
         let words = access.words(&new).unwrap();

@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use loglog_platform::tls::Callers;
+use loglog_platform::tls::ClientAuth;
 use loglog_platform::{Acceptor, DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
-use loglog_proto::certificates::{CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_owner};
+use loglog_proto::certificates::{
+    CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity,
+};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
@@ -26,20 +28,21 @@ use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
 use crate::runtime::thread::Thread;
 
-/// How long a handshake may take.
+/// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Handshakes of one port at a time. Each holds some 20 KiB.
 const HANDSHAKES_MAX: u64 = 1024;
 /// They take at most one in so many file descriptors: the log needs some, too.
 const DESCRIPTORS_SHARE: u64 = 24;
-/// Connections that are accepted before the handshakes go on, and that wait for the node.
-const AT_ONCE: usize = 8;
+/// Connections that wait for the node after their handshake. Each holds a descriptor.
+const ARRIVALS_MAX: usize = 8;
+/// After so many accepts, handshakes get the thread.
+const ACCEPTS_PER_TURN: usize = 8;
 /// Bytes that are read of a refused caller: more than a hello or a browser's request has.
 const REFUSED_BYTES_MAX: u64 = 16 << 10;
 /// Wait after a failed accept: the process may be out of file descriptors.
-const PAUSE: Duration = Duration::from_millis(50);
+const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
 
-/// What a port is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Port {
     Clients,
@@ -64,7 +67,7 @@ pub(super) fn start() -> io::Result<Thread> {
 pub(crate) enum Arrivals {
     Direct(Acceptor),
     /// From the door.
-    Greeted(mpsc::Receiver<io::Result<DetachedSocket>>),
+    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>),
 }
 
 impl Arrivals {
@@ -72,7 +75,7 @@ impl Arrivals {
     pub(crate) async fn next(&mut self) -> io::Result<Socket> {
         match self {
             Self::Direct(acceptor) => acceptor.next().await,
-            Self::Greeted(arrivals) => match arrivals.recv().await {
+            Self::Admitted(arrivals) => match arrivals.recv().await {
                 Some(arrival) => arrival?.attach(),
                 // The node is ending.
                 None => std::future::pending().await,
@@ -92,13 +95,13 @@ impl Access {
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
             return Ok(Arrivals::Direct(acceptor));
         };
-        let (to, arrivals) = mpsc::channel(AT_ONCE);
-        door.handle().spawn(greet_all(Arc::clone(self), acceptor, port, to));
-        Ok(Arrivals::Greeted(arrivals))
+        let (to, arrivals) = mpsc::channel(ARRIVALS_MAX);
+        door.handle().spawn(admit_all(Arc::clone(self), acceptor, port, to));
+        Ok(Arrivals::Admitted(arrivals))
     }
 
     /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
-    async fn greet(&self, socket: Socket, port: Port, turn: &Semaphore) -> Option<Socket> {
+    async fn admit(&self, socket: Socket, port: Port, turn: &Semaphore) -> Option<Socket> {
         let mut caller = Caller { who: Who::Unknown, from: socket.peer_addr()?.to_string() };
         let what = match port {
             Port::Clients | Port::Admin => "to connect",
@@ -129,9 +132,9 @@ impl Access {
         turn: &Semaphore,
     ) -> io::Result<Socket> {
         let (protocol, callers) = match port {
-            Port::Clients => (CLIENT_PROTOCOL, Callers::Anyone),
-            Port::Peers => (PEER_PROTOCOL, Callers::WithCertificate),
-            Port::Admin => (HTTP_PROTOCOL, Callers::Anyone),
+            Port::Clients => (CLIENT_PROTOCOL, ClientAuth::Optional),
+            Port::Peers => (PEER_PROTOCOL, ClientAuth::Required),
+            Port::Admin => (HTTP_PROTOCOL, ClientAuth::Optional),
         };
         match &self.tls {
             Some(tls) if tls::begins(&socket).await? => {
@@ -141,7 +144,8 @@ impl Access {
         }
     }
 
-    /// Refuses what can be refused before the hello, so that it costs the node's own thread nothing.
+    /// Refuses what can be refused before the hello, so that it costs the node's own thread
+    /// nothing.
     fn check_arrival(&self, socket: &Socket, port: Port) -> Result<(), Refusal> {
         let unknown = |why| Refusal::new(Code::Unknown, why);
         if !socket.is_encrypted() {
@@ -150,7 +154,7 @@ impl Access {
         let takes_tokens = || self.rights().is_some_and(|rights| rights.has_tokens());
         match (socket.certificate(), port, self.cluster.get()) {
             (Some(_), Port::Peers, Some(cluster)) => Proven::by(socket, *cluster).map(drop),
-            (Some(certificate), ..) => check_owner(&certificate.names).map_err(unknown),
+            (Some(certificate), ..) => check_one_identity(&certificate.names).map_err(unknown),
             (None, Port::Clients, _) if !takes_tokens() => Err(unknown(why_unknown(&Who::Unknown))),
             (None, ..) => Ok(()),
         }
@@ -180,7 +184,7 @@ async fn refuse(mut socket: Socket, port: Port, refusal: Refusal) -> io::Result<
 }
 
 /// Accepts until nobody wants the connections.
-async fn greet_all(
+async fn admit_all(
     access: SharedAccess,
     acceptor: Acceptor,
     port: Port,
@@ -189,7 +193,7 @@ async fn greet_all(
     let mut handshakes = Handshakes::default();
     let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     let max = (descriptors / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX);
-    for accepted_before in (0..AT_ONCE).cycle() {
+    for accepted_before in (0..ACCEPTS_PER_TURN).cycle() {
         if accepted_before == 0 {
             yield_now().await;
         }
@@ -203,7 +207,7 @@ async fn greet_all(
                 if to.send(Err(error)).await.is_err() {
                     return;
                 }
-                sleep(PAUSE).await;
+                sleep(ACCEPT_RETRY_WAIT).await;
                 continue;
             }
         };
@@ -211,8 +215,8 @@ async fn greet_all(
         let turn = handshakes.turn(from);
         let own_turn = Arc::clone(&turn);
         let task = actix_rt::spawn(async move {
-            let greeted = timeout(HANDSHAKE_TIMEOUT, access.greet(socket, port, &own_turn)).await;
-            if let Ok(Some(socket)) = greeted {
+            let admitted = timeout(HANDSHAKE_TIMEOUT, access.admit(socket, port, &own_turn)).await;
+            if let Ok(Some(socket)) = admitted {
                 // The node may have ended meanwhile.
                 let _ = to.send(socket.detach()).await;
             }

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use loglog_platform::tls::{Credentials, CredentialsDir};
 use loglog_platform::{FileError, LOOK_INTERVAL};
-use loglog_proto::certificates::{NODE_NAME, check_owner, member_name, member_of};
+use loglog_proto::certificates::{NODE_NAME, check_one_identity, member_name, member_of};
 use loglog_proto::response::Severity;
 use slog::{error, info};
 use tokio::sync::watch::Receiver;
@@ -34,7 +34,7 @@ fn check(credentials: &Credentials, member: Option<&str>) -> Result<(), String> 
         Some(name) => Err(format!(
             "this node's certificate needs the name {name}: `loglog certs node` makes one"
         )),
-        None => check_owner(names),
+        None => check_one_identity(names),
     }
 }
 

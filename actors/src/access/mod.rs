@@ -106,7 +106,7 @@ impl Access {
     }
 
     /// From now on the certificates of these nodes have all words.
-    pub(crate) fn follow(&self, members: Vec<NodeId>) {
+    pub(crate) fn set_members(&self, members: Vec<NodeId>) {
         let mut known = self.members.write().unwrap_or_else(PoisonError::into_inner);
         // A node that waits to be taken in knows no members, and still accepts its own certificate.
         if !members.is_empty() && *known != members {
@@ -120,7 +120,7 @@ impl Access {
     }
 
     /// Nodes have certificates for this cluster.
-    pub(crate) fn know(&self, cluster: ClusterId) {
+    pub(crate) fn set_cluster(&self, cluster: ClusterId) {
         // A directory belongs to one cluster.
         let _ = self.cluster.set(cluster);
     }

@@ -5,7 +5,7 @@ use std::io;
 use loglog_platform::Socket;
 use loglog_platform::tls::Certificate;
 use loglog_proto::certificates::{
-    NODE_NAME, PEER_PROTOCOL, check_owner, cluster_of, member_name, member_of,
+    NODE_NAME, PEER_PROTOCOL, check_one_identity, cluster_of, member_name, member_of,
 };
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{ClusterId, NodeId};
@@ -19,7 +19,7 @@ pub(crate) struct Proven(Option<NodeId>);
 
 impl Access {
     /// Which cluster the own certificate is for, if it is that of `node`.
-    pub(crate) fn cluster(&self, node: NodeId) -> Option<ClusterId> {
+    pub(crate) fn certified_cluster(&self, node: NodeId) -> Option<ClusterId> {
         cluster_of(&self.own_certificate()?.names, node)
     }
 
@@ -82,7 +82,7 @@ impl Proven {
     /// The certificate is that of no node of this cluster.
     pub(crate) fn by(socket: &Socket, cluster: ClusterId) -> Result<Self, Refusal> {
         let Some(Certificate { names, .. }) = socket.certificate() else { return Ok(Self(None)) };
-        check_owner(names).map_err(|why| Refusal::new(Code::Unknown, why))?;
+        check_one_identity(names).map_err(|why| Refusal::new(Code::Unknown, why))?;
         let node = member_of(names, cluster).ok_or_else(|| {
             let message = format!("'{}' has no node's certificate of cluster {cluster}", names[0]);
             Refusal::new(Code::WrongCluster, message)

@@ -21,7 +21,7 @@ pub(crate) enum Word {
     Manage = 8,
 }
 
-/// Some words.
+/// The rights of a client, a bit for each [`Word`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Words(u8);
 
@@ -72,8 +72,8 @@ impl Word {
     }
 }
 
-/// The word that a request needs. Without one, everybody may ask who is known. There is no default,
-/// so that a new kind of request needs a decision.
+/// The word that a request needs. `None` means that every known client may send it. There is no
+/// default, so that a new kind of request needs a decision.
 fn needs(body: &RequestBody) -> Option<Word> {
     match body {
         RequestBody::Hello { .. } | RequestBody::End { .. } | RequestBody::Status => None,
@@ -144,7 +144,7 @@ struct Entry {
 
 impl Rights {
     /// # Errors
-    /// The file and the line at fault, without a word of it.
+    /// The file and the line at fault, without quoting the file.
     pub(super) fn read(path: &Path) -> Result<Self, FileError> {
         let text = read_private(path)?;
         Self::parse(&text).map_err(|(at, why)| {

@@ -43,7 +43,7 @@ impl Access {
             log: log.clone(),
             ..Self::unprotected()
         });
-        access.follow(vec![settings.node.id]);
+        access.set_members(vec![settings.node.id]);
         if let Some(door) = &access.door {
             door.handle().spawn(files::watch(Arc::downgrade(&access), reloads));
         }

@@ -98,7 +98,7 @@ pub struct Connection {
     /// Its named writers that have another prefix.
     named_writers: BTreeMap<WriterId, String>,
     usage: Usage,
-    /// Held by the one of its searches by time that is next.
+    /// Lets only one search of this connection wait for the node's turn.
     search_turn: Option<Arc<Mutex<()>>>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,

@@ -73,7 +73,8 @@ impl Node {
         let access = Access::new(&options.settings, options.reloads.clone(), &log)?;
         let mut settings = options.settings.clone();
         // A certificate is for one cluster, so a new log is that cluster's.
-        settings.cluster.id = settings.cluster.id.or_else(|| access.cluster(settings.node.id));
+        settings.cluster.id =
+            settings.cluster.id.or_else(|| access.certified_cluster(settings.node.id));
         let settings = &settings;
         if let Some(cluster) = settings.cluster.id.filter(|_| settings.listen.peer.is_some()) {
             access.check_member(settings.node.id, cluster)?;
@@ -217,7 +218,7 @@ impl Node {
             identity.configure(others.map(|node| (node.id, node.peer.clone())).collect());
             identity.patience = socket::patience(settings.raft.tick, consensus.election_ticks);
             identity.access = Arc::clone(&access);
-            access.know(cluster);
+            access.set_cluster(cluster);
             let identity = Arc::new(identity);
             let links = Arc::new(Links::new(LinkParts {
                 identity: Arc::clone(&identity),

@@ -218,7 +218,7 @@ impl PeerIdentity {
     /// The log names these members.
     pub(crate) fn follow(&self, membership: &Membership) {
         let Membership { voters, learners, .. } = membership;
-        self.access.follow(voters.iter().chain(learners).map(|it| it.id.node()).collect());
+        self.access.set_members(voters.iter().chain(learners).map(|it| it.id.node()).collect());
         self.admission_mut().follow(membership.clone());
     }
 

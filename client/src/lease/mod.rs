@@ -26,8 +26,8 @@
 //! send the token along, and let the resource refuse tokens lower than the highest that it has
 //! seen.** An append to this log can use `expect_end` for that.
 //!
-//! All contenders must use the same name and the same `time`. Each one reads all that is appended to
-//! the log, so it must be able to read as fast as others append.
+//! All contenders must use the same name and the same `time`. Each one reads all that is appended
+//! to the log, so it must be able to read as fast as others append.
 
 #[cfg(test)]
 mod lease_test;

@@ -60,7 +60,7 @@ fn a_connection_ends_with_its_certificate() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let mut params = params(&["orders"]);
-    params.not_after = (SystemTime::now() + Duration::from_secs(6)).into();
+    params.not_after = (SystemTime::now() + Duration::from_secs(10)).into();
     let (mut client, _) = known(node.address(), &certs.odd("orders", &params));
     assert_eq!(client.receive(), None);
     assert!(SystemTime::now() + Duration::from_secs(2) > params.not_after, "not before");

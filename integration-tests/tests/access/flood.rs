@@ -1,7 +1,7 @@
 //! Floods of handshakes cost a connected client little, and a new one finds a place.
 
 use std::collections::VecDeque;
-use std::io::{Read as _, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
@@ -15,13 +15,16 @@ use super::kit::*;
 /// The begin of a TLS record that says that 512 bytes follow.
 const HALF_A_HELLO: [u8; 6] = [0x16, 3, 1, 2, 0, 1];
 const ROUND: Duration = Duration::from_secs(1);
+const ROUNDS: u32 = 5;
 const HANDSHAKES: u32 = 2000;
+/// Without it, two cores have no time left for so many handshakes.
+const APPEND_PAUSE: Duration = Duration::from_millis(2);
 
 /// Opens `count` connections that never finish their handshake. Keeps the newest open, and leaves
-/// half of the file descriptors to other tests.
+/// most file descriptors to other tests.
 fn begin_handshakes(address: &str, count: usize) -> VecDeque<TcpStream> {
     let kept = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
-    let kept = kept.map_or(usize::MAX, |limit| limit as usize / 2);
+    let kept = kept.map_or(usize::MAX, |limit| limit as usize / 8);
     let mut sockets = VecDeque::new();
     for _ in 0..count {
         let mut socket = TcpStream::connect(address).unwrap();
@@ -40,21 +43,22 @@ fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
     let orders = certs.client("orders");
     let (mut client, writer) = known(node.address(), &orders);
     let mut sequences = 1..;
-    let mut p99 = || {
-        let (began, mut times) = (Instant::now(), Vec::new());
+    let mut append_for_a_round = |times: &mut Vec<Duration>| {
+        let began = Instant::now();
         while began.elapsed() < ROUND {
             let asked = Instant::now();
             let answer = client.ask(append(writer, sequences.next().unwrap(), b"an order"));
             times.push(asked.elapsed());
             assert!(matches!(answer, ResponseBody::Appended(_)));
+            thread::sleep(APPEND_PAUSE);
         }
-        times.sort();
-        times[times.len() * 99 / 100]
     };
     let stranger = config(&certs.path("nobody"), &[CLIENT_PROTOCOL]);
     let flood = |began: Instant, done: &AtomicU32| {
         // A real attacker has processors of its own.
-        rustix::process::nice(19).unwrap();
+        if slack() == 1 {
+            rustix::process::nice(19).unwrap();
+        }
         while began.elapsed() < ROUND {
             let due = ROUND * done.fetch_add(1, Ordering::Relaxed) / HANDSHAKES;
             thread::sleep(due.saturating_sub(began.elapsed()));
@@ -66,23 +70,33 @@ fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
     let silent_since = Instant::now();
     known(node.address(), &orders);
     let (mut calm, mut flooded) = (Vec::new(), Vec::new());
-    for _ in 0..5 {
+    let mut handshakes = 0;
+    for _ in 0..ROUNDS {
         let (began, done) = (Instant::now(), AtomicU32::new(0));
-        flooded.push(thread::scope(|scope| {
+        thread::scope(|scope| {
             (0..4).for_each(|_| drop(scope.spawn(|| flood(began, &done))));
-            p99()
-        }));
-        calm.push(p99());
-        println!("p99 {:?} beside {done:?} handshakes, {:?} without", flooded.last(), calm.last());
+            append_for_a_round(&mut flooded);
+        });
+        handshakes += done.into_inner();
+        append_for_a_round(&mut calm);
     }
-    calm.sort();
-    flooded.sort();
-    let allowed = if slack() == 1 { 2 * calm[2] } else { 2 * calm[2] + Duration::from_millis(500) };
-    assert!(flooded[2] <= allowed, "{flooded:?} {calm:?}");
     for mut socket in silent {
         socket.set_read_timeout(Some(DEADLINE)).unwrap();
-        let _ = socket.read_to_end(&mut Vec::new());
-        assert!(silent_since.elapsed() < (slack() * Duration::from_secs(12)).min(DEADLINE));
+        let end = socket.read_to_end(&mut Vec::new());
+        assert!(!end.is_err_and(|error| error.kind() == ErrorKind::WouldBlock), "it is still open");
+    }
+    assert!(silent_since.elapsed() < slack() * Duration::from_secs(12));
+    let [calm, flooded] = [calm, flooded].map(|mut times| {
+        times.sort();
+        (times[times.len() / 2], times[times.len() * 99 / 100])
+    });
+    let rate = handshakes / ROUNDS;
+    println!("p50 and p99: {flooded:?} beside {rate} handshakes a second, {calm:?} without");
+    if slack() == 1 {
+        assert!(flooded.1 <= 2 * calm.1 && rate >= HANDSHAKES * 95 / 100);
+    } else {
+        // Other tests' stalls decide the p99.
+        assert!(flooded.0 <= 2 * calm.0 + Duration::from_millis(100) && rate > 4);
     }
 }
 
@@ -91,9 +105,9 @@ fn strangers_leave_the_log_its_file_descriptors() {
     let certs = Certs::new();
     let node = certs.daemon().descriptors_max(200).set("segment.bytes_max=64 KiB").start();
     let _silent = [node.address(), node.admin()].map(|port| begin_handshakes(port, 200));
+    let (mut client, writer) = known(node.address(), &certs.client("orders"));
     let open = std::fs::read_dir(format!("/proc/{}/fd", node.id())).unwrap().count();
     assert!(open < 120, "{open}");
-    let (mut client, writer) = known(node.address(), &certs.client("orders"));
     for sequence in 1..=10 {
         let answer = client.ask(append(writer, sequence, &[7; 40_000]));
         assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");

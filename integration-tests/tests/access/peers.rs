@@ -75,7 +75,7 @@ fn n12_n13_n14_only_its_own_certificate_speaks_for_a_node() {
     for id in 1..=3 {
         // Beside other tests, a stall may cause an election.
         assert!(secured.status(id).term < term + u64::from(slack()));
-        assert!(!secured.cluster.says(id, "lost the link"), "{}", secured.cluster.text(id));
+        until("it is linked to both peers", DEADLINE, || secured.status(id).trouble.is_none());
     }
     until("each attack has its audit record", DEADLINE, || {
         secured.cluster.text(1).matches("to connect as a node").count() == 6

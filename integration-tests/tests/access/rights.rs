@@ -155,7 +155,7 @@ fn n21_a_client_that_is_taken_out_is_refused_and_closed_and_its_entries_stay() {
     assert_eq!(refusal(reader.receive().unwrap().body).code, Code::Forbidden);
     assert_eq!([busy.receive(), idle.receive()], [None, None]);
     println!("closed {:?} after the file was written", changed.elapsed());
-    assert!(changed.elapsed() < slack() * Duration::from_secs(10));
+    assert!(changed.elapsed() < slack().min(3) * Duration::from_secs(10));
     let again = knock(node.address(), &certs.path("orders"), None).unwrap();
     assert_eq!(refusal(again).code, Code::Unknown);
     let log = printed(&run(loglog_as(node.address(), &certs.path("node-1")).arg("read")));

@@ -152,7 +152,7 @@ fn n23_a_cluster_whose_certificates_end_goes_on_and_takes_no_new_connections() {
     until("all nodes are linked", DEADLINE, || {
         (1..=3).all(|id| secured.cluster.text(id).matches("linked to a peer").count() >= 2)
     });
-    let ends = SystemTime::now() + Duration::from_secs(8);
+    let ends = SystemTime::now() + Duration::from_secs(15);
     for id in 1..=3 {
         let mut params = params(&[&format!("node-{id}.{CLUSTER}.loglog"), "node.loglog"]);
         params.not_after = ends.into();

@@ -53,7 +53,9 @@ async fn n34_nothing_that_is_printed_has_a_token_or_a_key() {
     let bearer = format!("Bearer {token}");
     for path in ["/api/config", "/api/actors", "/api/actors/connection-1", "/metrics"] {
         let headers = [("Authorization", bearer.as_str())];
-        all += &https(node.admin(), &certs.path("nobody"), &format!("GET {path}"), &headers).body;
+        let reply = https(node.admin(), &certs.path("nobody"), &format!("GET {path}"), &headers);
+        assert_eq!(reply.status, 200);
+        all += &reply.body;
     }
     https(node.admin(), &certs.path("nobody"), &format!("GET /metrics?token={token}"), &[]);
     all += &printed(&run(options.command(&certs.path("unused.log")).arg("--print-config")));

@@ -12,9 +12,11 @@ use super::kit::*;
 
 #[test]
 fn n04_a_client_without_certificate_and_token_is_asked_who_it_is() {
-    let certs = Certs::new();
-    for options in [certs.daemon(), certs.daemon_with(&certs.usual_rights())] {
-        let node = options.start();
+    for has_tokens in [false, true] {
+        let certs = Certs::new();
+        let node = certs
+            .daemon_with(&if has_tokens { certs.usual_rights() } else { String::new() })
+            .start();
         let refused = refusal(knock(node.address(), &certs.path("nobody"), None).unwrap());
         assert_eq!(refused.code, Code::Unknown);
         assert_eq!(refused.message, "say who you are: a certificate (--tls) or a token");
@@ -67,7 +69,8 @@ fn n06_a_huge_token_is_refused_and_takes_no_memory() {
         answer.map(|answer| refusal(answer).code).ok()
     };
     assert_eq!(code(1025), Some(Code::BadRequest));
-    // No frame before the welcome has over 4 KiB. A client that is still sending may miss the answer.
+    // No frame before the welcome has over 4 KiB. A client that is still sending may miss the
+    // answer.
     assert_eq!(code(5000), Some(Code::TooLarge));
     let before = node.resident_bytes();
     let mut held = Vec::new();

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use bytes::BytesMut;
 use loglog_client::Code;
 use loglog_integration_tests::{RawClient, until};
-use loglog_platform::tls::{Callers, CredentialsDir};
+use loglog_platform::tls::{ClientAuth, CredentialsDir};
 use loglog_proto::certificates::{CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL};
 use loglog_proto::response::{MemberAddress, Response, ResponseBody};
 use loglog_proto::{NodeId, RequestId};
@@ -48,7 +48,8 @@ impl Impostor {
         let shared = Arc::clone(&heard);
         let serve = async move |tcp: tokio::net::TcpStream| -> std::io::Result<()> {
             let turn = Semaphore::new(1);
-            let socket = credentials.accept(tcp.into(), protocol, Callers::Anyone, &turn).await;
+            let socket =
+                credentials.accept(tcp.into(), protocol, ClientAuth::Optional, &turn).await;
             shared.lock().unwrap().handshakes += 1;
             let mut socket = socket?;
             socket.write_all(&bytes).await?;

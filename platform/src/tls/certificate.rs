@@ -6,7 +6,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
-/// More names, or a longer certificate, are nobody's.
+/// These limit the work that a stranger's certificate causes. Real ones are far smaller.
 const NAMES_MAX: usize = 100;
 const BYTES_MAX: usize = 16 << 10;
 

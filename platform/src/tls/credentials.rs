@@ -1,5 +1,5 @@
-//! Credentials: a folder with `ca.crt`, `tls.crt` and `tls.key`, as `loglog certs`, cert-manager and
-//! Kubernetes' secrets make it. `ca.crl` may lie beside them.
+//! Credentials: a folder with `ca.crt`, `tls.crt` and `tls.key`, as `loglog certs`, cert-manager
+//! and Kubernetes' secrets make it. `ca.crl` may lie beside them.
 
 use std::io;
 use std::ops::Deref;
@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, UnixTime};
@@ -27,13 +26,12 @@ const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
 const REVOKED: &str = "ca.crl";
 
-/// Whom a port takes.
+/// Whether callers of a port must show a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Callers {
-    /// They must have a certificate.
-    WithCertificate,
+pub enum ClientAuth {
+    Required,
     /// They may say in another way who they are.
-    Anyone,
+    Optional,
 }
 
 /// What lay in the folder when it was read.
@@ -43,7 +41,7 @@ pub struct Credentials {
     revoked: Vec<CertificateRevocationListDer<'static>>,
     own: Option<(Arc<CertifiedKey>, Certificate)>,
     /// What [`Credentials::server`] has made: thousands may knock in a second.
-    servers: Mutex<Vec<(Callers, Arc<ServerConfig>)>>,
+    servers: Mutex<Vec<(ClientAuth, Arc<ServerConfig>)>>,
 }
 
 /// A folder with credentials, which may change while they are used.
@@ -131,17 +129,17 @@ impl Credentials {
     pub fn check_own(&self) -> io::Result<()> {
         let chain = self.own.as_ref().and_then(|(key, _)| key.cert.split_first());
         let (own, issuers) = chain.ok_or_else(no_certificate)?;
-        let verifier = self.verifier(Callers::WithCertificate)?;
+        let verifier = self.verifier(ClientAuth::Required)?;
         let verified = verifier.verify_client_cert(own, issuers, UnixTime::now());
         verified.map(drop).map_err(|error| refused(&error))
     }
 
-    fn verifier(&self, callers: Callers) -> io::Result<Verifier> {
+    fn verifier(&self, callers: ClientAuth) -> io::Result<Verifier> {
         let mut verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
                 .with_crls(self.revoked.iter().cloned())
                 .allow_unknown_revocation_status();
-        if callers == Callers::Anyone {
+        if callers == ClientAuth::Optional {
             verifier = verifier.allow_unauthenticated();
         }
         verifier.build().map(Verifier).map_err(io::Error::other)
@@ -154,10 +152,10 @@ impl Credentials {
     pub(super) fn server(
         &self,
         protocol: &[u8],
-        callers: Callers,
+        callers: ClientAuth,
     ) -> io::Result<Arc<ServerConfig>> {
         let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_same = |(other, config): &&(Callers, Arc<ServerConfig>)| {
+        let is_same = |(other, config): &&(ClientAuth, Arc<ServerConfig>)| {
             *other == callers && config.alpn_protocols[0] == protocol
         };
         if let Some((_, config)) = servers.iter().find(is_same) {
@@ -182,7 +180,7 @@ impl Credentials {
     /// # Errors
     /// A list of revoked certificates cannot be used.
     pub(super) fn client(&self, protocol: &[u8]) -> io::Result<ClientConfig> {
-        let verifier: Arc<dyn ServerCertVerifier> =
+        let verifier =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
                 .with_crls(self.revoked.iter().cloned())
                 .allow_unknown_revocation_status()
@@ -191,8 +189,7 @@ impl Credentials {
         let config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(io::Error::other)?
-            .dangerous()
-            .with_custom_certificate_verifier(verifier);
+            .with_webpki_verifier(verifier);
         let mut config = match &self.own {
             Some((key, _)) => config.with_client_cert_resolver(Arc::new(
                 rustls::sign::SingleCertAndKey::from(Arc::clone(key)),

@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 
 pub use certificate::Certificate;
-pub use credentials::{Callers, Credentials, CredentialsDir};
+pub use credentials::{ClientAuth, Credentials, CredentialsDir};
 pub use session::Session;
 use session::Wire;
 
@@ -40,7 +40,7 @@ impl Credentials {
         &self,
         socket: Socket,
         protocol: &[u8],
-        callers: Callers,
+        callers: ClientAuth,
         turn: &Semaphore,
     ) -> io::Result<Socket> {
         let config = self.server(protocol, callers)?;
@@ -80,8 +80,7 @@ impl Write for Buffered {
 }
 
 impl Credentials {
-    /// As [`Credentials::connect`], for a thread that may wait. The first byte waits for the
-    /// handshake.
+    /// As [`Credentials::connect`], but blocking. The first read or write runs the handshake.
     ///
     /// # Errors
     /// The credentials cannot be used.

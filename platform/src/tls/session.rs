@@ -28,12 +28,12 @@ const RECORD_BYTES: usize = 16 << 10;
 /// Bytes for one system call. A call for each record would cost more than its encryption.
 pub(super) const BURST_BYTES: usize = 8 * RECORD_BYTES;
 
-/// Sessions of this process that may hold an unsent burst, 32 MiB in all. Further ones send a record
-/// at a time, so that thousands of clients that read nothing hold little memory.
+/// Sessions of this process that may hold an unsent burst, 32 MiB in all. Further ones send a
+/// record at a time, so that thousands of clients that read nothing hold little memory.
 static BURSTS: Semaphore = Semaphore::const_new(256);
 
-/// Bytes of a file lie so far into their buffer. rustls copies them to 5 bytes behind the begin of a
-/// page, and from a page's very begin that copy is 30 times slower on AMD's processors.
+/// File data starts at this offset in the buffer. rustls copies it to 5 bytes after the start of a
+/// page, and from a page-aligned source that copy is 30 times slower on some of AMD's processors.
 const SKEW: usize = 2048;
 
 thread_local! {

@@ -18,7 +18,7 @@ pub(super) struct Verifier(pub(super) Arc<dyn ClientCertVerifier>);
 /// Why a certificate is refused.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(super) struct Refused(String);
+struct Refused(String);
 
 impl ClientCertVerifier for Verifier {
     fn verify_client_cert(

@@ -29,9 +29,9 @@ pub(crate) struct Args {
     cursor: Option<String>,
 
     /// Run this command of the shell for each entry instead of printing it. It gets the payload as
-    /// its input, and LOGLOG_OFFSET and LOGLOG_END. If it fails, this program ends, and its next run
-    /// begins with the same entry. After a crash, entries of the last second may come again. None is
-    /// left out
+    /// its input, and LOGLOG_OFFSET and LOGLOG_END. If it fails, this program ends, and its next
+    /// run begins with the same entry. After a crash, entries of the last second may come again.
+    /// None is left out
     #[arg(long, value_name = "COMMAND", requires = "cursor", conflicts_with_all = ["form", "time"])]
     each: Option<String>,
 
