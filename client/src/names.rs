@@ -28,6 +28,9 @@ use crate::hub::Route;
 use crate::patience::time_to_send;
 use crate::read::Entry;
 
+/// How often one append asks for its name again: once for each connection that breaks meanwhile.
+const REOPENS_MAX: usize = 8;
+
 /// A writer with a name. Any number of processes may append under one name, each entry at a
 /// position of its own, such as that in the source of a copy: it is in the log once, however often
 /// it is sent.
@@ -175,10 +178,13 @@ impl NamedWriter {
         }
         let payload = payload.into();
         let mut answer = self.send(position, &payload).await;
-        if matches!(&answer, Err(Error::Refused(it)) if [Code::UnknownWriter, Code::Forbidden].contains(&it.code))
-        {
-            // The name was released, a new leader has not read all names yet, or this connection
-            // has not asked for a name that another client made (S42).
+        for _ in 0..REOPENS_MAX {
+            // The name was released, a new leader has not read all names yet, or this is a new
+            // connection, on which the client must ask for the name first (S42).
+            let codes = [Code::UnknownWriter, Code::Forbidden];
+            if !matches!(&answer, Err(Error::Refused(it)) if codes.contains(&it.code)) {
+                break;
+            }
             let known = self.last;
             *self = self.client.writer(&self.name).await?;
             if let Some(last) = self.last.filter(|_| self.last > known) {

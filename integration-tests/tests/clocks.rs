@@ -171,6 +171,10 @@ fn entries_have_the_others_time_if_the_leaders_clock_is_wrong() {
         let cluster = Cluster::form(layout);
         let change = Change::Lead(NodeId::new(3).unwrap());
         until("it leads", DEADLINE, || cluster.manage(&change).is_ok() && cluster.leader().0 == 3);
+        // Until it has heard both other clocks, it rightly tells no time.
+        until("it knows the time", DEADLINE, || {
+            cluster.manage(&Change::Names).is_ok_and(|it| it.clock_ms.is_some())
+        });
         let endpoints = cluster.clients().join(",");
         let time = block_on(async {
             let log = Client::connect(&endpoints).await.unwrap();

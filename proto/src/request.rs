@@ -11,6 +11,10 @@ use crate::manage::Manage;
 use crate::position::Offset;
 use crate::versions::{PROTOCOL, Versions};
 
+/// The largest request without a payload. A map of 16 MiB would take the node's thread for most of
+/// a second, before anybody looks at the client's rights.
+const SMALL_BYTES_MAX: usize = 4096;
+
 /// The kinds of requests on the wire. A response has the kind of its request plus 64.
 pub(crate) mod kind {
     pub(crate) const HELLO: u8 = 1;
@@ -307,6 +311,11 @@ impl Request {
     pub fn decode(frame: &Bytes) -> Result<Self, FrameError> {
         let (kind, id, mut from) = Reader::begin(frame)?;
         let body = match kind {
+            kind::HELLO | kind::FAULT | kind::MANAGE if frame.len() > SMALL_BYTES_MAX => {
+                let message =
+                    format!("a request without payload has at most {SMALL_BYTES_MAX} bytes");
+                return Err(from.malformed(message));
+            }
             kind::HELLO => {
                 let versions = from.versions()?;
                 let cluster = match from.optional("cluster id")? {

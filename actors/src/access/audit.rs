@@ -1,7 +1,7 @@
 //! The audit log: who changed what, who was refused, and what each connection did.
 //!
-//! Keeps:  only a client that may trim or manage can cause more than 20 tagged records a second, so
-//!         nobody else can fill their queue.
+//! Keeps:  only a client that may trim or manage can cause more than some 20 tagged records a
+//!         second, so nobody else can fill their queue.
 //! Never:  logs a payload or a token.
 
 use std::fmt::{self, Display, Write as _};
@@ -25,6 +25,9 @@ pub(crate) struct Audit {
     /// hides none of the second.
     strangers: Seldom,
     known: Seldom,
+    /// An open page repeats its requests every second.
+    browsers: Seldom,
+    viewers: Seldom,
 }
 
 /// A change that is logged once it has its answer.
@@ -41,7 +44,13 @@ pub(crate) struct Usage {
 impl Audit {
     pub(super) fn new(log: &Logger) -> Self {
         let [strangers, known] = [Duration::from_secs(1); 2].map(Seldom::within);
-        Self { log: log.new(o!("audit" => true)), strangers, known }
+        Self {
+            log: log.new(o!("audit" => true)),
+            strangers,
+            known,
+            browsers: Seldom::default(),
+            viewers: Seldom::default(),
+        }
     }
 
     fn of(&self, Caller { who, from }: &Caller) -> Logger {
@@ -57,6 +66,13 @@ impl Audit {
         }
     }
 
+    /// A browser that was told to ignore the node's certificate fails once before each request.
+    pub(super) fn failed_https(&self, caller: &Caller, why: &str) {
+        if self.browsers.may_log(why).is_some() {
+            self.refused(caller, "to connect", why);
+        }
+    }
+
     /// Logs the number of refusals that no record has counted yet.
     pub(super) fn count_left_out(&self) {
         let count = self.strangers.take_left_out() + self.known.take_left_out();
@@ -68,6 +84,13 @@ impl Audit {
     /// A change that takes the word `trim` or `manage`.
     pub(crate) fn change(&self, caller: &Caller, what: impl Display) -> AuditedChange {
         AuditedChange(self.of(caller).new(o!("what" => short(what))))
+    }
+
+    /// The admin endpoint shows the newest entries to a client with a name.
+    pub(crate) fn showed_entries(&self, caller: &Caller) {
+        if self.viewers.may_log(&caller.who.to_string()).is_some() {
+            info!(self.of(caller), #AUDIT_TAG, "showed the newest entries");
+        }
     }
 
     /// This record has no tag, since any client may connect at any rate.

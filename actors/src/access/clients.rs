@@ -92,6 +92,17 @@ impl Access {
         }
     }
 
+    /// The answer to a client that was welcome, and is not any more.
+    pub(crate) fn dismissal(&self, who: &Who) -> Refusal {
+        let is_listed = |name| self.rights().is_some_and(|rights| rights.of(name).is_some());
+        let code = match who {
+            // It may have its new token, and show that on its next connection.
+            Who::Token(name, _) if is_listed(name) => Code::Unavailable,
+            _ => Code::Forbidden,
+        };
+        Refusal::new(code, why_unknown(who))
+    }
+
     /// Whether writers and cursors belong to clients.
     pub(crate) const fn has_owners(&self) -> bool {
         self.rights.is_some()
@@ -104,7 +115,7 @@ impl Access {
 }
 
 /// Why a client has no words at all.
-pub(crate) fn why_unknown(who: &Who) -> String {
+pub(super) fn why_unknown(who: &Who) -> String {
     match who {
         Who::Unknown => "say who you are: a certificate (--tls) or a token".to_owned(),
         Who::Plain => "this port speaks TLS only: give the client its certificate (--tls)".into(),

@@ -111,7 +111,11 @@ impl Access {
             Ok(socket) => socket,
             Err(error) => {
                 // Errors of the socket itself have no text: a health check connects and hangs up.
-                self.audit.refused(&caller, what, &error.get_ref()?.to_string());
+                let why = error.get_ref()?.to_string();
+                match port {
+                    Port::Admin => self.audit.failed_https(&caller, &why),
+                    _ => self.audit.refused(&caller, what, &why),
+                }
                 return None;
             }
         };

@@ -32,7 +32,8 @@ fn check(credentials: &Credentials, member: Option<&str>) -> Result<(), String> 
     let names = credentials.certificate().map_or(&[][..], |says| &says.names);
     match [NODE_NAME].into_iter().chain(member).find(|name| !names.iter().any(|it| it == name)) {
         Some(name) => Err(format!(
-            "this node's certificate needs the name {name}: `loglog certs node` makes one"
+            "this node's certificate needs the name {name}: make one with `loglog certs node N \
+             --cluster ID`"
         )),
         None => check_one_identity(names),
     }

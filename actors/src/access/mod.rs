@@ -26,7 +26,6 @@ use crate::runtime::thread::Thread;
 pub use audit::AUDIT_TAG;
 use audit::Audit;
 pub(crate) use audit::{AuditedChange, Usage};
-pub(crate) use clients::why_unknown;
 pub(crate) use door::{Arrivals, Port};
 pub(crate) use peers::Proven;
 use rights::Rights;

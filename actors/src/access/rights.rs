@@ -44,10 +44,10 @@ pub(super) fn hash(token: &str) -> TokenHash {
     Sha256::digest(token.as_bytes()).into()
 }
 
-/// The top 16 bits of the writer ids that belong to a client (S42).
+/// The top 16 bits of the writer ids that belong to a client (S42). No client has 0.
 pub(crate) fn writer_prefix(client: &str) -> u16 {
     let [high, low, ..] = hash(client);
-    u16::from_be_bytes([high, low])
+    u16::from_be_bytes([high, low]).max(1)
 }
 
 impl Word {

@@ -110,7 +110,11 @@ impl Api {
         match head.uri.path() {
             "/api/entries" => {
                 takes(LOOK)?;
-                self.entries(from, head).await
+                let entries = self.entries(from, head).await?;
+                if self.state.access.name(&caller.who).is_some() {
+                    self.state.access.audit.showed_entries(caller);
+                }
+                Ok(entries)
             }
             "/api/log-level" => {
                 takes("GET, HEAD, PUT")?;

@@ -48,20 +48,20 @@ impl Connection {
         let who = access.identify(&self.caller, token);
         self.is_draining |= who.is_err();
         self.caller.who = who?;
+        let name = access.name(&self.caller.who);
+        let may = name.as_ref().and(access.words(&self.caller.who)).map(Words::names);
+        // Also if the hello is refused below: the connection goes on, and may hold memory.
+        if let Some(name) = name.as_ref().filter(|_| self.writer_prefix.is_none()) {
+            self.count_for(name);
+        }
         let ours = self.services.identity.cluster;
         let version = PROTOCOL.agree(versions, "protocol version")?;
         if let Some(other) = cluster.filter(|cluster| *cluster != ours) {
             let message = format!("this is a node of cluster {ours}, not of {other}");
             return Err(Refusal::new(Code::WrongCluster, message));
         }
-        let name = access.name(&self.caller.who);
-        let may = name.as_ref().and(access.words(&self.caller.who)).map(Words::names);
-        if !std::mem::replace(&mut self.is_greeted, true) {
-            match &name {
-                Some(name) => self.count_for(name),
-                None => self.place.greeted(),
-            }
-        }
+        self.is_greeted = true;
+        self.place.greeted();
         let writer_prefix = self.writer_prefix;
         Ok(Welcome { name, may, writer_prefix, ..self.services.welcome(version) })
     }
@@ -82,7 +82,7 @@ impl Connection {
         let access = &self.services.state.access;
         if self.caller.who == Who::Plain {
             access.plain_connections.fetch_sub(1, Ordering::Relaxed);
-        } else if self.is_greeted && access.name(&self.caller.who).is_some() {
+        } else if self.writer_prefix.is_some() {
             access.audit.ended(&self.caller, self.usage);
         }
     }

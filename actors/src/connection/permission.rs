@@ -10,7 +10,7 @@ use loglog_proto::request::RequestBody;
 use loglog_proto::response::{Response, ResponseBody};
 
 use super::Connection;
-use crate::access::{Word, Words, why_unknown};
+use crate::access::{Word, Words};
 use crate::runtime::context::Ctx;
 
 /// How long a connection lives on without rights: enough to get its answers, and to be told why.
@@ -29,7 +29,7 @@ impl Connection {
     pub(super) fn permit(&self, words: Option<Words>, body: &RequestBody) -> Result<(), Refusal> {
         let who = &self.caller.who;
         let checked = match words {
-            None => Err(Refusal::new(Code::Forbidden, why_unknown(who))),
+            None => Err(self.services.state.access.dismissal(who)),
             Some(words) if words.has(Word::Manage) => words.check(who, body),
             Some(words) => words.check(who, body).and_then(|()| self.check_owner(body)),
         };
@@ -78,15 +78,16 @@ impl Connection {
         Err(Refusal::new(Code::Forbidden, message))
     }
 
-    /// Gives a new named writer an id of this client, so that it cannot name another's writer.
+    /// Sets the prefix of a new named writer, so that no client names another's writer. A name that
+    /// the access file may give to another client one day gets the prefix of no client.
     pub(super) fn keep_to_own_writers(&self, change: &mut Change) {
-        if let Change::Name(NameChange::Writer { id, .. }) = change {
-            *id = id.with_prefix(self.writer_prefix);
+        if let Change::Name(NameChange::Writer { name, id }) = change {
+            let is_own = *name == self.caller.who.to_string();
+            *id = id.with_prefix(self.writer_prefix.map(|own| if is_own { own } else { 0 }));
         }
     }
 
-    /// Counts acknowledged appends, and notes a named writer of this client that has a foreign id:
-    /// another client made it, or it is older than the access file.
+    /// Counts acknowledged appends, and notes a named writer of this client that lacks its prefix.
     pub(super) fn note(&mut self, replies: &[Response]) {
         if self.writer_prefix.is_none() {
             return;
@@ -121,8 +122,11 @@ impl Handler<RightsChanged> for Connection {
         if !self.is_greeted {
             return;
         }
-        let words = self.services.state.access.words(&self.caller.who);
-        let may_read = words.unwrap_or(Words::NONE).check_word(&self.caller.who, Word::Read);
+        let (access, who) = (&self.services.state.access, &self.caller.who);
+        let words = access.words(who);
+        let may_read = words
+            .ok_or_else(|| access.dismissal(who))
+            .and_then(|it| it.check_word(who, Word::Read));
         let Err(refusal) = may_read else { return };
         for id in self.reads.close_waiting() {
             self.refuse(id, refusal.clone());

@@ -99,6 +99,7 @@ fn the_page_asks_for_a_token_and_keeps_it_in_memory_only() {
     shows("#verdict", "are not known here");
     browser.type_keys(&(text(&certs.path("reports.token")) + ENTER));
     shows("#entries", "a line");
+    assert_eq!(audited(&node, "showed the newest entries")[0]["who"], "reports");
     let kept =
         "return [document.cookie, localStorage.length, sessionStorage.length, location.search]";
     assert_eq!(browser.run(kept), serde_json::json!(["", 0, 0, ""]));

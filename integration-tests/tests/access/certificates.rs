@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use chrono::{DateTime, Utc};
-use loglog_integration_tests::Daemon;
 use loglog_integration_tests::cluster::CLUSTER;
+use loglog_integration_tests::{Daemon, until};
 use loglog_proto::response::ResponseBody;
 use rcgen::{BasicConstraints, CustomExtension, DnType, IsCa, Issuer, KeyPair};
 
@@ -105,6 +105,14 @@ fn a_revoked_certificate_is_refused() {
     write_private(&certs.path("node-1/ca.crl"), &list);
     wait_for_record(&node, "read the certificates again");
     assert_refused(&node, &certs, &orders, "the certificate of 'orders' was revoked");
+
+    // The list says nothing about the cluster's next authority.
+    let next = Certs::new();
+    let both = text(&certs.path("ca.crt")) + &text(&next.path("ca.crt"));
+    for folder in [certs.path("node-1"), next.client("orders")] {
+        write_private(&folder.join("ca.crt"), &both);
+    }
+    until("it is accepted", DEADLINE, || knock(node.address(), &next.path("orders"), None).is_ok());
 }
 
 #[test]

@@ -115,3 +115,28 @@ fn one_name_takes_neither_all_waiting_reads_nor_the_places_of_others() {
     assert_eq!(waiting, 32_768 + 79 * 16, "half of what is shared, and each connection's own");
     assert_eq!(let_reads_wait(&mut orders), 1024);
 }
+
+#[test]
+fn s42_a_writer_that_is_given_to_another_client_is_lost_to_the_one_that_made_it() {
+    let certs = Certs::new();
+    let node = certs.daemon_with(RIGHTS).start();
+    let (mut orders, id) = known(node.address(), &certs.client("orders"));
+    let open = manage(Change::Name(NameChange::Writer { name: "rows".into(), id }), false);
+    let ResponseBody::Managed(opened) = orders.ask(open) else { panic!("it is listed") };
+    let rows = opened.names[0].writer.unwrap();
+    assert!(matches!(orders.ask(append(rows, 1, b"row")), ResponseBody::Appended(_)));
+    certs.rights("[orders]\nmay = ['append']");
+    wait_for_record(&node, "read the access file again");
+    for mut client in [orders, known(node.address(), &certs.path("orders")).0] {
+        assert_eq!(client.refused(append(rows, 2, b"row")), Code::Forbidden);
+    }
+}
+
+#[test]
+fn a_huge_request_without_payload_is_not_even_read() {
+    let certs = Certs::new();
+    let node = certs.daemon_with(RIGHTS).start();
+    let (mut mallory, _) = known(node.address(), &certs.client("mallory"));
+    let huge = manage(Change::Name(NameChange::Release("x".repeat(1 << 20))), false);
+    assert_says(refusal(mallory.ask(huge)), "has at most 4096 bytes");
+}

@@ -96,8 +96,10 @@ fn n22_no_append_fails_from_plain_to_tls_through_100_rotations_and_to_a_new_auth
         let metrics = https(&secured.cluster.admin(1), &orders, "GET /metrics", &[]).body;
         metrics.contains("\nloglog_open_connections 1\n")
     });
-    (1..=3).for_each(|id| secured.configure(id, ""));
+    (1..=3).for_each(|id| secured.configure(id, "access.file = 'new.toml'"));
     secured.reload();
+    assert_says(secured.cluster.text(1), r#"only after a restart","key":"access.file""#);
+    (1..=3).for_each(|id| secured.configure(id, ""));
     assert_eq!(forgotten.receive(), None);
     assert_says(RawClient::open(secured.cluster.client(1), DEADLINE).unwrap_err(), "TLS only");
 

@@ -113,3 +113,16 @@ async fn n27_a_token_does_not_leave_the_machine_without_tls() {
     assert!(matches!(error, Error::Credentials(_)), "{error}");
     assert!(listener.accept().is_err(), "it has not even connected");
 }
+
+#[tokio::test]
+async fn a_client_goes_on_with_its_new_token() {
+    let certs = Certs::new();
+    let with_new_token = || format!("[orders]\nmay = ['append']\n{}", certs.token("orders"));
+    let node = certs.daemon_with(&with_new_token()).start();
+    let builder = Client::builder().endpoints(node.address()).tls(certs.path("nobody")).unwrap();
+    let client = builder.token_file(certs.path("orders.token")).unwrap().connect().await.unwrap();
+    client.append("before").await.unwrap();
+    certs.rights(&with_new_token());
+    wait_for_record(&node, "read the access file again");
+    client.append("after").await.unwrap();
+}

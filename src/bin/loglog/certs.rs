@@ -110,7 +110,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
         Certs::Client { name, at, valid } => issue_client(&at.dir, name, valid.days),
         Certs::Token { name } => check_client(name).map(|()| {
             let token = draw_token(name);
-            eprintln!("{}", token_line(&token));
+            eprintln!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
             token
         }),
         Certs::List { at } => return list(&at.dir),
@@ -158,7 +158,9 @@ pub(crate) fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
     })?;
     let key = new_key()?;
     let mut params = params(&[authority_name(cluster)], CA_DAYS)?;
-    params.distinguished_name.push(DnType::CommonName, authority_name(cluster));
+    // A revocation list names its authority by this, and a cluster has two while it changes them.
+    let subject = format!("{} {:08x}", authority_name(cluster), rand::random::<u32>());
+    params.distinguished_name.push(DnType::CommonName, subject);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     let certificate = params.self_signed(&key).map_err(failed)?;
@@ -213,7 +215,17 @@ impl Authority {
         let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
         fs::create_dir_all(dir).map_err(|error| at(dir, &error))?;
-        write(&dir.join("ca.crt"), &self.certificate, 0o644)?;
+        // While a cluster changes its authority, the folder trusts two.
+        match fs::read_to_string(dir.join("ca.crt")) {
+            Ok(trusted) if trusted.contains(self.certificate.trim()) => {}
+            Ok(_) => {
+                return Err(Stop::failed(format!(
+                    "{} trusts another authority: name that one's --dir, or remove the folder",
+                    dir.display()
+                )));
+            }
+            Err(_) => write(&dir.join("ca.crt"), &self.certificate, 0o644)?,
+        }
         write(&dir.join("tls.key"), &key.serialize_pem(), 0o600)?;
         write(&dir.join("tls.crt"), &certificate.pem(), 0o644)?;
         Ok(format!("{} is valid for {days} days", dir.display()))

@@ -33,8 +33,8 @@ pub(crate) fn builder() -> Outcome<ClientBuilder> {
     if let Some(dir) = TLS.get() {
         builder = builder.tls(dir).map_err(|error| stop(&error))?;
     }
-    if let Some(file) = std::env::var_os(TOKEN_FILE) {
-        builder = builder.token_file(PathBuf::from(file)).map_err(|error| stop(&error))?;
+    if let Some(file) = token_file()? {
+        builder = builder.token_file(file).map_err(|error| stop(&error))?;
     }
     Ok(builder)
 }
@@ -55,9 +55,20 @@ pub(crate) fn protect(socket: TcpStream, protocol: &[u8]) -> io::Result<Box<dyn 
     Ok(Box::new(credentials.blocking(socket, protocol, NODE_NAME)?))
 }
 
+/// The error does not quote the variable, since somebody may have put the token itself there.
+fn token_file() -> Outcome<Option<PathBuf>> {
+    match std::env::var_os(TOKEN_FILE).map(PathBuf::from) {
+        Some(file) if !file.exists() => {
+            let message = format!("{TOKEN_FILE} names no file: set it to the token's path");
+            Err(Stop::new(Exit::Usage, message))
+        }
+        file => Ok(file),
+    }
+}
+
 /// The token in the file that [`TOKEN_FILE`] names, if any.
 pub(crate) fn token() -> Outcome<Option<Token>> {
-    let text = std::env::var_os(TOKEN_FILE).map(|file| read_private(file.as_ref())).transpose();
+    let text = token_file()?.as_deref().map(read_private).transpose();
     let text = text.map_err(|error| Stop::new(Exit::Usage, error.to_string()))?;
     Ok(text.map(|text| Token::new(text.trim())))
 }
@@ -174,6 +185,13 @@ pub(crate) fn stop(error: &Error) -> Stop {
         Error::Damaged { .. } => Exit::Damaged,
         Error::NoEndpoint | Error::Endpoint { .. } | Error::Credentials(_) => Exit::Usage,
         _ if error.is_retryable() => Exit::Unavailable,
+        Error::Refused(refusal)
+            if refusal.code == Code::Unknown && std::env::var_os(TOKEN_FILE).is_none() =>
+        {
+            let dir = TLS.get().filter(|dir| !dir.join("tls.crt").exists());
+            let hint = dir.map(|dir| format!("; {} has no tls.crt", dir.display()));
+            return Stop::failed(format!("{error}{}", hint.unwrap_or_default()));
+        }
         _ => Exit::Failed,
     };
     Stop::new(exit, error.to_string())

@@ -151,7 +151,8 @@ fn tell(nodes: &[Node], args: &Args) {
     if let Some(dir) = certs.as_deref().map(Path::display) {
         eprintln!("  loglog --tls {dir}/orders tail    # refused: it may only append");
         eprintln!("\nrights: {dir}/{ACCESS_FILE}");
-        eprintln!("a token for the pages: {dir}/reports/token");
+        eprintln!("for the pages, let your browser trust {dir}/ca.crt");
+        eprintln!("and sign in with the token in {dir}/reports/token");
     }
     eprintln!();
 }

@@ -119,7 +119,7 @@ async fn run(
     };
     tokio::select! {
         ended = serve(options, effective, log, stop) => Ok(ended?),
-        never = reload(args, logging, hangups, reloads) => match never {},
+        never = reload(args, effective, logging, hangups, reloads) => match never {},
         never = notify::tell(health.subscribe()) => match never {},
     }
 }
@@ -205,6 +205,7 @@ fn survive_file_size_limit() -> std::io::Result<Signal> {
 /// Reads the log level, `access.open`, certificates and rights again at each SIGHUP.
 async fn reload(
     args: &DaemonArgs,
+    running: &Effective,
     logging: &Logging,
     mut hangups: Signal,
     node: watch::Sender<NodeSettings>,
@@ -214,6 +215,14 @@ async fn reload(
         hangups.recv().await;
         match args.load() {
             Ok(effective) => {
+                let settings = &effective.config.settings;
+                let is_closing = !settings.access.open && running.config.settings.tls.dir.is_some();
+                for ((key, old, _), (_, new, _)) in running.entries().zip(effective.entries()) {
+                    let is_reloaded = key == "log.level" || (key == "access.open" && is_closing);
+                    if old != new && !is_reloaded {
+                        warn!(log, "a changed setting takes effect only after a restart"; "key" => key);
+                    }
+                }
                 let level = effective.config.log.level;
                 info!(log, "log level reloaded"; "log.level" => %level);
                 logging.level().set(level);

@@ -27,7 +27,7 @@ watch({ heard, lost, askToken });
 async function askToken(why) {
   const form = byId("sign-in");
   const isFirstTry = why.startsWith("say who");
-  verdict(isFirstTry ? "sign in: `loglog certs token` makes a token" : why, "warning");
+  verdict(isFirstTry ? "sign in: this node needs a token or a certificate" : why, "warning");
   byId("banner").hidden = true;
   mark(document.body, "class", "unknown");
   form.token.focus();
