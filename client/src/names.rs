@@ -52,6 +52,16 @@ pub enum AppendAtError {
         /// The newest position.
         last: u64,
     },
+    /// The log lacks positions that it had under this name. The entry is not in the log, since it
+    /// would leave a gap.
+    #[error(
+        "the log had got to position {known}, but was put back from a copy, or the name was \
+         released: open the writer again, and go on behind its last position"
+    )]
+    SetBack {
+        /// The newest position that this writer knew to be in the log.
+        known: u64,
+    },
     /// It may be in the log or not. Append it again: it is there once.
     #[error(transparent)]
     Failed(#[from] Error),
@@ -186,7 +196,9 @@ impl NamedWriter {
                 break;
             }
             let known = self.last;
-            *self = self.client.writer(&self.name).await?;
+            let reopened = self.client.writer(&self.name).await?;
+            self.check_not_behind(reopened.last)?;
+            *self = reopened;
             if let Some(last) = self.last.filter(|_| self.last > known) {
                 return judge(last, position);
             }
@@ -200,12 +212,22 @@ impl NamedWriter {
             Ok(answer) => Err(answer.unexpected().into()),
             Err(Error::Refused(refusal)) if refusal.code == Code::OutOfOrder => {
                 let Detail::Number(last) = refusal.detail else {
+                    self.check_not_behind(None)?;
                     return Err(Error::Refused(refusal).into());
                 };
+                self.check_not_behind(Some(last))?;
                 self.last = Some(last);
                 judge(last, position)
             }
             Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Checks that the log's `last` position is no older than the one that this writer knows.
+    fn check_not_behind(&self, last: Option<u64>) -> Result<(), AppendAtError> {
+        match self.last {
+            Some(known) if last < Some(known) => Err(AppendAtError::SetBack { known }),
+            _ => Ok(()),
         }
     }
 

@@ -226,3 +226,35 @@ fn a_command_gets_its_whole_entry_though_loglog_is_killed() {
     let output = tail.args(["--endpoints", node.address()]).args(each).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "300000");
 }
+
+#[test]
+fn s41_a_writer_leaves_no_gap_in_a_log_that_was_put_back() {
+    // The copy is taken before the name exists, before its first row, and after it.
+    for copied_at in 0..3 {
+        let dir = tempfile::tempdir().unwrap();
+        let address = loglog_integration_tests::layout::Place::here().client;
+        let mut options = daemon(&dir).set(&format!("listen.client={address}")).set("listen.peer=");
+        let node = options.start();
+        let copy = dir.path().join("copy");
+        let reach = |step| {
+            if step == copied_at {
+                let [from, to] = [&options.data_dir, &copy].map(|it| it.to_str().unwrap());
+                crate::loglog(&address, &["backup", from, to], b"");
+            }
+        };
+        let log = block_on(Client::connect(&address)).unwrap();
+        reach(0);
+        let mut rows = block_on(log.writer("rows")).unwrap();
+        for row in 1..=2 {
+            reach(row);
+            block_on(rows.append_at(row, "row")).unwrap();
+        }
+        node.kill();
+        options.data_dir = copy;
+        let _node = options.start();
+        for _retry in 0..2 {
+            let refused = block_on(rows.append_at(3, "row"));
+            assert!(matches!(refused, Err(AppendAtError::SetBack { known: 2 })), "{refused:?}");
+        }
+    }
+}

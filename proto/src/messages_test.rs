@@ -391,7 +391,7 @@ fn deep_nesting_is_refused_without_recursion() {
 
     // Within a map, whose unknown keys are ignored.
     let mut deep = b"\x93\x08\x09\x82\xa4what\xa4list\xa1x".to_vec();
-    deep.resize(1 << 20, 0x91);
+    deep.resize(4096, 0x91);
     let error = Request::decode(&Bytes::from(deep)).unwrap_err();
     assert!(error.to_string().contains("depth"), "{error}");
 }

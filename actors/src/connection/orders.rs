@@ -70,6 +70,8 @@ impl Connection {
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
         let log = ctx.log().clone();
         let looking = async move {
+            let is_trim = matches!(manage.what, Change::Trim(_));
+            let _turn = if is_trim { Some(services.trim_turn.lock().await) } else { None };
             crate::connection::manage::order(manage, &services.state.view, &services.identity, &log)
                 .await
         };

@@ -97,6 +97,8 @@ pub struct Services {
     pub(crate) refusals: Seldom,
     /// Held by the search by time that runs.
     pub(crate) search_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Held by the trim whose place is looked up, which may take thousands of reads.
+    pub(crate) trim_turn: tokio::sync::Mutex<()>,
     /// Where data lies.
     pub data_dir: PathBuf,
 }

@@ -345,6 +345,7 @@ impl Node {
             busy_poll: settings.connection.busy_poll,
             damage_check,
             search_turn: Arc::default(),
+            trim_turn: tokio::sync::Mutex::default(),
             refusals: Seldom::default(),
             data_dir: settings.data.dir.clone(),
         });

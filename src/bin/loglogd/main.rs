@@ -220,7 +220,8 @@ async fn reload(
                 for ((key, old, _), (_, new, _)) in running.entries().zip(effective.entries()) {
                     let is_reloaded = key == "log.level" || (key == "access.open" && is_closing);
                     if old != new && !is_reloaded {
-                        warn!(log, "a changed setting takes effect only after a restart"; "key" => key);
+                        warn!(log, "a changed setting takes effect only after a restart";
+                            "key" => key);
                     }
                 }
                 let level = effective.config.log.level;
