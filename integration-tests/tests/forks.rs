@@ -311,6 +311,9 @@ pub(crate) fn fork(cluster: &mut Cluster, appender: &mut Appender) {
     // tells.
     let mut lost = Appender::new(2, cluster.clients());
     lost.append(&[payload(2, 1), payload(2, 2)], DEADLINE);
+    // As a follower, node 1 hears later that they are committed. Until then it may drop them.
+    let end = [1, 2].map(|id| cluster.status(id).map_or(0, |it| it.committed)).into_iter().max();
+    until("node 1 knows", DEADLINE, || cluster.status(1).map(|it| it.committed) >= end);
     cluster.stop(1);
     cluster.stop(2);
     revert(cluster, 2, copies.path());
