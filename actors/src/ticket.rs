@@ -6,6 +6,7 @@
 //! Keeps:  every request is answered exactly once while its connection lives.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use actix::Message;
 use loglog_core::Answer;
@@ -13,10 +14,11 @@ use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
 use crate::connection::admission::Held;
-use crate::runtime::handle::Tell;
+use crate::runtime::handle::{Closed, Tell};
 use crate::state::NodeState;
 
 /// Room for at most so many answers is made ahead.
@@ -26,6 +28,12 @@ const RUN_MAX: usize = 1024;
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
 pub struct Replies(pub Vec<Response>);
+
+impl Tell<Replies> for UnboundedSender<Replies> {
+    fn tell(&self, replies: Replies) -> Result<(), Closed> {
+        self.send(replies).map_err(|_| Closed { actor: crate::tree::NAME.into() })
+    }
+}
 
 /// Where the answers of one batch of requests go, and the memory that they hold until then.
 #[derive(Debug)]
@@ -62,6 +70,16 @@ impl Route {
 impl Ticket {
     pub(crate) fn new(route: &Arc<Route>, id: RequestId) -> Self {
         Self { route: Arc::clone(route), id, is_open: true, audit: None }
+    }
+
+    /// A ticket for a request of the node itself, and where its answer arrives.
+    pub(crate) fn own(state: Arc<NodeState>) -> (Self, UnboundedReceiver<Replies>) {
+        // Answers to equal clients are sent together. Connections count up, so these count down.
+        static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
+        let (to, replies) = unbounded_channel();
+        let client = NEXT.fetch_sub(1, Ordering::Relaxed);
+        let route = Route::new(client, Arc::new(to), Held::default(), state);
+        (Self::new(&route, RequestId::new(0)), replies)
     }
 
     pub(crate) fn audited(mut self, change: Option<AuditedChange>) -> Self {

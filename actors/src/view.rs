@@ -11,8 +11,10 @@ use std::time::{Duration, Instant};
 use loglog_core::{Committed, ConsensusStatus, PeerProgress};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
+use loglog_proto::response::Hold;
 use loglog_proto::{Index, Offset, RaftId};
 use loglog_storage::LogReader;
+use tokio::sync::Notify;
 
 /// For how many ticks a status of consensus counts: two of the shortest election timeouts.
 const STATUS_TICKS: u32 = 20;
@@ -53,6 +55,10 @@ pub struct LogView {
     consensus: Mutex<Option<(ConsensusStatus, Instant)>>,
     peers: Mutex<Vec<PeerStatus>>,
     waits_for: Mutex<Option<String>>,
+    hold: Mutex<Option<Hold>>,
+    /// `grown` is notified when more than this is committed; 0 while nobody waits.
+    awaited: AtomicU64,
+    grown: Notify,
 }
 
 impl LogView {
@@ -155,6 +161,27 @@ impl LogView {
     pub(crate) fn publish_committed(&self, committed: Committed) {
         self.committed.fetch_max(committed.offset.get(), Ordering::AcqRel);
         self.committed_index.fetch_max(committed.index.get(), Ordering::AcqRel);
+        if (1..committed.offset.get()).contains(&self.awaited.load(Ordering::Acquire)) {
+            self.awaited.store(0, Ordering::Release);
+            self.grown.notify_one();
+        }
+    }
+
+    /// Waits until more than `offset` is committed. Only one task may wait.
+    pub(crate) async fn committed_beyond(&self, offset: Offset) {
+        self.awaited.store(offset.get(), Ordering::Release);
+        while self.committed() <= offset {
+            self.grown.notified().await;
+        }
+    }
+
+    /// The cursor that holds retention back, while this node leads.
+    pub(crate) fn hold(&self) -> Option<Hold> {
+        lock(&self.hold).clone()
+    }
+
+    pub(crate) fn publish_hold(&self, hold: Option<Hold>) {
+        *lock(&self.hold) = hold;
     }
 
     /// Shows how consensus stands. It does so again after a `tick` at the latest.

@@ -131,6 +131,13 @@ impl ClientBuilder {
         self
     }
 
+    /// Reads what the nodes have trimmed from an archive of the same log, so that the log seems to
+    /// start where the archive does. The crate `loglog-archive` makes a client of an archive.
+    pub fn archive(mut self, archive: &Client) -> Self {
+        self.hub.archive = Some(archive.hub().clone());
+        self
+    }
+
     #[cfg(test)]
     pub(crate) fn refresh(mut self, every: Duration) -> Self {
         self.hub.refresh = every;
@@ -154,6 +161,7 @@ impl ClientBuilder {
         let client = self.over(endpoints);
         let hub = client.hub();
         hub.runtime().within(hub.connection(Route::Any)).await?;
+        client.archive().await?;
         Ok(client)
     }
 

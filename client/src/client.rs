@@ -152,9 +152,26 @@ impl Client {
         match self.ask(route, RequestBody::End { linearizable }, Duration::ZERO).await? {
             Answer { body: ResponseBody::End { start, end, term }, .. } => {
                 self.shared.hub.heard_end(end);
+                let start = match self.archive().await? {
+                    Some(archive) => start.min(archive.welcome().await?.start),
+                    None => start,
+                };
                 Ok(Ends { start, end, term })
             }
             answer => Err(answer.unexpected()),
+        }
+    }
+
+    /// The client of the log's archive, if it was given one.
+    pub(crate) async fn archive(&self) -> Result<Option<Self>, Error> {
+        let Some(hub) = self.hub().options().archive.clone() else { return Ok(None) };
+        let archive = Self::new(hub, self.shared.append);
+        let found = archive.cluster().await?;
+        match self.hub().members().cluster() {
+            Some(expected) if expected != found => {
+                Err(Error::WrongCluster { address: "the archive".to_owned(), expected, found })
+            }
+            _ => Ok(Some(archive)),
         }
     }
 

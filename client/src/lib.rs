@@ -60,6 +60,7 @@
 //! | put many events into one entry | [`PackBuilder`], [`Entry::events`]; see [`pack`] |
 //! | replicate state | [`StateMachine`], [`Replica`]; see [`state_machine`] |
 //! | have one leader among programs | [`Lease`]; see [`lease`] |
+//! | copy one log into another | [`Copier`] |
 //! | test without a node | [`MemoryLog`], and the trait [`Log`] |
 //!
 //! One address of a cluster is enough. Appends find the leader, and any node serves reads. Whatever
@@ -85,6 +86,7 @@ mod client_test;
 #[cfg(test)]
 mod cluster_test;
 mod connection;
+mod copier;
 mod credentials;
 mod damage;
 #[cfg(test)]
@@ -116,6 +118,7 @@ pub use append_error::AppendError;
 pub use block_on::block_on;
 pub use builder::ClientBuilder;
 pub use client::{Client, Ends};
+pub use copier::{Copier, CopyError, CopyEvent, CopyOptions};
 pub use damage::{Damage, Offer};
 pub use endpoints::{Endpoint, Endpoints};
 pub use error::Error;

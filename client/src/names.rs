@@ -111,7 +111,10 @@ impl Client {
     pub async fn cursor(&self, name: &str) -> Result<Cursor, Error> {
         let managed = self.manage(Change::Names).await?;
         let saved = managed.names.into_iter().find(|it| it.name == name).and_then(|it| it.offset);
-        let at = Offset::new(saved.unwrap_or(managed.start));
+        let at = match (saved, self.archive().await?) {
+            (None, Some(_)) => self.known_ends().await?.start,
+            _ => Offset::new(saved.unwrap_or(managed.start)),
+        };
         let save = NameChange::Cursor { name: name.to_owned(), offset: at };
         self.dry_run(Change::Name(save)).await?;
         Ok(Cursor { client: self.clone(), name: name.to_owned(), at })
@@ -231,17 +234,28 @@ impl NamedWriter {
         }
     }
 
-    async fn send(&self, position: u64, payload: &Bytes) -> Result<Answer, Error> {
-        let append = Append {
+    /// The id that this writer's entries have in [`Entry::writer`].
+    #[must_use]
+    pub const fn id(&self) -> WriterId {
+        self.id
+    }
+
+    /// The request for an entry at `position` that directly follows the one at `previous`.
+    pub(crate) fn request(&self, previous: Option<u64>, position: u64, payload: Bytes) -> Append {
+        Append {
             writer: self.id,
-            previous: self.last.map(Sequence::new),
+            previous: previous.map(Sequence::new),
             previous_crc: None,
             sequence: Sequence::new(position),
             known_end: None,
             expect_end: None,
-            crc: Some(crc32c(payload)),
-            payload: Some(payload.clone()),
-        };
+            crc: Some(crc32c(&payload)),
+            payload: Some(payload),
+        }
+    }
+
+    async fn send(&self, position: u64, payload: &Bytes) -> Result<Answer, Error> {
+        let append = self.request(self.last, position, payload.clone());
         let wait = time_to_send(payload.len());
         self.client.ask(Route::Leader, RequestBody::Append(append), wait).await
     }

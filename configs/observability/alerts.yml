@@ -105,3 +105,11 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Then nobody can connect to it. Issue a new one (loglog certs node)."
+
+      - alert: LogLogCursorHolds
+        expr: loglog_hold_left_seconds
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The reader of cursor {{ $labels.cursor }} loses entries in {{ $value | humanizeDuration }}"
+          description: "It keeps the log beyond its limits. Let it catch up, or release the cursor (loglog names release)."

@@ -103,7 +103,7 @@ impl Place {
 }
 
 /// A port that is free now and was given to nobody else here.
-fn reserve_port() -> u16 {
+pub fn reserve_port() -> u16 {
     static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {
         let port = rand::rng().random_range(PORTS);

@@ -12,7 +12,7 @@ use crate::daemon;
 const DEADLINE: Duration = Duration::from_secs(30);
 
 fn actors(admin: &str, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut command = Command::new(crate::LOGLOG);
     command.arg("actors").args(args).env("LOGLOG_ADMIN", admin).output().unwrap()
 }
 
@@ -54,7 +54,7 @@ fn it_prints_the_tree_one_actor_and_json() {
 fn the_nodes_say_where_their_admin_endpoints_are() {
     let cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
     let ask = |args: &[&str]| -> serde_json::Value {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+        let mut command = Command::new(crate::LOGLOG);
         command.args(args).args(["--json", "--endpoints", cluster.client(2)]);
         serde_json::from_str(&out(&command.output().unwrap())).unwrap()
     };

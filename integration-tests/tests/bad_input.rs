@@ -295,7 +295,7 @@ fn s09_a_corrupt_entry_below_the_mark_is_refused_and_its_place_named() {
 
     // Everything else can be read without the node, and once, though copies lie beside it.
     let read_file = |path: &Path| {
-        let mut loglog = Command::new(env!("CARGO_BIN_EXE_loglog"));
+        let mut loglog = Command::new(crate::LOGLOG);
         let read = loglog.arg("read").arg(path).output().unwrap();
         let said = String::from_utf8_lossy(&read.stderr).into_owned();
         assert!(read.status.code() == Some(7) && said.contains(&at.to_string()), "{read:?}");

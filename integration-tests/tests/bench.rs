@@ -18,7 +18,7 @@ const BRIEF: [&str; 4] = ["--duration", "300 ms", "--warmup", "50 ms"];
 const SET: [&str; 2] = ["--set", "data.free_min=1 MiB"];
 
 fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut command = Command::new(crate::LOGLOG);
     command.arg("bench").args(args).env_remove("LOGLOG_ENDPOINTS").stdin(Stdio::null());
     command
 }

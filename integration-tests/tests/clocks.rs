@@ -119,7 +119,7 @@ fn entries_are_found_by_the_time_at_which_they_were_appended() {
     let mut cluster = Cluster::form(layout);
     let address = cluster.client(1).to_owned();
     let loglog = |args: &[&str]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_loglog"))
+        let output = Command::new(crate::LOGLOG)
             .args(["--endpoints", &address])
             .args(args)
             .env("TZ", "UTC")
@@ -148,7 +148,7 @@ fn entries_are_found_by_the_time_at_which_they_were_appended() {
     assert_eq!(since("2026-03-01 11:10"), "half past\n");
     assert_eq!(since("2026-03-01 12:00"), "");
     // By the clock of this process, all of it is old.
-    let trim = Command::new(env!("CARGO_BIN_EXE_loglog"))
+    let trim = Command::new(crate::LOGLOG)
         .args(["--endpoints", &address, "trim", "--older-than", "1 d"])
         .output()
         .unwrap();

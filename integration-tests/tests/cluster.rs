@@ -98,7 +98,7 @@ fn s24_a_cluster_forms_only_with_all_its_nodes() {
             cluster.says(id, &format!("node {id} waits for {}: ", cluster.peer(3)))
         });
         assert!(!cluster.says(id, "serving"));
-        let asked = Command::new(env!("CARGO_BIN_EXE_loglog"))
+        let asked = Command::new(crate::LOGLOG)
             .args(["end", "--endpoints", cluster.client(id)])
             .output()
             .unwrap();

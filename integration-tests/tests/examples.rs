@@ -91,7 +91,7 @@ fn the_readme_shows_what_its_commands_print() {
     assert!(steps.next().unwrap().0.starts_with("cargo build"), "that was done for the tests");
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();
-    let programs = Path::new(env!("CARGO_BIN_EXE_loglog")).parent().unwrap().to_str().unwrap();
+    let programs = Path::new(crate::LOGLOG).parent().unwrap().to_str().unwrap();
     let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
     let mut count = 0;
     for (command, shown) in steps {

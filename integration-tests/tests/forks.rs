@@ -275,7 +275,7 @@ fn a_copy_that_is_tried_out_leads_no_client_to_the_original() {
         &["append", "--timeout", "2 s", "--expect-end", "9"],
         &["trim", "--before", "end"],
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+        let mut command = Command::new(crate::LOGLOG);
         let tried = command
             .args(["--endpoints", node.address()])
             .args(change)

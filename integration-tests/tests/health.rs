@@ -30,7 +30,7 @@ fn program() -> &'static str {
 
 /// The exit code and all that `loglog` printed.
 pub(crate) fn loglog(args: &[&str]) -> (Option<i32>, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_loglog")).args(args).output().unwrap();
+    let output = Command::new(crate::LOGLOG).args(args).output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
 }

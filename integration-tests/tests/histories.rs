@@ -24,14 +24,14 @@ fn programs_that_follow_a_log_or_append_to_it_are_told_that_it_was_put_back() {
     let mut cluster = Cluster::alone(env!("CARGO_BIN_EXE_loglogd"));
     let address = cluster.client(1).to_owned();
     let append = |count| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+        let mut command = Command::new(crate::LOGLOG);
         let appended =
             command.args(["--endpoints", &address, "append"]).stdin(lines(count)).output().unwrap();
         assert!(appended.status.success(), "{appended:?}");
     };
     // Two programs go on appending. The copy knows one of them.
     let start = || {
-        let appending = Command::new(env!("CARGO_BIN_EXE_loglog"))
+        let appending = Command::new(crate::LOGLOG)
             .args(["--endpoints", &address, "append"])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -56,7 +56,7 @@ fn programs_that_follow_a_log_or_append_to_it_are_told_that_it_was_put_back() {
     }
     // One has read entries, the other waits for its first one.
     let mut followers = ["20", "0"].map(|count| {
-        let mut follower = Command::new(env!("CARGO_BIN_EXE_loglog"))
+        let mut follower = Command::new(crate::LOGLOG)
             .args(["--endpoints", &address, "tail", "-f", "-n", count])
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -66,6 +66,12 @@ use std::process::{Command, Stdio};
 use loglog_integration_tests::DaemonOptions;
 use tempfile::TempDir;
 
+/// The command line lies beside the daemon. Cargo builds it for the tests in `cli/tests`.
+const LOGLOG: &str = {
+    let daemon = env!("CARGO_BIN_EXE_loglogd");
+    daemon.split_at(daemon.len() - "d".len()).0
+};
+
 /// A daemon's options with its data in a folder of its own.
 fn daemon(dir: &TempDir) -> DaemonOptions {
     DaemonOptions::new(env!("CARGO_BIN_EXE_loglogd"), dir.path().join("data"))
@@ -74,7 +80,7 @@ fn daemon(dir: &TempDir) -> DaemonOptions {
 
 /// What `loglog` prints, given this input. It must succeed.
 fn loglog(address: &str, arguments: &[&str], input: &[u8]) -> String {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_loglog"))
+    let mut child = Command::new(LOGLOG)
         .args(["--endpoints", address])
         .args(arguments)
         .stdin(Stdio::piped())

@@ -9,11 +9,10 @@ use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::{Daemon, until};
 use loglog_proto::limits::WRITER_MEMORY;
 
-use crate::daemon;
+use crate::{LOGLOG, daemon};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const ROWS: u64 = 400_000;
-const LOGLOG: &str = env!("CARGO_BIN_EXE_loglog");
 
 /// `examples/copy_table.rs`, which copies a table from two tasks.
 fn copier(node: &Daemon, rows: u64) -> Child {
@@ -222,7 +221,7 @@ fn a_command_gets_its_whole_entry_though_loglog_is_killed() {
     let node = daemon(&dir).start();
     crate::loglog(node.address(), &["append"], &[b'x'; 300_000]);
     let each = ["tail", "--cursor", "mailer", "--each", "kill -9 $PPID; wc -c"];
-    let mut tail = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut tail = Command::new(LOGLOG);
     let output = tail.args(["--endpoints", node.address()]).args(each).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "300000");
 }

@@ -99,7 +99,7 @@ fn a_slow_name_server_keeps_no_node_and_no_client_out() {
         appender.append(&payloads, RESUME);
     }
     check(&cluster, std::slice::from_ref(&appender));
-    let client = env!("CARGO_BIN_EXE_loglog");
+    let client = crate::LOGLOG;
     let within =
         ["netns", "exec", &netns.namespace(1), client, "--endpoints", "log-2.test:19194", "append"];
     let began = Instant::now();

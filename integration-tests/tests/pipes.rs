@@ -26,7 +26,7 @@ fn at_full_disk(program: &str, arguments: &[&str]) -> (Option<i32>, String) {
 
 #[test]
 fn what_cannot_be_written_is_told_and_is_no_panic() {
-    let (node, command) = (env!("CARGO_BIN_EXE_loglogd"), env!("CARGO_BIN_EXE_loglog"));
+    let (node, command) = (env!("CARGO_BIN_EXE_loglogd"), crate::LOGLOG);
     for (program, arguments) in [
         (node, &["--print-config"][..]),
         (node, &["--help"]),
@@ -47,7 +47,7 @@ fn what_cannot_be_written_is_told_and_is_no_panic() {
 fn an_append_whose_offsets_cannot_be_written_says_what_is_in_the_log() {
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();
-    let command = env!("CARGO_BIN_EXE_loglog");
+    let command = crate::LOGLOG;
     let at = ["--endpoints", node.address()];
     let full = File::options().write(true).open("/dev/full").unwrap();
     let mut append = Command::new(command);
@@ -80,11 +80,8 @@ fn a_follower_ends_when_its_reader_has_what_it_wanted() {
     RawClient::connect(node.address())
         .ask(RequestBody::Append(raw::append(1, Some("first".into()))));
     let follow = ["--endpoints", node.address(), "tail", "-f"];
-    let mut tail: Child = Command::new(env!("CARGO_BIN_EXE_loglog"))
-        .args(follow)
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut tail: Child =
+        Command::new(crate::LOGLOG).args(follow).stdout(Stdio::piped()).spawn().unwrap();
     let mut line = String::new();
     // The reader goes, as `head -n 1` does, and nothing is appended.
     BufReader::new(tail.stdout.take().unwrap()).read_line(&mut line).unwrap();
@@ -138,7 +135,7 @@ fn lines_behind_a_failed_one_are_not_appended() {
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();
     let at = ["--endpoints", node.address()];
-    let mut append = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut append = Command::new(crate::LOGLOG);
     append.args(at).args(["append", "--timeout", "1 s"]);
     let mut append =
         append.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -155,7 +152,7 @@ fn lines_behind_a_failed_one_are_not_appended() {
     signal(node.id(), "CONT");
     feed.join().unwrap();
     assert_eq!(append.wait().unwrap().code(), Some(4), "some of the lines may be in the log");
-    let read = Command::new(env!("CARGO_BIN_EXE_loglog")).args(at).arg("read").output().unwrap();
+    let read = Command::new(crate::LOGLOG).args(at).arg("read").output().unwrap();
     let lines = String::from_utf8(read.stdout).unwrap();
     assert!(lines.lines().enumerate().all(|(at, line)| line == at.to_string()), "a gap: {lines}");
 }
@@ -164,7 +161,7 @@ fn lines_behind_a_failed_one_are_not_appended() {
 fn an_interrupted_append_says_what_is_in_the_log() {
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();
-    let mut append = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut append = Command::new(crate::LOGLOG);
     append.args(["--endpoints", node.address(), "append"]);
     let mut append =
         append.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

@@ -22,7 +22,7 @@ fn append(appender: &mut Appender, writer: u64, count: u64) {
 }
 
 fn loglog(arguments: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+    let mut command = Command::new(crate::LOGLOG);
     let output = command.args(arguments).stdin(Stdio::null()).output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code(), text(output.stdout), text(output.stderr))

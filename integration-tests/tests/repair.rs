@@ -79,11 +79,8 @@ pub(crate) fn verify_compare(cluster: &mut Cluster) {
         cluster.stop(id);
     }
     let dirs = cluster.ids().map(|id| cluster.data(id));
-    let verified = Command::new(env!("CARGO_BIN_EXE_loglog"))
-        .args(["verify", "--compare"])
-        .args(dirs)
-        .output()
-        .unwrap();
+    let verified =
+        Command::new(crate::LOGLOG).args(["verify", "--compare"]).args(dirs).output().unwrap();
     let said = String::from_utf8_lossy(&verified.stdout).into_owned();
     assert!(verified.status.success(), "{said}{}", String::from_utf8_lossy(&verified.stderr));
     let digests = said.lines().filter(|line| line.starts_with("  sha256 "));

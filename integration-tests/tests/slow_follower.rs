@@ -41,7 +41,7 @@ struct Feed {
 
 impl Feed {
     fn start(cluster: &Cluster) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_loglog"));
+        let mut command = Command::new(crate::LOGLOG);
         command.args([
             "--endpoints",
             &cluster.clients().join(","),

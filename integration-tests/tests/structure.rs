@@ -74,7 +74,7 @@ fn the_client_knows_nothing_of_a_nodes_inside() {
 fn each_rule_of_the_safety_page_names_a_test_that_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut files = Vec::new();
-    for name in ["proto", "storage", "core", "actors", "client", "sim", "integration-tests"] {
+    for name in ["proto", "storage", "core", "actors", "client", "cli", "integration-tests"] {
         find("rs", &root.join(name), &mut files);
     }
     let code: String = files.iter().map(|path| std::fs::read_to_string(path).unwrap()).collect();
@@ -159,6 +159,8 @@ fn no_file_has_more_than_500_lines() {
         "core",
         "actors",
         "client",
+        "archive",
+        "cli",
         "integration-tests",
         "bench/src",
         "fuzz/src",

@@ -107,7 +107,7 @@ fn a_program_beside_the_leader_appends_a_large_entry_over_thin_lines() {
     std::fs::write(&file, payload(bytes)).unwrap();
     // It uploads what it appends to both followers, over the same line that the leader has.
     let mut command = Command::new("ip");
-    command.args(["netns", "exec", &netns.namespace(leader), env!("CARGO_BIN_EXE_loglog")]);
+    command.args(["netns", "exec", &netns.namespace(leader), crate::LOGLOG]);
     command.args(["--endpoints", &cluster.clients().join(","), "append", "--whole"]).arg(file);
     let (needed, began) = (line_time(2 * bytes, kbit_per_second), Instant::now());
     let output = command.output().unwrap();

@@ -25,7 +25,7 @@ fn with_socket(dir: &TempDir) -> (DaemonOptions, String) {
 fn loglog(under: &[&str], socket: &str, args: &[&str]) -> Output {
     let mut words: Vec<&str> = under.to_vec();
     let endpoint = format!("unix:{socket}");
-    words.push(env!("CARGO_BIN_EXE_loglog"));
+    words.push(crate::LOGLOG);
     words.extend(["--endpoints", &endpoint]);
     words.extend(args);
     Command::new(words[0]).args(&words[1..]).stdin(Stdio::null()).output().unwrap()
@@ -104,11 +104,7 @@ fn its_permissions_say_who_may_connect() {
             // The program itself must be where that user can find it.
             let program = dir.path().join("loglog");
             // By a process of its own: a file that this one has open for writing cannot be run.
-            let copied = Command::new("cp")
-                .arg(env!("CARGO_BIN_EXE_loglog"))
-                .arg(&program)
-                .status()
-                .unwrap();
+            let copied = Command::new("cp").arg(crate::LOGLOG).arg(&program).status().unwrap();
             assert!(copied.success());
             std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
             let output = Command::new("setpriv")

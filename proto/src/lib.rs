@@ -16,6 +16,7 @@ pub mod peer;
 pub mod position;
 pub mod request;
 pub mod response;
+pub mod since;
 pub mod versions;
 pub mod walk;
 pub mod window;

@@ -5,10 +5,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{NodeId, WriterId};
-use crate::position::Offset;
+use crate::header::SegmentHeader;
+use crate::ids::{ClusterId, NodeId, WriterId};
+use crate::position::{Index, Offset, Term};
 
-/// A change for the leader to make. Every node answers `List` and `Since`.
+/// A change for the leader to make. Every node answers `List`, `Since` and `Segment`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manage {
     pub what: Change,
@@ -46,6 +47,8 @@ pub enum Change {
         /// A committed end of the log, up to which the node searches.
         end: Offset,
     },
+    /// No change: the answer describes the segment that holds this committed byte.
+    Segment(Offset),
 }
 
 impl fmt::Display for Manage {
@@ -63,6 +66,7 @@ impl fmt::Display for Manage {
             Change::Remove(node) => write!(f, "remove node {node}"),
             Change::Lead(node) => write!(f, "let node {node} lead"),
             Change::Since { unix_ms, .. } => write!(f, "find the time {unix_ms}"),
+            Change::Segment(offset) => write!(f, "describe the segment of {offset}"),
             Change::Upgrade => f.write_str("upgrade"),
             Change::Names => f.write_str("list the names"),
             Change::Name(NameChange::Writer { name, .. }) => write!(f, "open writer '{name}'"),
@@ -145,6 +149,9 @@ pub struct Managed {
     /// The offset that [`Change::Since`] has found.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<Offset>,
+    /// The answer to [`Change::Segment`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub segment: Option<SegmentStatus>,
     /// From the leader: what time it is by the members' clocks, in milliseconds since 1970. `None`
     /// until it has heard enough of them, and while these differ.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -153,6 +160,35 @@ pub struct Managed {
     /// since is not old before they have got there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_ahead_ms: Option<u64>,
+}
+
+/// What a client needs to make a segment's file from the bytes that it reads (S35).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SegmentStatus {
+    pub base_offset: Offset,
+    pub base_index: u64,
+    pub term: u64,
+    pub previous_term: u64,
+    /// The end of its last committed batch.
+    pub end: Offset,
+    /// Whether it will never grow: the next segment has a committed batch.
+    pub is_sealed: bool,
+    /// The cluster's segment limit, in bytes.
+    pub bytes_max: u64,
+}
+
+impl SegmentStatus {
+    /// The first bytes of its file.
+    #[must_use]
+    pub const fn header(&self, cluster: ClusterId) -> SegmentHeader {
+        SegmentHeader {
+            cluster,
+            base_offset: self.base_offset,
+            base_index: Index::new(self.base_index),
+            term: Term::new(self.term),
+            previous_term: Term::new(self.previous_term),
+        }
+    }
 }
 
 /// A member, as the answering node knows it.

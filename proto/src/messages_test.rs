@@ -148,6 +148,7 @@ fn managed() -> Managed {
         level: 1,
         members: vec![member],
         names: Vec::new(),
+        segment: None,
         found: None,
         clock_ms: None,
         log_ahead_ms: None,

@@ -10,6 +10,9 @@ use crate::check::Checked;
 use crate::error::{Code, Detail, Refusal};
 use crate::frame::{FrameError, Reader, Writer};
 use crate::ids::{ClusterId, NodeId, RequestId};
+use crate::limits::{
+    FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
+};
 use crate::manage::Managed;
 use crate::position::{Offset, TermTag};
 use crate::request::kind;
@@ -96,6 +99,21 @@ pub struct WireLimits {
     pub connection_bytes_max: u64,
 }
 
+impl WireLimits {
+    /// The limits of this version, with the one that is configured.
+    #[must_use]
+    pub const fn with_connection_bytes(connection_bytes_max: u64) -> Self {
+        Self {
+            payload_bytes_max: PAYLOAD_BYTES_MAX as u64,
+            frame_bytes_max: FRAME_BYTES_MAX as u64,
+            read_bytes_max: READ_BYTES_MAX as u64,
+            read_wait_ms_max: READ_WAIT_MS_MAX,
+            writer_appends_max: WRITER_SEQUENCES_MAX as u64,
+            connection_bytes_max,
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Appended {
     /// The entry's first byte.
@@ -157,6 +175,9 @@ pub struct Status {
     /// What needs attention, in one sentence. The node may serve all the same.
     pub trouble: Option<String>,
     pub severity: Option<Severity>,
+    /// From the leader: the cursor that holds retention back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hold: Option<Hold>,
     /// Seconds since the process started.
     pub uptime_s: u64,
     pub data_dir: String,
@@ -169,6 +190,17 @@ pub struct Status {
     /// Restarts of all actors.
     pub restarts: u64,
     pub actors: Vec<ActorStatus>,
+}
+
+/// A cursor that keeps the log beyond its limits.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Hold {
+    pub cursor: String,
+    /// Bytes that would be trimmed without cursors.
+    pub bytes: u64,
+    /// Seconds until its place is trimmed, unless it moves on.
+    pub left_s: u64,
 }
 
 /// How urgent it is what needs attention.
@@ -235,6 +267,7 @@ impl Default for Status {
             disk_full: false,
             trouble: None,
             severity: None,
+            hold: None,
             uptime_s: 0,
             data_dir: String::new(),
             admin_address: None,

@@ -27,6 +27,7 @@ pub mod online_repair;
 pub mod reader;
 pub mod recovery;
 pub mod repair;
+mod restore;
 mod scan;
 mod shared;
 mod spare;
@@ -51,6 +52,7 @@ pub use recovery::{
     RecoveryReport, Until,
 };
 pub use repair::{Repair, RepairError};
+pub use restore::{Restore, RestoredSegment};
 pub use verify::{Finding, VerifiedSegment, VerifyReport, verify, verify_on};
 pub use vfs::{OsVfs, Vfs, VfsFile};
 pub use writer::{Durable, LogWriter, NewBatch, NewEntry, WriteError};

@@ -231,9 +231,15 @@ impl LogReader {
     /// beyond the end.
     #[must_use]
     pub fn segment_base_at_or_before(&self, offset: Offset) -> Option<Offset> {
+        self.segment_at(offset).map(|segment| segment.header.base_offset)
+    }
+
+    /// The segment that holds `offset`, or the last one if `offset` is beyond the end.
+    #[must_use]
+    pub fn segment_at(&self, offset: Offset) -> Option<SegmentInfo> {
         let table = self.shared.table();
         let after = table.segments.partition_point(|segment| segment.header.base_offset <= offset);
-        after.checked_sub(1).map(|at| table.segments[at].header.base_offset)
+        after.checked_sub(1).map(|at| info(&table.segments[at], after < table.segments.len()))
     }
 
     /// The term of the batch `index`, from the headers alone. Also known for the batch

@@ -89,7 +89,7 @@ fn needs_to_manage(manage: &Manage) -> Option<Word> {
         Change::List | Change::Names | Change::Since { .. } => None,
         Change::Trim(_) => Some(Word::Trim),
         Change::Name(NameChange::Writer { .. }) => Some(Word::Append),
-        Change::Name(NameChange::Cursor { .. }) => Some(Word::Read),
+        Change::Name(NameChange::Cursor { .. }) | Change::Segment(_) => Some(Word::Read),
         Change::Name(NameChange::Release(_))
         | Change::Add(_)
         | Change::Promote(_)

@@ -53,6 +53,10 @@ metrics! {
         of another node. If there are several, replace the disk.");
     DAMAGE_FOUND = plain("damage_found", "Damage in this node's log that clients reported and a \
         check confirmed. The node repairs it from another one; check the disk.");
+    HELD = bytes("held", "Log bytes that stay beyond keep.bytes_max or keep.age_max, since this \
+        cursor has not passed them. Only the leader knows.");
+    HOLD_LEFT = seconds("hold_left", "Time until the place of this cursor is trimmed, and its \
+        reader loses entries. Only the leader knows.");
     DISK_FREE = bytes("disk_free", "Free disk space for new entries. Below data.free_min, appends \
         are refused: trim the log or enlarge the disk in time.");
 }

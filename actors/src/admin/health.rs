@@ -44,11 +44,21 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     let ready = hindrance.is_none();
     // A certificate that ends next month must not hide a full disk.
     let worst = || {
-        let troubles = trouble().into_iter().chain(state.access.trouble());
+        let troubles = trouble().into_iter().chain(hold(state)).chain(state.access.trouble());
         troubles.min_by_key(|(severity, _)| *severity != Severity::Error)
     };
     let (severity, why) = hindrance.or_else(worst).unzip();
     Health { ready, why, severity }
+}
+
+/// The time that is left is not part of the sentence: each new sentence is logged.
+fn hold(state: &NodeState) -> Option<(Severity, String)> {
+    let why = format!(
+        "cursor '{}' keeps the log beyond its limits: let its reader catch up, or run `loglog \
+         names release`",
+        state.view.hold()?.cursor.escape_debug()
+    );
+    Some((Severity::Warning, why))
 }
 
 /// What stands in the way, the root of it first.

@@ -104,7 +104,9 @@ impl NodeCollector {
             out.gauge(&metric::DURABLE_OFFSET, answers::durable(&self.0))?;
             out.gauge(&metric::DISK_FREE, view.available())?;
         }
-        Ok(())
+        let hold = view.hold();
+        out.gauges(&metric::HELD, "cursor", hold.iter().map(|it| (&*it.cursor, it.bytes)))?;
+        out.gauges(&metric::HOLD_LEFT, "cursor", hold.iter().map(|it| (&*it.cursor, it.left_s)))
     }
 
     fn consensus(&self, out: &mut Out<'_>) -> fmt::Result {

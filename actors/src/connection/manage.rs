@@ -4,21 +4,25 @@
 //!         and asking all members which levels they know.
 //! Never:  decides whether an order is a good one: `core` does.
 
+use std::time::Duration;
+
 use futures_util::future::try_join_all;
 use loglog_core::Role;
 use loglog_core::consensus::Order;
 use loglog_core::membership::{self, MemberChange};
+use loglog_core::retention::CommittedLog;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::manage::{Change, Manage, NewMember};
+use loglog_proto::manage::{Change, Manage, Managed, NewMember, SegmentStatus};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{NodeId, Offset, RaftId};
-use loglog_storage::Member;
+use loglog_storage::{Member, SegmentInfo};
 use slog::{Logger, info};
 use tokio::time::Instant;
 
+use super::services::{Services, unavailable};
 use crate::peer::{SharedIdentity, socket};
-use crate::runtime::workers;
+use crate::settings::units::format_duration;
 use crate::view::LogView;
 
 /// The order that a request comes to.
@@ -27,17 +31,17 @@ use crate::view::LogView;
 /// Why it comes to none.
 pub(crate) async fn order(
     manage: Manage,
-    view: &LogView,
-    identity: &SharedIdentity,
+    services: &Services,
     log: &Logger,
 ) -> Result<Order, Refusal> {
+    let (view, identity) = (&services.state.view, &services.identity);
     if matches!(manage.what, Change::Add(_) | Change::Replace(_) | Change::Upgrade) {
         check_leads(view, identity)?;
     }
     Ok(match manage.what {
         Change::List => Order::List,
-        Change::Since { .. } => unreachable!("the connection answers it"),
-        Change::Trim(before) => trim(before, view).await?,
+        Change::Since { .. } | Change::Segment(_) => unreachable!("the connection answers it"),
+        Change::Trim(before) => trim(before, services).await?,
         Change::Promote(node) => Order::Members(MemberChange::Promote(node)),
         Change::Remove(node) => Order::Members(MemberChange::Remove(node)),
         Change::Lead(node) => Order::Lead(node),
@@ -60,7 +64,7 @@ pub(crate) async fn order(
     })
 }
 
-/// Who does not lead looks for nobody.
+/// Only the leader contacts other nodes for an order.
 fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal> {
     let Some(status) = view.consensus().filter(|status| status.role != Role::Leader) else {
         return Ok(());
@@ -69,14 +73,63 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
     Err(Refusal::not_leader(leader.map(|leader| leader.client_address)))
 }
 
-/// The order to trim what lies before an offset.
-async fn trim(before: Offset, view: &LogView) -> Result<Order, Refusal> {
-    let unavailable =
-        || Refusal::new(Code::Unavailable, "the log is being recovered: try again shortly");
-    let reader = view.reader().ok_or_else(unavailable)?;
+/// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
+async fn trim(before: Offset, services: &Services) -> Result<Order, Refusal> {
+    let _turn = services.trim_turn.lock().await;
+    let end = services.state.view.committed();
+    let Some(age) = services.never_before else {
+        return services.with_log(end, move |log| log.trim(before).0).await;
+    };
+    let Some(now_ms) = services.order(Order::Cursors).await?.clock_ms else {
+        let message = "keep.never_before needs the time, and the members' clocks do not agree on \
+            it yet: try again, or set the clock that `loglog status` names";
+        return Err(Refusal::new(Code::Unavailable, message));
+    };
+    let checked = move |log: CommittedLog| {
+        let (order, start) = log.trim(before);
+        let young = log.offset_at(Duration::from_millis(now_ms).saturating_sub(age));
+        if start <= young.max(log.start()) {
+            return Ok(order);
+        }
+        let message = format!(
+            "nothing is trimmed: keep.never_before protects entries for {}, which are those from \
+             offset {young} on",
+            format_duration(age)
+        );
+        Err(Refusal::new(Code::Forbidden, message))
+    };
+    services.with_log(end, checked).await?
+}
+
+/// Describes the segment that holds the committed byte at `offset`.
+pub(super) fn segment(offset: Offset, services: &Services) -> Result<Managed, Refusal> {
+    let view = &services.state.view;
+    if let Some(refusal) = view.contradiction() {
+        return Err(refusal);
+    }
     let committed = view.committed();
-    let trimming = workers::run(move || Order::trim(&reader, before, committed));
-    trimming.await.map_err(|panicked| Refusal::new(Code::Internal, panicked.to_string()))
+    if offset >= committed {
+        let message = format!("this node has not committed offset {offset} yet: try again");
+        return Err(Refusal::new(Code::Unavailable, message));
+    }
+    let reader = view.reader().ok_or_else(unavailable)?;
+    let found = reader.segment_at(offset);
+    let start = reader.start();
+    if offset < start {
+        return Err(Refusal::trimmed(offset, start));
+    }
+    let SegmentInfo { header, end, sealed, .. } = found.ok_or_else(unavailable)?;
+    let segment = SegmentStatus {
+        base_offset: header.base_offset,
+        base_index: header.base_index.get(),
+        term: header.term.get(),
+        previous_term: header.previous_term.get(),
+        end: end.min(committed),
+        is_sealed: sealed && end < committed,
+        bytes_max: services.identity.segment_bytes_max.get(),
+    };
+    let level = services.identity.levels().oldest;
+    Ok(Managed { start: start.get(), level, segment: Some(segment), ..Managed::default() })
 }
 
 /// The newest level that every member knows.

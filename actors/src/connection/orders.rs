@@ -7,13 +7,14 @@ use std::time::Duration;
 use actix::ActorFutureExt;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
+use loglog_core::Answer;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
 
-use super::Connection;
 use super::services::unavailable;
+use super::{Connection, manage};
 use crate::access::AuditedChange;
 use crate::messages::Ordered;
 use crate::runtime::context::Ctx;
@@ -65,24 +66,23 @@ impl Connection {
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
         }
+        if let Change::Segment(offset) = manage.what {
+            let segment = manage::segment(offset, &self.services).map(Box::new);
+            return ticket.answer(segment.map_or_else(Answer::Refused, Answer::Managed));
+        }
         self.keep_to_own_writers(&mut manage.what);
         let ticket = ticket.audited(self.audit(&manage));
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
         let log = ctx.log().clone();
-        let looking = async move {
-            let is_trim = matches!(manage.what, Change::Trim(_));
-            let _turn = if is_trim { Some(services.trim_turn.lock().await) } else { None };
-            crate::connection::manage::order(manage, &services.state.view, &services.identity, &log)
-                .await
-        };
+        let looking = async move { manage::order(manage, &services, &log).await };
         ctx.spawn(wrap_future::<_, Self>(looking).map(move |order, connection, _| {
             match (order, connection.services.consensus.get()) {
                 (Ok(order), Some(consensus)) => {
                     // A question lost in a dying actor's mailbox is answered by its ticket.
                     let _ = consensus.tell(Ordered { ticket, order, dry_run });
                 }
-                (Ok(_), None) => ticket.answer(loglog_core::Answer::Refused(unavailable())),
-                (Err(refusal), _) => ticket.answer(loglog_core::Answer::Refused(refusal)),
+                (Ok(_), None) => ticket.answer(Answer::Refused(unavailable())),
+                (Err(refusal), _) => ticket.answer(Answer::Refused(refusal)),
             }
         }));
     }

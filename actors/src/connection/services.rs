@@ -9,26 +9,30 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use loglog_core::consensus::MemberRole;
+use loglog_core::consensus::{MemberRole, Order};
 use loglog_core::membership::Reached;
+use loglog_core::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
+use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::limits::{
-    FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
+use loglog_proto::manage::Managed;
+use loglog_proto::response::{
+    ActorStatus, MemberAddress, ResponseBody, Status, Welcome, WireLimits,
 };
-use loglog_proto::response::{ActorStatus, MemberAddress, Status, Welcome, WireLimits};
 use loglog_storage::Member;
 
 use crate::admin::health::{self, Health};
 use crate::budget::Budgets;
 use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
-use crate::messages::ConsensusSlot;
+use crate::messages::{ConsensusSlot, Ordered};
 use crate::peer::SharedIdentity;
 use crate::repair::check::DamageCheck;
 use crate::runtime::handle::Handle;
 use crate::runtime::seldom::Seldom;
+use crate::runtime::workers;
 use crate::state::NodeState;
+use crate::ticket::Ticket;
 
 /// The kind of actor that a connection is.
 pub const CONNECTION: &str = "Connection";
@@ -99,11 +103,37 @@ pub struct Services {
     pub(crate) search_turn: Arc<tokio::sync::Mutex<()>>,
     /// Held by the trim whose place is looked up, which may take thousands of reads.
     pub(crate) trim_turn: tokio::sync::Mutex<()>,
+    /// Younger entries are not trimmed.
+    pub(crate) never_before: Option<Duration>,
     /// Where data lies.
     pub data_dir: PathBuf,
 }
 
 impl Services {
+    /// Gives consensus an order of the node's own, and waits for the answer.
+    pub(crate) async fn order(&self, order: Order) -> Result<Managed, Refusal> {
+        let (ticket, mut replies) = Ticket::own(Arc::clone(&self.state));
+        let ordered = Ordered { ticket, order, dry_run: false };
+        // An order that is lost in a dying actor's mailbox is answered by its ticket.
+        let _ = self.consensus.get().ok_or_else(unavailable)?.tell(ordered);
+        match replies.recv().await.and_then(|mut replies| replies.0.pop()).map(|it| it.body) {
+            Some(ResponseBody::Managed(managed)) => Ok(*managed),
+            Some(ResponseBody::Refused(refusal)) => Err(refusal),
+            _ => Err(unavailable()),
+        }
+    }
+
+    /// Runs `work` with the log up to the committed offset `end`, on a thread that may block.
+    pub(crate) async fn with_log<T: Send + 'static>(
+        &self,
+        end: Offset,
+        work: impl FnOnce(CommittedLog) -> T + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let reader = self.state.view.reader().ok_or_else(unavailable)?;
+        let done = workers::run(move || work(CommittedLog::new(reader, end))).await;
+        done.map_err(|panicked| Refusal::new(Code::Internal, panicked.to_string()))
+    }
+
     pub(crate) fn welcome(&self, version: u32) -> Welcome {
         let leader = self.state.view.consensus().and_then(|consensus| consensus.leader);
         Welcome {
@@ -112,14 +142,7 @@ impl Services {
             node: self.identity.node,
             leader: leader.map(loglog_proto::RaftId::node),
             members: self.members(),
-            limits: WireLimits {
-                payload_bytes_max: PAYLOAD_BYTES_MAX as u64,
-                frame_bytes_max: FRAME_BYTES_MAX as u64,
-                read_bytes_max: READ_BYTES_MAX as u64,
-                read_wait_ms_max: READ_WAIT_MS_MAX,
-                writer_appends_max: WRITER_SEQUENCES_MAX as u64,
-                connection_bytes_max: u64::from(self.connection_bytes_max),
-            },
+            limits: WireLimits::with_connection_bytes(self.connection_bytes_max.into()),
             start: self.state.view.start(),
             end: self.state.view.committed(),
             name: None,
@@ -180,6 +203,7 @@ impl Services {
             disk_full: consensus.is_some_and(|consensus| consensus.disk_full),
             trouble: health.why,
             severity: health.severity,
+            hold: self.state.view.hold(),
             uptime_s: self.state.began.elapsed().as_secs(),
             data_dir: self.data_dir.display().to_string(),
             admin_address: self.identity.admin_address_of(self.identity.raft_id()),
@@ -203,6 +227,6 @@ pub(crate) fn role(consensus: Option<ConsensusStatus>) -> &'static str {
     })
 }
 
-pub(super) fn unavailable() -> Refusal {
+pub(crate) fn unavailable() -> Refusal {
     Refusal::new(Code::Unavailable, "the log is being recovered: try again shortly")
 }

@@ -8,15 +8,14 @@ use std::time::Duration;
 
 use actix::AsyncContext;
 use actix::fut::wrap_future;
-use loglog_core::{Answer, since};
+use loglog_core::Answer;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
 
 use super::Connection;
-use super::services::{Services, unavailable};
+use super::services::Services;
 use crate::runtime::context::Ctx;
-use crate::runtime::workers;
 use crate::ticket::Ticket;
 
 impl Connection {
@@ -47,15 +46,12 @@ async fn search(services: &Services, time: Duration, end: Offset) -> Result<Mana
         let message = format!("this node has not committed up to {end} yet: try again");
         return Err(Refusal::new(Code::Unavailable, message));
     }
-    let reader = view.reader().ok_or_else(unavailable)?;
     let start = view.start();
-    let searching = workers::run(move || {
+    let searching = services.with_log(end, move |log| {
         // The search goes on if its client hangs up.
         let _turn = turn;
-        let bases = reader.segments().into_iter().map(|segment| segment.header.base_offset);
-        let bases: Vec<Offset> = bases.filter(|base| (start..end).contains(base)).collect();
-        since::offset_at(time, &bases, end, &|at, max| reader.read(at, max, end).ok())
+        log.offset_at(time)
     });
-    let found = searching.await.map_err(|it| Refusal::new(Code::Internal, it.to_string()))?;
+    let found = searching.await?;
     Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })
 }

@@ -10,10 +10,12 @@
 
 mod descriptors;
 mod error;
+mod first_start;
 pub(crate) mod formation;
 mod genesis;
 mod options;
 mod start;
+mod trimmer;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -69,6 +71,7 @@ pub struct Node {
     connections: Connections,
     uploads: Handle<UploadBuffer>,
     waiters: Handle<ReadWaiters>,
+    trimmer: Option<Handle<trimmer::Trimmer>>,
     group: StorageGroup,
     dir: Arc<DataDir>,
     installs: UnboundedReceiver<Received>,
@@ -177,6 +180,7 @@ impl Node {
         self.connections.kill();
         self.uploads.stop();
         self.waiters.stop();
+        self.trimmer.iter().for_each(Handle::kill);
         self.net.stop();
         self.stop_group(true).await;
         error
@@ -419,6 +423,7 @@ impl Node {
         }
         self.uploads.stop();
         self.waiters.stop();
+        self.trimmer.iter().for_each(Handle::kill);
         self.stop_group(false).await;
         self.net.stop();
         // A write that failed just now was acknowledged to nobody, but whoever stopped us should

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use loglog_core::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_platform::Listener;
-use loglog_proto::{ClusterId, Incarnation, Length, RaftId};
+use loglog_proto::RaftId;
 use loglog_storage::DataDir;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -18,7 +18,7 @@ use slog::{Logger, info, warn};
 use tokio::sync::mpsc::unbounded_channel;
 
 use super::{GROUP_TIMEOUT, Node, NodeError, NodeOptions};
-use crate::access::{Access, SharedAccess};
+use crate::access::Access;
 use crate::admin::Admin;
 use crate::admin::watch::Watch;
 use crate::budget::Budgets;
@@ -32,7 +32,9 @@ use crate::log::storage_group::{GroupParts, Opened, StorageGroup};
 use crate::log::upload_buffer::{self, UploadBuffer};
 use crate::measures::Measures;
 use crate::messages::{ConsensusSlot, FetcherSlot};
-use crate::node::genesis::{self, peer_address, reached_at, reached_beside};
+use crate::node::first_start::{form, is_cluster, open_peer_port};
+use crate::node::genesis::{peer_address, reached_at, reached_beside};
+use crate::node::trimmer::Trimmer;
 use crate::node::{descriptors, formation};
 use crate::peer::links::{LinkParts, Links};
 use crate::peer::pace::Pace;
@@ -49,7 +51,6 @@ use crate::runtime::stats::State;
 use crate::runtime::supervisor::Supervisor;
 use crate::runtime::thread::Thread;
 use crate::runtime::workers;
-use crate::settings::NodeSettings;
 use crate::state::NodeState;
 use crate::tree::{self, permanent};
 use crate::view::LogView;
@@ -347,6 +348,7 @@ impl Node {
             search_turn: Arc::default(),
             trim_turn: tokio::sync::Mutex::default(),
             refusals: Seldom::default(),
+            never_before: settings.keep.never_before,
             data_dir: settings.data.dir.clone(),
         });
         let connections = Connections::new(supervisor.clone(), net.handle(), connections_max);
@@ -363,6 +365,7 @@ impl Node {
         };
         faults.enlist(listener::NAME, &listener);
         let local = LocalPort::new(connections.clone(), Arc::clone(&services));
+        let trimmer = Trimmer::spawn(&settings.keep, &services, &supervisor, &net);
         state.set_serving(true);
         stats.set_state(State::Running);
         running.seen_to();
@@ -375,6 +378,7 @@ impl Node {
             connections,
             uploads,
             waiters,
+            trimmer,
             group,
             dir,
             installs,
@@ -411,60 +415,6 @@ impl Drop for Running {
     }
 }
 
-/// Makes an empty directory this node's. A static cluster forms with the peer port open: that port
-/// is given back then.
-async fn form(
-    settings: &NodeSettings,
-    dir: &DataDir,
-    port: impl FnOnce(ClusterId, Incarnation, Length) -> PeerPort,
-    rng: &mut StdRng,
-    (clients, view, access): (&ClientSockets, &LogView, &SharedAccess),
-    log: &Logger,
-) -> Result<Option<PeerPort>, NodeError> {
-    if !settings.data.create {
-        return Err(NodeError::NoLog { path: settings.data.dir.clone() });
-    }
-    let mut peers = None;
-    let state = if is_cluster(settings) {
-        let cluster =
-            formation::check(&settings.cluster.nodes, settings.node.id, settings.cluster.id)?;
-        let drawn = || draw(|| Incarnation::new(rng.random()));
-        let incarnation = dir.incarnation(drawn)?;
-        let peers = peers.insert(port(cluster, incarnation, settings.segment.bytes_max));
-        open_peer_port(peers, settings)?;
-        let nodes = &settings.cluster.nodes;
-        let membership = tokio::select! {
-            gathered = formation::gather(nodes, peers.identity(), view, log) => gathered?,
-            never = formation::turn_away(clients, view, access) => match never {},
-        };
-        genesis::formed(settings, cluster, incarnation, membership)
-    } else {
-        let incarnation = draw(|| Incarnation::new(rng.random()));
-        match settings.cluster.id {
-            Some(cluster) if settings.cluster.join => {
-                genesis::joining(settings, cluster, incarnation)
-            }
-            cluster => {
-                let cluster = cluster.unwrap_or_else(|| draw(|| ClusterId::new(rng.random())));
-                // No member of a cluster is at an address that other machines cannot reach.
-                if settings.listen.peer.is_some_and(|address| !address.ip().is_loopback()) {
-                    let peers =
-                        peers.insert(port(cluster, incarnation, settings.segment.bytes_max));
-                    // Without the port nobody can call; that it is not open is said later.
-                    if open_peer_port(peers, settings).is_ok() {
-                        formation::wait_for_call(peers.identity()).await?;
-                    }
-                }
-                genesis::alone(settings, cluster, incarnation)
-            }
-        }
-    };
-    dir.form(&state)?;
-    info!(log, "made a new log";
-        "cluster" => %state.cluster, "dir" => %settings.data.dir.display());
-    Ok(peers)
-}
-
 /// Recovers the log; where it is damaged, once the other nodes have repaired it (S10).
 async fn open(group: &mut StorageGroup, identity: &SharedIdentity) -> Result<Opened, NodeError> {
     loop {
@@ -474,26 +424,6 @@ async fn open(group: &mut StorageGroup, identity: &SharedIdentity) -> Result<Ope
                 Some(repairer) => group.trimmed_elsewhere = repairer.run().await?,
                 None => return Err(refused.into()),
             },
-        }
-    }
-}
-
-fn open_peer_port(peers: &mut PeerPort, settings: &NodeSettings) -> Result<(), NodeError> {
-    let address = settings.listen.peer.ok_or(NodeError::NoPeerPort)?;
-    let identity = peers.identity();
-    identity.access.check_member(identity.node, identity.cluster)?;
-    peers.open(address).map_err(|source| NodeError::BindPeer { address, source })
-}
-
-/// Whether the node is one of a static cluster, rather than alone or waiting to be taken in.
-const fn is_cluster(settings: &NodeSettings) -> bool {
-    settings.cluster.nodes.len() > 1
-}
-
-fn draw<T>(mut one: impl FnMut() -> Option<T>) -> T {
-    loop {
-        if let Some(drawn) = one() {
-            return drawn;
         }
     }
 }

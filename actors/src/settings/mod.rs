@@ -15,8 +15,8 @@ use loglog_proto::{ClusterId, Length, NodeId};
 use serde::{Deserialize, Serialize};
 
 use written::{
-    Address, Directory, MaybeAddress, MaybeCluster, MaybeListen, MaybePath, Permissions, Size,
-    Span, Whole,
+    Address, Directory, Maybe, MaybeAddress, MaybeCluster, MaybeListen, MaybePath, Permissions,
+    Size, Span, Whole,
 };
 pub use written::{AsText, Written};
 
@@ -28,6 +28,7 @@ const TIB: u64 = 1 << 40;
 const BUFFER_MIN: u64 = PAYLOAD_BYTES_MAX as u64 + 1;
 /// In microseconds, as all durations here.
 const MS: u64 = 1000;
+const CENTURY: u64 = 36_600 * 86_400_000 * MS;
 
 /// Declares structs whose fields have their defaults beside them.
 macro_rules! settings {
@@ -59,6 +60,7 @@ pub struct NodeSettings {
     pub listen: ListenSettings,
     pub advertise: AdvertiseSettings,
     pub segment: SegmentSettings,
+    pub keep: KeepSettings,
     pub upload: UploadSettings,
     pub tls: TlsSettings,
     pub access: AccessSettings,
@@ -170,6 +172,22 @@ settings! {
         /// hardly hold one batch.
         #[serde(with = "Size::<{ 64 * KIB }, GIB>")]
         bytes_max: Length = Length::new(64 * MIB),
+    }
+
+    /// `keep.*`: how much of the log stays (S43). `None` sets no limit.
+    KeepSettings {
+        /// The oldest segments are trimmed while the log is longer.
+        #[serde(with = "Maybe::<Size<{ 64 * KIB }, { 1024 * TIB }>>")]
+        bytes_max: Option<Length> = None,
+        /// A segment is trimmed once all its entries are older.
+        #[serde(with = "Maybe::<Span<{ 1000 * MS }, CENTURY>>")]
+        age_max: Option<Duration> = None,
+        /// How much longer a segment stays for a cursor.
+        #[serde(with = "Span::<0, CENTURY>")]
+        hold_max: Duration = Duration::from_secs(86_400),
+        /// Younger entries are not trimmed, whoever asks.
+        #[serde(with = "Maybe::<Span<{ 1000 * MS }, CENTURY>>")]
+        never_before: Option<Duration> = None,
     }
 
     /// What uploads may take in memory.

@@ -18,7 +18,12 @@ const BYTES: &[(&str, u64)] = &[
 
 /// Units of time in microseconds. The preferred one for printing comes first.
 const TIMES: &[(&str, u64)] = &[
+    // A leap year, so that what must be kept for years is kept no shorter.
+    ("years", 366 * 86_400_000_000),
+    ("year", 366 * 86_400_000_000),
     ("d", 86_400_000_000),
+    ("days", 86_400_000_000),
+    ("day", 86_400_000_000),
     ("h", 3_600_000_000),
     ("min", 60_000_000),
     ("s", 1_000_000),
@@ -44,7 +49,7 @@ impl Quantity {
                  TB), such as \"64 MiB\""
             }
             Self::Duration => {
-                "expected a duration with its unit (us, ms, s, min, h), such as \"250 ms\""
+                "expected a duration with its unit (us, ms, s, min, h, d, years), such as \"250 ms\""
             }
         }
     }

@@ -113,6 +113,23 @@ impl<const MIN: u64, const MAX: u64> Written for Span<MIN, MAX> {
     }
 }
 
+/// A limit, or nothing for none.
+pub(super) struct Maybe<T>(PhantomData<T>);
+
+impl<T: Written<Form = String>> Written for Maybe<T> {
+    type Value = Option<T::Value>;
+    type Form = String;
+
+    fn form(value: &Self::Value) -> String {
+        value.as_ref().map(T::form).unwrap_or_default()
+    }
+
+    fn read(text: String) -> Result<Self::Value, String> {
+        let limit = (!text.is_empty()).then(|| T::read(text)).transpose();
+        limit.map_err(|expected| format!("{expected}, or \"\" for no limit"))
+    }
+}
+
 /// Declares how values are written as text.
 macro_rules! texts {
     ($(

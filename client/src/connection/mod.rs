@@ -180,7 +180,7 @@ impl Connection {
         Error::Protocol { address: self.shared.endpoint.to_string(), what }
     }
 
-    fn lost(&self) -> Error {
+    pub(crate) fn lost(&self) -> Error {
         let why = "it was closed, or the node fell silent".to_owned();
         Error::Lost { address: self.shared.endpoint.to_string(), why }
     }

@@ -38,6 +38,8 @@ pub(crate) struct HubOptions {
     pub(crate) refresh: Duration,
     pub(crate) on_damage: OnDamage,
     pub(crate) busy_poll: Duration,
+    /// Serves what the nodes have trimmed.
+    pub(crate) archive: Option<Arc<Hub>>,
 }
 
 impl Default for HubOptions {
@@ -50,6 +52,7 @@ impl Default for HubOptions {
             refresh: Duration::from_secs(5),
             on_damage: OnDamage::default(),
             busy_poll: Duration::ZERO,
+            archive: None,
         }
     }
 }

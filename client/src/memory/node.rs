@@ -7,9 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::limits::{
-    FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
-};
+use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX};
 use loglog_proto::manage::{Change, Manage, Managed};
 use loglog_proto::request::{Read, Request, RequestBody};
 use loglog_proto::response::{Data, Response, ResponseBody, Status, Welcome, WireLimits};
@@ -178,14 +176,7 @@ impl MemoryState {
     }
 
     fn welcome(&self) -> Welcome {
-        let limits = WireLimits {
-            payload_bytes_max: PAYLOAD_BYTES_MAX as u64,
-            frame_bytes_max: FRAME_BYTES_MAX as u64,
-            read_bytes_max: READ_BYTES_MAX as u64,
-            read_wait_ms_max: READ_WAIT_MS_MAX,
-            writer_appends_max: WRITER_SEQUENCES_MAX as u64,
-            connection_bytes_max: CONNECTION_BYTES,
-        };
+        let limits = WireLimits::with_connection_bytes(CONNECTION_BYTES);
         let node = NodeId::new(1).expect("one is not zero");
         Welcome {
             version: PROTOCOL.newest,

@@ -13,6 +13,7 @@ mod tail;
 use std::time::{Duration, Instant};
 
 use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX};
+use loglog_proto::manage::{Change, Manage, Managed};
 use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::{Data, ResponseBody};
 use loglog_proto::{Length, Offset};
@@ -27,6 +28,7 @@ use crate::client::Client;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::hub::Route;
+use crate::manage::managed;
 
 /// How long to wait for a node that lacks what the client knows to be committed.
 const LAG_WAIT: Duration = Duration::from_millis(500);
@@ -101,7 +103,39 @@ impl Client {
                 end if end < offset => Err(Error::BeyondEnd { offset, end }),
                 _ => self.read_once(options).await,
             },
+            Err(Error::Trimmed { start, .. }) => Box::pin(self.read_archive(options, start)).await,
             answer => answer,
+        }
+    }
+
+    /// Reads bytes that lie before the `start` of the nodes' log.
+    async fn read_archive(
+        &self,
+        ReadOptions { offset, limit, .. }: ReadOptions,
+        start: Offset,
+    ) -> Result<(Data, Connection), Error> {
+        let Some(archive) = self.archive().await? else {
+            return Err(Error::Trimmed { offset, start });
+        };
+        match archive.read_once(ReadOptions::at(offset).limit(limit)).await {
+            Ok((data, connection)) if data.end > offset => {
+                Ok((Data { end: data.end.max(self.hub().end()), ..data }, connection))
+            }
+            Ok(_) | Err(Error::BeyondEnd { .. }) => Err(Error::Trimmed { offset, start }),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Describes the segment that holds the committed byte at `offset`, in [`Managed::segment`].
+    /// Any node answers.
+    ///
+    /// # Errors
+    /// [`Error::Trimmed`], or if no node answers that has committed this byte.
+    pub async fn segment_at(&self, offset: Offset) -> Result<Managed, Error> {
+        let manage = Manage { what: Change::Segment(offset), dry_run: false };
+        match self.ask(Route::Any, RequestBody::Manage(Box::new(manage)), Duration::ZERO).await {
+            Err(Error::Refused(refusal)) => Err(Error::from_refused_read(offset, refusal)),
+            answer => managed(answer?),
         }
     }
 

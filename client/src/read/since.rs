@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use loglog_proto::manage::{Change, Manage};
+use loglog_proto::manage::{Change, Manage, Managed};
 use loglog_proto::marks::{self, MARK_EVERY, WITHOUT_MARK_MAX};
 use loglog_proto::request::RequestBody;
 use loglog_proto::walk::last_entry;
@@ -33,11 +33,21 @@ impl Client {
     /// # Errors
     /// As [`Client::offset_at`].
     pub async fn offset_at_before(&self, ends: Ends, time: SystemTime) -> Result<Offset, Error> {
-        let unix_ms = marks::millis(time.duration_since(UNIX_EPOCH).unwrap_or_default());
-        let what = Change::Since { unix_ms, end: ends.end };
-        let body = RequestBody::Manage(Box::new(Manage { what, dry_run: false }));
-        let found = managed(self.ask(Route::Any, body, SEARCH_WAIT).await?)?.found;
+        let Managed { start, mut found, .. } = self.search(time, ends.end).await?;
+        let start = Offset::new(start);
+        if found <= Some(start)
+            && let Some(archive) = self.archive().await?
+        {
+            found = archive.search(time, start).await?.found;
+        }
         Ok(found.map_or(ends.start, |found| found.max(ends.start)))
+    }
+
+    async fn search(&self, time: SystemTime, end: Offset) -> Result<Managed, Error> {
+        let unix_ms = marks::millis(time.duration_since(UNIX_EPOCH).unwrap_or_default());
+        let what = Change::Since { unix_ms, end };
+        let body = RequestBody::Manage(Box::new(Manage { what, dry_run: false }));
+        managed(self.ask(Route::Any, body, SEARCH_WAIT).await?)
     }
 
     /// When the log last told the time before `offset`: what begins there was appended within the

@@ -210,7 +210,8 @@ impl Roster {
             | Change::Upgrade
             | Change::Names
             | Change::Name(_)
-            | Change::Since { .. } => {}
+            | Change::Since { .. }
+            | Change::Segment(_) => {}
             Change::Trim(before) if *before > end => {
                 return Err(Refusal::new(Code::BadRequest, "beyond the end"));
             }

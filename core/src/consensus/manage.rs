@@ -190,7 +190,8 @@ impl<T> Consensus<T> {
             }
             Order::Members(change) => self.decide_members(change, dry_run, Index::ZERO),
             Order::Upgrade(level) => self.decide_level(*level),
-            Order::Names => self.list_names(names),
+            Order::Names => self.list_names_once(names),
+            Order::Cursors => self.list_names(),
             Order::Name(change) => self.decide_name(change, names),
             Order::Lead(node) => self.decide_lead(*node, dry_run).map(Decided::Told),
         }
@@ -467,6 +468,7 @@ impl<T> Consensus<T> {
             members,
             names: Vec::new(),
             found: None,
+            segment: None,
             clock_ms: self.clocks.time().filter(|_| leads).map(marks::millis),
             log_ahead_ms: self.log_ahead().filter(|_| leads).map(marks::millis),
         }

@@ -172,4 +172,4 @@ impl<T> Consensus<T> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

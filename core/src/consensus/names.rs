@@ -54,13 +54,17 @@ impl<T> Consensus<T> {
     }
 
     /// The names for an operator. They are long, so only one list is made in a turn.
-    pub(super) fn list_names(&self, changes: &mut NameChanges<T>) -> Result<Decided, Refusal> {
+    pub(super) fn list_names_once(&self, changes: &mut NameChanges<T>) -> Result<Decided, Refusal> {
+        if std::mem::replace(&mut changes.is_listed, true) {
+            return Err(Refusal::new(Code::Busy, "others ask for the names just now: try again"));
+        }
+        self.list_names()
+    }
+
+    pub(super) fn list_names(&self) -> Result<Decided, Refusal> {
         let (term, committed) = (Term::new(self.raw.raft.term), self.committed.index);
         if self.raw.store().term_of(committed) != Some(term) {
             return Err(Refusal::new(Code::Unavailable, IS_NEW));
-        }
-        if std::mem::replace(&mut changes.is_listed, true) {
-            return Err(Refusal::new(Code::Busy, "others ask for the names just now: try again"));
         }
         let names = self.writers.names.list();
         Ok(Decided::Told(Managed { names, ..self.managed(String::new()) }))

@@ -36,6 +36,8 @@ pub enum Order {
     Lead(NodeId),
     /// Which names the log remembers.
     Names,
+    /// The same for retention, which no flood of clients' questions may keep waiting.
+    Cursors,
     /// Change one of them.
     Name(NameChange),
 }

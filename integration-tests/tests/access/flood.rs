@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
+use std::process::Command;
+use std::sync::Barrier;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -36,6 +38,22 @@ fn begin_handshakes(address: &str, count: usize) -> VecDeque<TcpStream> {
     sockets
 }
 
+/// A real attacker has processors of its own. So this thread, and those that it starts, take none
+/// from the node or its client, if the test runs alone.
+fn use_idle_time_only() {
+    if slack() == 1 {
+        let own = std::fs::read_link("/proc/thread-self").unwrap();
+        let mut chrt = Command::new("chrt");
+        assert!(
+            chrt.args(["--idle", "--pid", "0"])
+                .arg(own.file_name().unwrap())
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+}
+
 #[test]
 fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
     let certs = Certs::new();
@@ -55,10 +73,6 @@ fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
     };
     let stranger = config(&certs.path("nobody"), &[CLIENT_PROTOCOL]);
     let flood = |began: Instant, done: &AtomicU32| {
-        // A real attacker has processors of its own.
-        if slack() == 1 {
-            rustix::process::nice(19).unwrap();
-        }
         while began.elapsed() < ROUND {
             let due = ROUND * done.fetch_add(1, Ordering::Relaxed) / HANDSHAKES;
             thread::sleep(due.saturating_sub(began.elapsed()));
@@ -72,9 +86,17 @@ fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
     let (mut calm, mut flooded) = (Vec::new(), Vec::new());
     let mut handshakes = 0;
     for _ in 0..ROUNDS {
-        let (began, done) = (Instant::now(), AtomicU32::new(0));
+        let (ready, done) = (Barrier::new(2), AtomicU32::new(0));
         thread::scope(|scope| {
-            (0..4).for_each(|_| drop(scope.spawn(|| flood(began, &done))));
+            scope.spawn(|| {
+                use_idle_time_only();
+                ready.wait();
+                let began = Instant::now();
+                thread::scope(|scope| {
+                    (0..4).for_each(|_| drop(scope.spawn(|| flood(began, &done))))
+                });
+            });
+            ready.wait();
             append_for_a_round(&mut flooded);
         });
         handshakes += done.into_inner();

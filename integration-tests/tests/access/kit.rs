@@ -300,7 +300,7 @@ pub(super) fn wait_for_record(node: &Daemon, words: &str) {
 }
 
 pub(super) fn loglog() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_loglog"))
+    Command::new(crate::LOGLOG)
 }
 
 /// `loglog` as the client whose folder is `dir`.

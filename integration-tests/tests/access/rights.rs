@@ -73,6 +73,7 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
         (Change::List, None),
         (Change::Names, None),
         (Change::Since { unix_ms: 0, end: Offset::ZERO }, None),
+        (Change::Segment(Offset::ZERO), Some("read")),
         (Change::Trim(Offset::ZERO), Some("trim")),
         (Change::Name(cursor), Some("read")),
         (Change::Name(NameChange::Writer { name: name.into(), id: writer }), Some("append")),
@@ -170,7 +171,7 @@ fn n35_users_of_the_unix_socket_have_the_words_of_their_line() {
     let (certs, public) = (Certs::new(), tempfile::tempdir().unwrap());
     fs::set_permissions(public.path(), Permissions::from_mode(0o755)).unwrap();
     // Copied by another process: a file that this one has open for writing could not be run.
-    printed(&run(Command::new("install").arg(env!("CARGO_BIN_EXE_loglog")).arg(public.path())));
+    printed(&run(Command::new("install").arg(crate::LOGLOG).arg(public.path())));
     let socket = public.path().join("socket").display().to_string();
     let options = certs.daemon_with("['uid:1001']\nmay = ['append']");
     let _node = options.set(&format!("listen.unix={socket}")).set("listen.unix_mode=666").start();

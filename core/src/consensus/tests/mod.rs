@@ -31,7 +31,7 @@ use crate::times::Times;
 use crate::write_queue::WriteGroup;
 use crate::writers::Writers;
 
-pub(super) fn meta() -> MetaState {
+pub(crate) fn meta() -> MetaState {
     let (node, incarnation) = (NodeId::new(1).unwrap(), Incarnation::new(7).unwrap());
     let member = Member {
         id: RaftId::new(node, incarnation),

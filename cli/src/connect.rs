@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use loglog_archive::{Archive, ArchiveError, is_archive_url};
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
 use loglog_platform::read_private;
 use loglog_platform::tls::CredentialsDir;
@@ -75,7 +76,8 @@ pub(crate) fn token() -> Outcome<Option<Token>> {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Endpoints {
-    /// Addresses of the nodes, separated by commas: host:port, or unix:/path
+    /// Addresses of the nodes, separated by commas: host:port, or unix:/path. The URL or path of an
+    /// archive among them serves what the nodes have trimmed, or all reads if it stands alone
     #[arg(
         long,
         global = true,
@@ -115,8 +117,28 @@ impl Endpoints {
         &self.endpoints
     }
 
-    pub(crate) fn list(&self) -> impl Iterator<Item = &str> {
+    fn all(&self) -> impl Iterator<Item = &str> {
         self.endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty())
+    }
+
+    /// The addresses of nodes.
+    pub(crate) fn list(&self) -> impl Iterator<Item = &str> {
+        self.all().filter(|endpoint| !is_archive_url(endpoint))
+    }
+
+    /// The same without an archive.
+    pub(crate) fn nodes(&self) -> Self {
+        Self::of(&self.list().collect::<Vec<_>>().join(","))
+    }
+
+    pub(crate) fn archive(&self) -> Outcome<Option<&str>> {
+        let mut archives = self.all().filter(|endpoint| is_archive_url(endpoint));
+        match (archives.next(), archives.next()) {
+            (Some(one), Some(other)) => {
+                Err(Stop::new(Exit::Usage, format!("{one} and {other} are two archives: name one")))
+            }
+            (one, _) => Ok(one),
+        }
     }
 
     /// Where to reach what a node told. If it listens on all of its addresses, it tells none of
@@ -157,10 +179,22 @@ impl Endpoints {
         &self,
         with: impl FnOnce(ClientBuilder) -> ClientBuilder,
     ) -> Outcome<Client> {
+        self.connect_with(with(builder()?)).await
+    }
+
+    /// Connects with other credentials than those of the command line.
+    pub(crate) async fn connect_with(&self, builder: ClientBuilder) -> Outcome<Client> {
         // Reading continues with another node, or ends with an error. This names the node with the
         // damage.
-        let builder = builder()?.on_damage(|damage| eprintln!("loglog: {damage}"));
-        let client = with(builder.endpoints(&self.endpoints)).connect().await;
+        let mut builder = builder.on_damage(|damage| eprintln!("loglog: {damage}"));
+        if let Some(url) = self.archive()? {
+            let archive = Archive::open(url).await?.client();
+            if self.list().next().is_none() {
+                return Ok(archive);
+            }
+            builder = builder.archive(&archive);
+        }
+        let client = builder.endpoints(&self.nodes().endpoints).connect().await;
         client.map_err(|error| match stop(&error) {
             Stop::Failure(Exit::Unavailable, message) => Stop::new(
                 Exit::Unavailable,
@@ -195,6 +229,19 @@ pub(crate) fn stop(error: &Error) -> Stop {
         _ => Exit::Failed,
     };
     Stop::new(exit, error.to_string())
+}
+
+impl From<ArchiveError> for Stop {
+    fn from(error: ArchiveError) -> Self {
+        let exit = match &error {
+            ArchiveError::Log(error) => return stop(error),
+            ArchiveError::Hole { .. } | ArchiveError::OtherHistory { .. } => Exit::NotFound,
+            ArchiveError::Damaged { .. } => Exit::Damaged,
+            _ if error.is_retryable() => Exit::Unavailable,
+            _ => Exit::Failed,
+        };
+        Self::new(exit, error.to_string())
+    }
 }
 
 /// The outcome for a failed change of members, leader or start. Each change may be repeated, so

@@ -3,10 +3,12 @@
 mod actors;
 mod admin;
 mod append;
+mod archive;
 mod backup;
 mod bench;
 mod certs;
 mod connect;
+mod copy;
 mod dev;
 mod each;
 mod end;
@@ -19,11 +21,13 @@ mod manual;
 mod members;
 mod moment;
 mod names;
+mod notices;
 mod output;
 mod place;
 mod progress;
 mod read;
 mod recover;
+mod restore;
 mod status;
 mod stdio;
 mod table;
@@ -91,6 +95,12 @@ enum Command {
     Backup(backup::Args),
     /// Make a new cluster from the log of one node, after most of its cluster was lost
     Recover(recover::Args),
+    /// Copy the log into a folder or an object store, or check such an archive
+    Archive(archive::Args),
+    /// Make a new cluster from an archive
+    Restore(restore::Args),
+    /// Copy the entries of logs into another log, each exactly once
+    Copy(copy::Args),
     /// Make certificates for nodes and clients
     #[command(subcommand)]
     Certs(certs::Certs),
@@ -145,9 +155,12 @@ fn run(cli: Cli) -> Outcome {
         Command::Names(what) => online(names::run(what, at)),
         Command::Upgrade(args) => online(upgrade::run(args, at)),
         Command::Inspect(args) => inspect::run(&args),
-        Command::Verify(args) => verify::run(&args),
+        Command::Verify(args) => online(verify::run(&args, at)),
         Command::Backup(args) => backup::run(&args),
         Command::Recover(args) => recover::run(&args),
+        Command::Archive(args) => online(archive::run(args, at)),
+        Command::Restore(args) => online(restore::run(args)),
+        Command::Copy(args) => online(copy::run(args)),
         Command::Certs(what) => certs::run(&what),
         Command::Dev(args) => dev::run(&args),
         Command::Bench(bench) => online(bench::run(bench, at)),

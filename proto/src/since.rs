@@ -9,9 +9,10 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use bytes::{Buf as _, Bytes};
-use loglog_proto::Offset;
-use loglog_proto::entry::{EntryError, EntryRef, Kind};
-use loglog_proto::marks::{VALID, WITHOUT_MARK_MAX, told_by};
+
+use crate::Offset;
+use crate::entry::{EntryError, EntryRef, Kind};
+use crate::marks::{MARK_EVERY, VALID, WITHOUT_MARK_MAX, told_by};
 
 /// Bytes that are read at a time: they stay in the processor's cache.
 const READ_BYTES: usize = 256 << 10;
@@ -49,6 +50,24 @@ pub fn offset_at(
         if told >= Some(time) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
     if is_older { reached } else { found }
+}
+
+/// A time by which all bytes before `offset` had been appended: up to a minute late, never early.
+/// The arguments are those of [`offset_at`].
+pub fn reached_by(
+    offset: Offset,
+    bases: &[Offset],
+    end: Offset,
+    read: &impl Fn(Offset, usize) -> Option<Bytes>,
+) -> Option<Duration> {
+    let earlier = bases.partition_point(|base| *base < offset.saturating_back(MARK_EVERY));
+    let (mut before, mut after) = (None, None);
+    let reached = walk(*bases.get(earlier.saturating_sub(1))?, end, read, |at, told| {
+        *(if at < offset { &mut before } else { &mut after }) = told;
+        if after.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
+    let before = before.filter(|_| reached >= offset).map(|mark| mark + VALID);
+    before.into_iter().chain(after).min()
 }
 
 /// Tells `note` each mark from the entry at `from` on, and `None` where a term begins whose leader
@@ -98,9 +117,9 @@ fn walk(
 mod tests {
     use std::cell::Cell;
 
-    use loglog_proto::entry::{PREFIX, Prefix, encode_into};
-    use loglog_proto::marks::{MARK_EVERY, TIME, Told};
-    use loglog_proto::{Length, Sequence, TermTag, WriterId, crc32c};
+    use crate::entry::{PREFIX, Prefix, encode_into};
+    use crate::marks::{TIME, Told};
+    use crate::{Length, Sequence, TermTag, WriterId, crc32c};
     use proptest::prelude::*;
 
     use super::*;

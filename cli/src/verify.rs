@@ -10,6 +10,8 @@ use loglog_proto::Offset;
 use loglog_storage::{VerifyReport, verify};
 use serde_json::{Value, json};
 
+use crate::archive;
+use crate::connect::Endpoints;
 use crate::exit::{Exit, Outcome, Stop};
 use crate::inspect::check_data_dir;
 use crate::output::Output;
@@ -19,8 +21,8 @@ use digest::{Digest, committed, digest};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Data directories. If a node runs on one, its last bytes may be half written
-    #[arg(required = true)]
+    /// Data directories. If a node runs on one, its last bytes may be half written. Without any, the
+    /// archive in --endpoints is checked
     dirs: Vec<PathBuf>,
 
     /// Also check that they hold the same log, as the nodes of one cluster do
@@ -37,9 +39,14 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) fn run(args: &Args) -> Outcome {
+pub(crate) async fn run(args: &Args, at: &Endpoints) -> Outcome {
     if args.compare && args.dirs.len() < 2 {
         return Err(Stop::new(Exit::Usage, "--compare needs at least two directories"));
+    }
+    if args.dirs.is_empty() {
+        let missing =
+            || Stop::new(Exit::Usage, "name a data directory, or an archive in --endpoints");
+        return archive::check(at.archive()?.ok_or_else(missing)?, args.to, args.json).await;
     }
     let mut reports = Vec::new();
     for dir in &args.dirs {
@@ -218,6 +225,9 @@ mod tests {
     #[test]
     fn one_directory_cannot_be_compared() {
         let args = Args { dirs: vec!["/d".into()], compare: true, to: None, json: false };
-        assert!(matches!(run(&args), Err(Stop::Failure(Exit::Usage, _))));
+        assert!(matches!(
+            loglog::block_on(run(&args, &Endpoints::of(""))),
+            Err(Stop::Failure(Exit::Usage, _))
+        ));
     }
 }

@@ -1,4 +1,4 @@
-//! The progress of a long append, on standard error.
+//! The progress of a long command, on standard error.
 
 use std::io::{self, IsTerminal};
 use std::time::Duration;

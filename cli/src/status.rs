@@ -197,8 +197,20 @@ fn cluster(members: &[MemberAddress], statuses: &[Option<Status>]) -> String {
     }
     let troubles: String =
         troubles(members, statuses).iter().map(|trouble| format!("{trouble}\n")).collect();
+    let troubles = troubles + &statuses.iter().flatten().filter_map(hold).collect::<String>();
     let gap = if troubles.is_empty() { "" } else { "\n" };
     format!("{troubles}{gap}{}", table(&rows))
+}
+
+/// A line about the cursor that holds retention back.
+fn hold(status: &Status) -> Option<String> {
+    let hold = status.hold.as_ref()?;
+    Some(format!(
+        "cursor '{}' holds {} for another {}: then its reader loses entries\n",
+        hold.cursor.escape_debug(),
+        about_bytes(hold.bytes),
+        uptime(hold.left_s)
+    ))
 }
 
 fn for_people(status: &Status) -> String {
@@ -260,7 +272,10 @@ fn for_people(status: &Status) -> String {
     if !status.actors.iter().any(|actor| actor.kind == "PeerListener") {
         rows.retain(|(name, _)| *name != "peers");
     }
-    let trouble: String = sentences([status].into_iter()).map(|it| it + "\n\n").collect();
+    let trouble: String = sentences([status].into_iter())
+        .map(|it| it + "\n\n")
+        .chain(hold(status).map(|it| it + "\n"))
+        .collect();
     // Only a client that may manage is told of the directory and the actors.
     if status.actors.is_empty() {
         rows.retain(|(name, _)| *name != "data");

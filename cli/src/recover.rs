@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use loglog_proto::{ClusterId, Incarnation};
 use loglog_storage::{BackupError, Finding, NewClusterError, new_cluster, newest};
-use rand::Rng as _;
 use serde_json::json;
 
 use crate::exit::{Exit, Outcome, Stop};
@@ -36,15 +35,17 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) fn run(args: &Args) -> Outcome {
-    let mut chance = rand::rng();
-    let identity = loop {
-        if let (Some(cluster), Some(incarnation)) =
-            (ClusterId::new(chance.random()), Incarnation::new(chance.random()))
-        {
-            break (cluster, incarnation);
+/// Ids that no old node or client knows.
+pub(crate) fn draw_identity() -> (ClusterId, Incarnation) {
+    loop {
+        if let Some(ids) = ClusterId::new(rand::random()).zip(Incarnation::new(rand::random())) {
+            return ids;
         }
-    };
+    }
+}
+
+pub(crate) fn run(args: &Args) -> Outcome {
+    let identity = draw_identity();
     let from = match &args.data_dirs[..] {
         [only] => only,
         several => newest(several, args.accept_loss)

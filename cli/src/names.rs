@@ -48,12 +48,13 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
 }
 
 fn for_people(names: &[Name]) -> String {
-    let heading = ["name", "kind", "position"];
+    let heading = ["name", "kind", "position", "writer"];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
     for it in names {
         let kind = if it.offset.is_some() { "cursor" } else { "writer" };
         let position = it.offset.or(it.last).map_or("none".to_owned(), |it| it.to_string());
-        rows.push(vec![it.name.clone(), kind.to_owned(), position]);
+        let writer = it.writer.map_or("-".to_owned(), |writer| writer.to_string());
+        rows.push(vec![it.name.clone(), kind.to_owned(), position, writer]);
     }
     table(&rows)
 }
@@ -68,7 +69,7 @@ mod tests {
         let cursor = Name { name: "mailer".into(), offset: Some(40), ..Name::default() };
         assert_eq!(
             for_people(&[writer, cursor]),
-            "name    kind    position\norders  writer         7\nmailer  cursor        40\n"
+            "name    kind    position  writer\norders  writer         7  -\nmailer  cursor        40  -\n"
         );
     }
 }

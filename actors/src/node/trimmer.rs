@@ -1,0 +1,120 @@
+//! The actor that proposes the trims which `keep.*` asks for, while its node leads (S43).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::fut::wrap_future;
+use actix::{Actor, AsyncContext, Handler};
+use loglog_core::consensus::Order;
+use loglog_core::retention::{Keep, Plan, Retention};
+use loglog_proto::Offset;
+use loglog_proto::error::Refusal;
+use serde_json::json;
+use slog::{Logger, debug, warn};
+use tokio::time::{sleep, timeout};
+
+use crate::connection::services::Services;
+use crate::runtime::context::Ctx;
+use crate::runtime::faults::{Fault, fail_as_told};
+use crate::runtime::handle::Handle;
+use crate::runtime::supervisor::Supervisor;
+use crate::runtime::thread::Thread;
+use crate::settings::KeepSettings;
+use crate::tree::permanent;
+
+const NAME: &str = "trimmer";
+
+/// How late a change of time, cursors or leader is noticed. Growth of the log is noticed at once.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) struct Trimmer {
+    keep: Keep,
+    services: Arc<Services>,
+}
+
+impl Trimmer {
+    /// Starts the actor, if the log has a limit.
+    pub(super) fn spawn(
+        settings: &KeepSettings,
+        services: &Arc<Services>,
+        supervisor: &Supervisor,
+        thread: &Thread,
+    ) -> Option<Handle<Self>> {
+        let KeepSettings { bytes_max, age_max, hold_max, never_before } = *settings;
+        if bytes_max.is_none() && age_max.is_none() {
+            return None;
+        }
+        let keep = Keep { bytes_max, age_max, hold_max, never_before };
+        let own = Arc::clone(services);
+        let new = move || Self { keep, services: Arc::clone(&own) };
+        let trimmer = supervisor.spawn(permanent(NAME, "Trimmer"), &thread.handle(), new);
+        services.state.faults.enlist(NAME, &trimmer);
+        Some(trimmer)
+    }
+}
+
+impl Actor for Trimmer {
+    type Context = Ctx<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        self.services.state.faults.on_start(NAME);
+        ctx.show(|trimmer| json!({ "hold": trimmer.services.state.view.hold() }));
+        ctx.spawn(wrap_future(run(self.keep, Arc::clone(&self.services), ctx.log().clone())));
+    }
+}
+
+impl Handler<Fault> for Trimmer {
+    type Result = ();
+
+    fn handle(&mut self, Fault(how): Fault, ctx: &mut Self::Context) {
+        fail_as_told(how, ctx);
+    }
+}
+
+async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
+    let (mut retention, view) = (None, &services.state.view);
+    loop {
+        match trim(&mut retention, keep, &services, &log).await {
+            Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),
+            Ok(None) => sleep(INTERVAL).await,
+            Err(refusal) => {
+                debug!(log, "this node does not trim now"; "reason" => %refusal);
+                view.publish_hold(None);
+                // A node that begins to lead must trim before the log has grown much.
+                let grown = view.committed() + services.identity.segment_bytes_max;
+                drop(timeout(INTERVAL, view.committed_beyond(grown)).await);
+            }
+        }
+    }
+}
+
+/// Trims what is due, and returns [`Plan::full_at`].
+async fn trim(
+    remembered: &mut Option<Retention>,
+    keep: Keep,
+    services: &Services,
+    log: &Logger,
+) -> Result<Option<Offset>, Refusal> {
+    let view = &services.state.view;
+    // Taken first, so that the cursors are at least as new.
+    let end = view.committed();
+    let known = services.order(Order::Cursors).await?;
+    let now = known.clock_ms.map(Duration::from_millis);
+    let is_full = view.consensus().is_some_and(|it| it.disk_full);
+    let mut retention = remembered.take().unwrap_or_else(|| Retention::new(keep));
+    let names = known.names.clone();
+    let planning = move |log| (retention.plan(&log, now, &names, is_full), retention);
+    let (Plan { trim, hold, full_at }, retention) = services.with_log(end, planning).await?;
+    *remembered = Some(retention);
+    view.publish_hold(hold);
+    if let Some(order) = trim {
+        let trimmed = known.start..services.order(order).await?.start;
+        for lost in
+            known.names.iter().filter(|it| it.offset.is_some_and(|at| trimmed.contains(&at)))
+        {
+            warn!(log, "trimmed entries that a cursor had not passed"; "cursor" => &lost.name,
+                "from" => lost.offset, "to" => trimmed.end, "disk_full" => is_full);
+        }
+    }
+    Ok(full_at)
+}

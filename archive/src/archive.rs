@@ -1,0 +1,153 @@
+//! Reads an archive, also while archivers replace its parts.
+
+use std::cell::OnceCell;
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+use loglog_proto::{Length, Offset, since};
+use tokio::runtime::Handle;
+
+use crate::contents::{Contents, Object};
+use crate::error::ArchiveError;
+use crate::store::{Description, Store};
+
+/// A listing may miss both a part and the object that replaces it. So bytes count as missing only
+/// after so many listings.
+const LISTINGS: usize = 3;
+/// How often the object with some bytes may be replaced between a listing and the read.
+const REPLACEMENTS_MAX: usize = 16;
+
+/// An archive to read from. Clones are cheap.
+#[derive(Clone, Debug)]
+pub struct Archive {
+    pub(crate) store: Arc<Store>,
+    description: Description,
+    contents: Arc<Mutex<Contents>>,
+}
+
+impl Archive {
+    /// Opens the archive in a folder, or at `s3://`, `gs://` or `az://` and `BUCKET/PREFIX`.
+    /// Credentials come from the variables `AWS_*`, `GOOGLE_*` or `AZURE_*`.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Empty`] if there is none, or why it cannot be read.
+    pub async fn open(url: &str) -> Result<Self, ArchiveError> {
+        let store = Arc::new(Store::open(url)?);
+        let mut contents = Contents::default();
+        for _ in 0..LISTINGS {
+            contents.update(Offset::ZERO, store.list(Offset::ZERO).await?);
+            if contents.last().is_some() && contents.holes().is_empty() {
+                break;
+            }
+        }
+        // Read last, so that its level covers all that is listed.
+        let description = store.description().await?.filter(|_| contents.last().is_some());
+        let description = description.ok_or_else(|| ArchiveError::Empty { url: url.to_owned() })?;
+        Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)) })
+    }
+
+    /// Which log it holds.
+    #[must_use]
+    pub const fn description(&self) -> Description {
+        self.description
+    }
+
+    /// The offsets from its first byte to its last, as last seen.
+    #[must_use]
+    pub fn range(&self) -> Range<Offset> {
+        let contents = self.contents();
+        let both = contents.objects().first().zip(contents.last());
+        both.map(|(first, last)| first.from..last.to).unwrap_or_default()
+    }
+
+    /// The offsets of each segment, up to its first missing byte.
+    #[must_use]
+    pub fn segments(&self) -> Vec<Range<Offset>> {
+        self.contents().segments()
+    }
+
+    /// The offsets that are missing.
+    #[must_use]
+    pub fn holes(&self) -> Vec<Range<Offset>> {
+        self.contents().holes()
+    }
+
+    /// As [`Client::offset_at`](loglog_client::Client::offset_at).
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if the store cannot be read.
+    pub async fn offset_at(&self, time: SystemTime) -> Result<Offset, ArchiveError> {
+        let time = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let (archive, runtime) = (self.clone(), Handle::current());
+        let searching = tokio::task::spawn_blocking(move || {
+            let bases: Vec<Offset> = archive.segments().iter().map(|it| it.start).collect();
+            let failure = OnceCell::new();
+            let read = |at, max| match runtime.block_on(archive.read(at, Length::of(max))) {
+                Ok((_, bytes)) => Some(bytes),
+                Err(ArchiveError::Hole { .. }) => None,
+                Err(error) => failure.set(error).ok().and(None),
+            };
+            let found = since::offset_at(time, &bases, archive.range().end, &read);
+            failure.into_inner().map_or(Ok(found), Err)
+        });
+        searching.await.expect("a search does not panic")
+    }
+
+    pub(crate) fn contents(&self) -> MutexGuard<'_, Contents> {
+        self.contents.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lists the segment around `offset` again, and those after it.
+    pub(crate) async fn refresh(&self, offset: Offset) -> Result<(), ArchiveError> {
+        let base = self.contents().around(offset).first().map(|it| it.base).unwrap_or_default();
+        let listed = self.store.list(base).await?;
+        let mut contents = self.contents();
+        // The end never sinks, whichever listing comes last.
+        if listed.iter().map(|it| it.to).max() >= contents.last().map(|last| last.to) {
+            contents.update(base, listed);
+        }
+        Ok(())
+    }
+
+    /// At most `limit` bytes of the log, from one object. They are not checked.
+    pub(crate) async fn read(
+        &self,
+        offset: Offset,
+        limit: Length,
+    ) -> Result<(Object, Bytes), ArchiveError> {
+        let read = |object: Object| async move {
+            let at = object.position(offset)..object.position(object.to.min(offset + limit));
+            Ok((object, self.store.read(&object, at).await?))
+        };
+        self.with_object(offset, read).await
+    }
+
+    /// Runs `read` on the object that holds the byte at `offset`.
+    pub(crate) async fn with_object<T, F: Future<Output = Result<T, ArchiveError>>>(
+        &self,
+        offset: Offset,
+        read: impl Fn(Object) -> F,
+    ) -> Result<T, ArchiveError> {
+        let (mut listings, mut replacements) = (0, 0);
+        loop {
+            let holding = self.contents().holding(offset);
+            match holding {
+                Some(object) => match read(object).await {
+                    Err(ArchiveError::Gone { .. }) if replacements < REPLACEMENTS_MAX => {
+                        replacements += 1;
+                    }
+                    done => return done,
+                },
+                None if listings < LISTINGS => listings += 1,
+                None => {
+                    let contents = self.contents();
+                    let next = contents.objects().iter().map(|it| it.from).find(|it| *it > offset);
+                    return Err(ArchiveError::Hole { from: offset, to: next.unwrap_or(offset) });
+                }
+            }
+            self.refresh(offset).await?;
+        }
+    }
+}

@@ -1,0 +1,269 @@
+//! Copies a log into an archive (S44). It keeps no state that the archive does not show.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use loglog_client::{Client, Code, Error, ReadOptions, Refusal};
+use loglog_proto::header::{HEADER, SegmentHeader};
+use loglog_proto::limits::NAME_BYTES_MAX;
+use loglog_proto::manage::SegmentStatus;
+use loglog_proto::walk::whole_batches;
+use loglog_proto::{ClusterId, Length, Offset, crc32c};
+use object_store::PutMode;
+use tokio::time::timeout;
+
+use crate::contents::{Contents, Object};
+use crate::error::ArchiveError;
+use crate::store::{Description, Store};
+
+/// How long a round waits for the leader. Without one, any node still gives what is committed.
+const LEADER_WAIT: Duration = Duration::from_secs(1);
+
+/// What an [`Archiver`] reports during a round.
+#[derive(Debug)]
+pub enum ArchiverEvent {
+    /// These offsets are left to do.
+    Left(Range<Offset>),
+    /// These offsets were trimmed before they were archived. The archive continues after them.
+    Hole(Range<Offset>),
+    /// The cursor could not be saved. The next round tries again.
+    NoCursor(Error),
+    /// A part that is not needed any more could not be deleted.
+    NotDeleted(ArchiveError),
+}
+
+/// Copies a log into an archive. Several may fill one archive at the same time.
+#[derive(Debug)]
+pub struct Archiver {
+    log: Client,
+    cluster: ClusterId,
+    store: Store,
+    cursor: String,
+    /// Where this archiver has set the cursor.
+    held: Option<Offset>,
+    /// The level in the archive's description, once that is known to be this log's.
+    level: Option<u32>,
+    contents: Contents,
+}
+
+impl Archiver {
+    /// An archiver of `log`, with a `url` as for [`Archive::open`](crate::Archive::open). Its
+    /// `cursor` holds retention back, and is named after the URL by default.
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if the URL is wrong, or the log does not answer.
+    pub async fn new(log: Client, url: &str, cursor: Option<String>) -> Result<Self, ArchiveError> {
+        let cluster = log.cluster().await?;
+        let store = Store::create(url)?;
+        store.remove_abandoned();
+        let cursor = cursor.unwrap_or_else(|| cursor_name(&store.url));
+        Ok(Self {
+            log,
+            cluster,
+            store,
+            cursor,
+            held: None,
+            level: None,
+            contents: Contents::default(),
+        })
+    }
+
+    /// Archives what is committed now, and returns the end of the archive.
+    ///
+    /// # Errors
+    /// [`ArchiveError`]. The next round continues wherever this one has stopped.
+    pub async fn round(&mut self, tell: impl Fn(ArchiverEvent)) -> Result<Offset, ArchiveError> {
+        let newest = timeout(LEADER_WAIT, self.log.end()).await.ok().and_then(Result::ok);
+        let goal = match newest {
+            Some(end) => end,
+            None => self.log.known_ends().await?.end,
+        };
+        // Known before each listing: what the listing lacks of the time before is lost.
+        let mut start = Offset::ZERO;
+        loop {
+            match self.step(start, goal, &tell).await {
+                Ok(Some(end)) if newest.is_some_and(|newest| newest < end) => {
+                    // Another archiver was quicker, or the log has lost entries.
+                    let is_set_back = self.log.end().await? < end;
+                    return if is_set_back {
+                        Err(ArchiveError::OtherHistory { end })
+                    } else {
+                        Ok(end)
+                    };
+                }
+                Ok(Some(end)) => return Ok(end),
+                // Another archiver has replaced a part.
+                Ok(None) | Err(ArchiveError::Gone { .. }) => {}
+                Err(ArchiveError::Log(Error::Trimmed { start: new, .. })) => start = new,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Uploads at most one object. Returns the archive's end once that has reached `goal`.
+    async fn step(
+        &mut self,
+        start: Offset,
+        goal: Offset,
+        tell: &impl Fn(ArchiverEvent),
+    ) -> Result<Option<Offset>, ArchiveError> {
+        let last = self.list().await?;
+        let archived = last.map(|last| last.to);
+        // A segment is read again as a whole once it is sealed.
+        let next = last.map(|last| if last.is_sealed { last.to } else { last.base });
+        let next = next.unwrap_or_default().max(start);
+        if archived >= Some(goal) && self.held >= Some(next) {
+            return Ok(archived);
+        }
+        if archived >= Some(goal) && self.log.known_ends().await?.end <= next {
+            return Ok(archived);
+        }
+        let answer = self.log.segment_at(next).await?;
+        let too_old =
+            || Error::Refused(Refusal::new(Code::Version, "update the node to archive it"));
+        let segment = answer.segment.ok_or_else(too_old)?;
+        self.describe(answer.level, &segment).await?;
+        let header = segment.header(self.cluster);
+        if let Some(last) = last {
+            self.check_history(&last, &segment).await?;
+        }
+        let base = segment.base_offset;
+        self.hold(base, tell).await?;
+        tell(ArchiverEvent::Left(base.max(archived.unwrap_or(base))..goal));
+        let object = match segment.is_sealed {
+            true => Some(Object { base, from: base, to: segment.end, is_sealed: true }),
+            false => self.contents.next_part(base, segment.end),
+        };
+        if let Some(object) = object {
+            self.store.put(&object, self.fetch(&header, &object).await?).await?;
+            self.contents.insert(object);
+            if let Some(archived) = archived.filter(|archived| *archived < base) {
+                tell(ArchiverEvent::Hole(archived..base));
+            }
+            for part in self.contents.take_replaced() {
+                if let Err(error) = self.store.delete(&part).await {
+                    tell(ArchiverEvent::NotDeleted(error));
+                    break;
+                }
+            }
+        }
+        let end = segment.end.max(archived.unwrap_or_default());
+        if !segment.is_sealed && end < goal {
+            // This node lags: the read waits for it, or turns to another one.
+            self.log.read_with(ReadOptions::at(end).limit(Length::new(1)).min_end(goal)).await?;
+        }
+        Ok((!segment.is_sealed && end >= goal).then_some(end))
+    }
+
+    /// Looks for what other archivers have added, and returns the last object.
+    async fn list(&mut self) -> Result<Option<Object>, ArchiveError> {
+        let mut base = self.contents.last().map(|last| last.base).unwrap_or_default();
+        let mut listed = self.store.list(base).await?;
+        if listed.is_empty() && self.contents.last().is_some() {
+            // Somebody may have emptied the archive.
+            (base, self.level) = (Offset::ZERO, None);
+            listed = self.store.list(base).await?;
+        }
+        self.contents.update(base, listed);
+        if self.level.is_none() {
+            self.read_description().await?;
+        }
+        Ok(self.contents.last())
+    }
+
+    /// Makes sure that the place is empty, or this log's archive.
+    async fn read_description(&mut self) -> Result<(), ArchiveError> {
+        let url = self.store.url.clone();
+        match self.store.description().await? {
+            Some(Description { cluster: found, .. }) if found != self.cluster => {
+                Err(ArchiveError::OtherCluster { url, expected: self.cluster, found })
+            }
+            None if self.contents.last().is_some() => {
+                let why = "it has segments and no archive.json: choose an empty place".to_owned();
+                Err(ArchiveError::Unusable { url, why })
+            }
+            description => {
+                self.level = description.map(|description| description.level);
+                Ok(())
+            }
+        }
+    }
+
+    async fn describe(&mut self, level: u32, segment: &SegmentStatus) -> Result<(), ArchiveError> {
+        let new =
+            Description { cluster: self.cluster, level, segment_bytes_max: segment.bytes_max };
+        if self.level.is_none() {
+            // This fails if another archiver was first, and in stores without conditional puts.
+            let _ = self.store.describe(&new, PutMode::Create).await;
+            self.read_description().await?;
+        }
+        if self.level < Some(level) {
+            self.store.describe(&new, PutMode::Overwrite).await?;
+            self.level = Some(level);
+        }
+        Ok(())
+    }
+
+    /// Checks that `segment` continues the archive. Logs with the same term at an offset are equal
+    /// up to there (S38).
+    async fn check_history(
+        &self,
+        last: &Object,
+        segment: &SegmentStatus,
+    ) -> Result<(), ArchiveError> {
+        let ours = self.store.header(last, self.cluster).await?;
+        let theirs = segment.header(self.cluster);
+        let continues = if theirs.base_offset < last.to {
+            let is_shorter = segment.is_sealed && segment.end < last.to;
+            theirs == ours && !last.is_sealed && !is_shorter
+        } else {
+            // After a hole there is nothing to compare.
+            theirs.base_offset > last.to || theirs.previous_term == ours.term
+        };
+        continues.then_some(()).ok_or(ArchiveError::OtherHistory { end: last.to })
+    }
+
+    /// Asks retention to keep the log from `base` on.
+    async fn hold(&mut self, base: Offset, tell: &impl Fn(ArchiverEvent)) -> Result<(), Error> {
+        if self.held != Some(base) {
+            let late = Error::TimedOut { after: LEADER_WAIT, last: None };
+            let setting = timeout(LEADER_WAIT, self.log.set_cursor(&self.cursor, base));
+            match setting.await.unwrap_or(Err(late)) {
+                Ok(()) => self.held = Some(base),
+                Err(error) if error.is_retryable() => tell(ArchiverEvent::NoCursor(error)),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// The checked bytes of an object.
+    async fn fetch(&self, header: &SegmentHeader, object: &Object) -> Result<Bytes, Error> {
+        let mut bytes = header.encode().to_vec();
+        let mut at = object.from;
+        while at < object.to {
+            let read = ReadOptions::at(at).limit(object.to - at).min_end(object.to);
+            let data = self.log.read_with(read).await?;
+            bytes.extend_from_slice(&data.bytes);
+            at += Length::of(data.bytes.len());
+        }
+        let sound = whole_batches(object.from, &bytes[HEADER..], header.term, u64::MAX).end;
+        if sound == object.to {
+            return Ok(bytes.into());
+        }
+        // A reader of entries has the node repair itself, and turns to another one.
+        let mut entries = self.log.entries(object.from..object.to);
+        while entries.next().await.transpose()?.is_some() {}
+        let message = format!("a node returned damaged bytes after offset {sound}: try again");
+        Err(Error::Refused(Refusal::new(Code::Unavailable, message)))
+    }
+}
+
+fn cursor_name(url: &str) -> String {
+    let name = format!("archive/{}", url.trim_start_matches('/'));
+    match name.len() {
+        ..=NAME_BYTES_MAX => name,
+        _ => format!("archive/{:08x}", crc32c(url.as_bytes())),
+    }
+}

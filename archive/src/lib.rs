@@ -1,0 +1,38 @@
+//! Archives of a LogLog log: its segment files in a folder, or in S3, GCS or Azure.
+//!
+//! ```no_run
+//! # async fn tour() -> Result<(), Box<dyn std::error::Error>> {
+//! use loglog_archive::Archive;
+//! use loglog_client::{Client, Offset};
+//!
+//! // The archive alone, as a log that can only be read.
+//! let archive = Archive::open("s3://backups/orders").await?.client();
+//!
+//! // The whole history: first from the archive, then from the nodes.
+//! let log = Client::builder().endpoints("10.0.0.1:19194").archive(&archive).connect().await?;
+//! let mut entries = log.follow(Offset::ZERO);
+//! while let Some(entry) = entries.next().await {
+//!     println!("{}", entry?.offset);
+//! }
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! [`Archiver`] fills an archive. Everything here needs a tokio runtime. Source: docs/years.md, and
+//! docs/format.md, "Archives".
+
+#![warn(missing_docs)]
+
+mod archive;
+mod archiver;
+mod contents;
+mod error;
+mod scan;
+mod serve;
+mod store;
+
+pub use archive::Archive;
+pub use archiver::{Archiver, ArchiverEvent};
+pub use error::ArchiveError;
+pub use scan::{Scanned, SegmentScan};
+pub use store::{Description, is_archive_url};

@@ -1,0 +1,168 @@
+//! `loglog copy`: copies the entries of logs into another log.
+
+use std::cell::Cell;
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+use futures_util::future::join_all;
+use indicatif::ProgressBar;
+use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error};
+
+use crate::connect::{Endpoints, builder, stop};
+use crate::exit::{Exit, Outcome, Stop};
+use crate::moment;
+use crate::notices::Notices;
+use crate::output::{Output, after_change};
+use crate::progress::progress;
+use crate::read::From;
+
+#[derive(clap::Args)]
+#[command(after_help = "\
+It keeps no state and waits through outages. It may be killed at any time, and may run twice.
+More: docs/years.md, \"Copies\".")]
+pub(crate) struct Args {
+    /// The logs to read, each written as for --endpoints: nodes, an archive, or both
+    #[arg(required = true, value_name = "FROM")]
+    sources: Vec<String>,
+
+    /// The nodes of the log to append to
+    #[arg(value_name = "TO")]
+    target: String,
+
+    /// Where the first run begins: `start`, `end`, -N for the last N entries, or a time. An offset
+    /// also lets a later run skip ahead
+    #[arg(long, value_name = "WHERE", default_value = "start", allow_hyphen_values = true)]
+    from: From,
+
+    /// Copy only what was appended between two times, and up to a minute around them:
+    /// '2026-12-01..2026-12-02'. Either may be left out
+    #[arg(long, value_name = "SINCE..UNTIL", value_parser = period)]
+    filter_time: Option<Period>,
+
+    /// Copy what is there now, print how far each source is copied, and end
+    #[arg(long)]
+    once: bool,
+
+    /// How the names of the writer in the target and of the cursor in the source begin. Under
+    /// another name, everything is copied again
+    #[arg(long, default_value = "copy")]
+    name: String,
+
+    /// The folder for TLS to the sources, if it is not that of --tls; `none` for no TLS
+    #[arg(long, value_name = "DIR")]
+    source_tls: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Period {
+    since: Option<SystemTime>,
+    until: Option<SystemTime>,
+}
+
+fn period(text: &str) -> Result<Period, String> {
+    let (since, until) = text.split_once("..").ok_or("write SINCE..UNTIL, SINCE.. or ..UNTIL")?;
+    let time = |text: &str| (!text.is_empty()).then(|| moment::parse(text)).transpose();
+    match (time(since.trim())?, time(until.trim())?) {
+        (Some(since), Some(until)) if until < since => {
+            Err("write the earlier time first".to_owned())
+        }
+        (since, until) => Ok(Period { since, until }),
+    }
+}
+
+pub(crate) async fn run(args: Args) -> Outcome {
+    let bar = progress(None, false);
+    if let [source] = &args.sources[..] {
+        return copy(source, &args, &bar).await;
+    }
+    if matches!(args.from, From::At(_)) {
+        return Err(Stop::new(
+            Exit::Usage,
+            "an offset in --from belongs to one log: name one source",
+        ));
+    }
+    // The others go on if one source fails.
+    let each = args.sources.iter().map(async |source| match copy(source, &args, &bar).await {
+        Err(Stop::Failure(exit, why)) => {
+            Notices::new(&bar).always(format_args!("{source}: {why}"));
+            Err(Stop::new(exit, format!("{source} is not copied")))
+        }
+        outcome => outcome,
+    });
+    join_all(each).await.into_iter().collect()
+}
+
+async fn copy(address: &str, args: &Args, bar: &ProgressBar) -> Outcome {
+    let notices = Notices::new(bar);
+    let (from, to) = (Endpoints::of(address), Endpoints::of(&args.target));
+    let open_source = async || {
+        let credentials = match &args.source_tls {
+            None => builder()?,
+            Some(dir) if dir.as_os_str() == "none" => Client::builder(),
+            Some(dir) => Client::builder().tls(dir).map_err(|error| stop(&error))?,
+        };
+        let source = from.connect_with(credentials).await?;
+        Ok((options(&source, args).await?, source))
+    };
+    let (options, source) = notices.retry(Duration::MAX, open_source).await?;
+    let target = notices.retry(Duration::MAX, async || to.connect().await).await?;
+    let copier = Copier::new(source, target, &args.name, options).await.map_err(stop_copy)?;
+    let shown = Cell::new(None);
+    let tell = |event: CopyEvent<'_>| match event {
+        CopyEvent::Copied(offset) => {
+            let before = shown.replace(Some(offset)).unwrap_or(offset);
+            if offset > before {
+                bar.inc((offset - before).get());
+                notices.recovered(format_args!("{address}: the copy continues at {offset}"));
+            }
+        }
+        CopyEvent::Interrupted(error) => {
+            notices.trouble(format_args!("{address}: {error}; trying again"))
+        }
+        // An archive has no retention.
+        CopyEvent::NoCursor(_) if from.list().next().is_none() => {}
+        CopyEvent::NoCursor(error) => {
+            notices.always(format_args!("{address} may trim what is not copied yet: {error}"));
+        }
+    };
+    let end = copier.run(tell).await.map_err(stop_copy)?;
+    let mut output = Output::new();
+    let line = format!("{address} is copied up to offset {end}");
+    bar.suspend(|| after_change(output.line(line).and_then(|()| output.flush())))
+}
+
+async fn options(source: &Client, args: &Args) -> Outcome<CopyOptions> {
+    let Period { since, until } = args.filter_time.unwrap_or_default();
+    let is_past = until.is_some_and(|until| until <= SystemTime::now());
+    let ends = source.ends().await.map_err(|error| stop(&error))?;
+    let to = (args.once || is_past).then_some(ends.end);
+    let mut options = CopyOptions { to, until, ..CopyOptions::default() };
+    match args.from {
+        From::Start => {}
+        From::At(_) => options.from = args.from.find(source, ends).await?,
+        relative => options.first = Some(relative.find(source, ends).await?),
+    }
+    if let Some(since) = since {
+        // The start of the log would hide that entries of that time were trimmed.
+        let found = From::Time(since).find(source, ends).await?;
+        if found > ends.start {
+            options.from = options.from.max(found);
+        }
+    }
+    Ok(options)
+}
+
+fn stop_copy(error: CopyError) -> Stop {
+    match error {
+        CopyError::Source(Error::Trimmed { offset, start }) => Stop::new(
+            Exit::NotFound,
+            format!(
+                "the source has trimmed offsets {offset} to {start} before they were copied: name \
+                 its archive with it, or give them up with --from {start}"
+            ),
+        ),
+        CopyError::Source(error) => stop(&error).after("the source: "),
+        CopyError::Target(error) => stop(&error).after("the target: "),
+        CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),
+    }
+}

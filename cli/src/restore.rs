@@ -1,0 +1,231 @@
+//! `loglog restore`: makes the directory of a new cluster from an archive.
+
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, SystemTime};
+
+use bytes::Bytes;
+use futures_util::stream::{self, StreamExt as _};
+use indicatif::ProgressBar;
+use loglog_archive::{Archive, Scanned};
+use loglog_proto::entry::{Prefix, encode_into};
+use loglog_proto::header::SegmentHeader;
+use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::walk::last_entry;
+use loglog_proto::{ClusterId, Incarnation, Length, NodeId, Offset, RaftId};
+use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
+use serde_json::json;
+use tokio::runtime::Handle;
+
+use crate::exit::{Exit, Outcome, Stop};
+use crate::moment;
+use crate::notices::Notices;
+use crate::output::{Output, after_change};
+use crate::progress::progress;
+use crate::recover::draw_identity;
+use crate::table::grouped;
+
+/// Segments at a time, so that the store, the processor and the disk all have work.
+const PARALLEL: usize = 4;
+/// A restore of hours outlasts an outage of the store that is shorter than this.
+const OUTAGE_MAX: Duration = Duration::from_secs(60);
+
+#[derive(clap::Args)]
+#[command(after_help = "The steps after it: docs/years.md, \"Restore\".")]
+pub(crate) struct Args {
+    /// The archive: a folder, or s3://, gs:// or az:// and BUCKET/PREFIX
+    url: String,
+
+    /// Where to make the new data directory: a directory without a log, made if it does not exist
+    dir: PathBuf,
+
+    /// Leave out the entry at this offset, and all after it
+    #[arg(long, value_name = "OFFSET")]
+    end: Option<Offset>,
+
+    /// Leave out what was appended from this time on, and up to a minute before it: '10 min ago',
+    /// '2026-12-01 09:00'
+    #[arg(long, value_name = "TIME", value_parser = moment::parse, conflicts_with = "end")]
+    until: Option<SystemTime>,
+
+    /// Leave out the segments before this offset. The last 256 MiB are restored all the same, since
+    /// they hold the names of writers and cursors
+    #[arg(long, value_name = "OFFSET")]
+    from: Option<Offset>,
+
+    /// Print the result as JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// What the threads of a restore share.
+struct Job {
+    archive: Archive,
+    dir: Restore,
+    cluster: ClusterId,
+    bar: ProgressBar,
+    has_failed: AtomicBool,
+}
+
+pub(crate) async fn run(args: Args) -> Outcome {
+    let archive = Archive::open(&args.url).await?;
+    let segments = choose(&archive, &args).await?;
+    let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
+    let (cluster, incarnation) = draw_identity();
+    let dir = Restore::begin(Arc::new(OsVfs::new(true)), &args.dir).map_err(failed)?;
+    let bar = progress(Some((end - start).get()), false);
+    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed: AtomicBool::new(false) });
+    let restored = job.restore(segments, incarnation).await;
+    job.bar.finish_and_clear();
+    // The first error says more than one of cleaning up.
+    let entries = restored.inspect_err(|_| drop(job.dir.abandon()))?;
+    let (mut output, dir) = (Output::new(), args.dir.display());
+    let shown = if args.json {
+        output.json(&json!({
+            "directory": dir.to_string(), "cluster": cluster.to_string(), "node": 1,
+            "start": start, "end": end, "entries": entries,
+        }))
+    } else {
+        output.line(format!(
+            "{dir} holds the log from offset {start} to {end}, whole and checked: {} entries\n\
+             it is a new cluster, {cluster}, whose only member is node 1\n\
+             start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id",
+            grouped(entries)
+        ))
+    };
+    after_change(shown.and_then(|()| output.flush()))
+}
+
+/// The offsets of each segment to restore: at least one, and without a hole.
+async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
+    let end = match args.until {
+        Some(time) => Some(archive.offset_at(time).await?),
+        None => args.end,
+    };
+    let all = archive.range();
+    let (from, end) = (args.from.unwrap_or_default(), end.unwrap_or(all.end));
+    let not_found = |message| Err(Stop::new(Exit::NotFound, message));
+    let mut start = from.min(end.saturating_back(WRITER_MEMORY));
+    for hole in archive.holes().into_iter().filter(|hole| hole.start < end) {
+        if from < hole.end {
+            return not_found(format!(
+                "the archive lacks the offsets {0} to {1}: restore with --end {0} or --from {1}",
+                hole.start, hole.end
+            ));
+        }
+        start = start.max(hole.end);
+    }
+    let segments = archive.segments().into_iter().filter(|it| it.end > start && it.start < end);
+    let segments: Vec<_> = segments.map(|it| it.start..it.end.min(end)).collect();
+    if from > end || segments.last().is_none_or(|last| last.end < end) {
+        return not_found(format!(
+            "the archive holds the offsets {} to {}: a restore from {} to {end} is not possible",
+            all.start,
+            all.end,
+            from.max(all.start)
+        ));
+    }
+    Ok(segments)
+}
+
+impl Job {
+    /// Returns the number of entries.
+    async fn restore(
+        self: &Arc<Self>,
+        segments: Vec<Range<Offset>>,
+        incarnation: Incarnation,
+    ) -> Outcome<u64> {
+        let spawn = |range| {
+            let (job, runtime) = (Arc::clone(self), Handle::current());
+            tokio::task::spawn_blocking(move || {
+                let done =
+                    (!job.has_failed.load(Relaxed)).then(|| runtime.block_on(job.segment(range)));
+                job.has_failed.fetch_or(matches!(done, Some(Err(_))), Relaxed);
+                done
+            })
+        };
+        // The last one first: it shows a wrong --end. All threads end before the caller cleans up.
+        let done: Vec<_> =
+            stream::iter(segments.into_iter().rev()).map(spawn).buffered(PARALLEL).collect().await;
+        let done =
+            done.into_iter().rev().filter_map(|it| it.unwrap_or_else(|it| Some(Err(failed(it)))));
+        let scanned = done.collect::<Outcome<Vec<Scanned>>>()?;
+        scanned.windows(2).try_for_each(|two| self.archive.check_chain(&two[0], &two[1].header))?;
+
+        let (first, last) = (scanned[0], scanned[scanned.len() - 1]);
+        let mark = Mark { index: last.next_index.previous(), offset: last.end };
+        let node = NodeId::new(1).expect("one is not zero");
+        let id = RaftId::new(node, incarnation);
+        let description = self.archive.description();
+        let state = MetaState {
+            cluster: self.cluster,
+            node,
+            incarnation,
+            term: last.header.term,
+            vote: None,
+            // At the mark, so that no old change of members is applied again.
+            membership: Membership {
+                index: mark.index,
+                level: description.level,
+                voters: vec![Member {
+                    id,
+                    peer_address: String::new(),
+                    client_address: String::new(),
+                }],
+                learners: Vec::new(),
+            },
+            start: LogStart::of(&first.header),
+            segment_bytes_max: Length::new(description.segment_bytes_max),
+        };
+        self.dir.finish(&state, mark).map_err(failed)?;
+        Ok(scanned.iter().map(|segment| segment.entries).sum())
+    }
+
+    /// Writes one segment file. It blocks its thread.
+    async fn segment(&self, range: Range<Offset>) -> Outcome<Scanned> {
+        let outages = Notices::new(&self.bar);
+        let open = async || Ok(self.archive.scan(range.clone()).await?);
+        let mut scan = outages.retry(OUTAGE_MAX, open).await?;
+        let mut scanned = scan.scanned();
+        let header = SegmentHeader { cluster: self.cluster, ..scanned.header };
+        let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
+        while let Some(mut bytes) =
+            outages.retry(OUTAGE_MAX, async || Ok(scan.next().await?)).await?
+        {
+            scanned = scan.scanned();
+            if scanned.end == range.end
+                && let Some(closed) = close_batch(range.end, &bytes)
+            {
+                bytes = closed;
+                scanned.next_index = scanned.next_index.next();
+            }
+            file.append(&bytes).map_err(failed)?;
+            self.bar.inc(bytes.len() as u64);
+        }
+        if scanned.end < range.end {
+            let message = format!(
+                "offset {} lies inside an entry: to leave that out, restore with --end {}",
+                range.end, scanned.end
+            );
+            return Err(Stop::new(Exit::NotFound, message));
+        }
+        file.finish().map_err(failed)?;
+        Ok(scanned)
+    }
+}
+
+/// A log ends with a whole batch. If the entries before `end` do not, this makes their last one the
+/// end of its batch.
+fn close_batch(end: Offset, bytes: &[u8]) -> Option<Bytes> {
+    let last = last_entry(end, bytes).ok()?.filter(|last| !last.prefix.last_of_batch)?;
+    let mut closed = bytes[..bytes.len() - last.len().as_usize()].to_vec();
+    let prefix = Prefix { last_of_batch: true, ..last.prefix };
+    encode_into(&mut closed, last.offset, &prefix, last.payload, last.payload_crc);
+    Some(closed.into())
+}
+
+fn failed(error: impl ToString) -> Stop {
+    Stop::failed(error.to_string())
+}

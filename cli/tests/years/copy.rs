@@ -1,0 +1,131 @@
+//! Copies between logs: over bad links, by copiers that die.
+
+use std::time::{Duration, Instant, SystemTime};
+
+use loglog::logging::rfc3339;
+use loglog::{Client, block_on};
+use loglog_integration_tests::until;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
+
+use crate::kit::*;
+
+/// A way to `target` that is up for 200 ms in every 2 s. Returns its address.
+fn bad_link(runtime: &Runtime, target: &str) -> String {
+    let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+    let (address, target) = (listener.local_addr().unwrap().to_string(), target.to_owned());
+    let (began, phase) = (Instant::now(), rand::random_range(0..2000));
+    runtime.spawn(async move {
+        while let Ok((mut near, _)) = listener.accept().await {
+            let in_cycle = (began.elapsed().as_millis() as u64 + phase) % 2000;
+            let Some(left) = 200_u64.checked_sub(in_cycle) else { continue };
+            let mut far = TcpStream::connect(&target).await.unwrap();
+            let carrying = async move { tokio::io::copy_bidirectional(&mut near, &mut far).await };
+            tokio::spawn(tokio::time::timeout(Duration::from_millis(left), carrying));
+        }
+    });
+    address
+}
+
+/// The numbers that `core` has of `edge`.
+fn copied(core: &Client, edge: &Client) -> Vec<u64> {
+    let name = format!("copy/{}", block_on(edge.cluster()).unwrap());
+    let writer = block_on(core.writer(&name)).unwrap().id();
+    entries(core).iter().filter(|entry| entry.writer == writer).map(number).collect()
+}
+
+#[test]
+fn s45_the_core_has_each_entry_of_twenty_edges_once_and_in_order() {
+    const EDGES: usize = 20;
+    let dir = Scratch::new();
+    let (core_node, core) = dir.node("core", &["segment.bytes_max=1 MiB"]);
+    let runtime = Runtime::new().unwrap();
+    let edges: Vec<_> = (0..EDGES).map(|edge| dir.node(&edge.to_string(), &[])).collect();
+    let links: Vec<_> = (0..EDGES).map(|_| bad_link(&runtime, core_node.address())).collect();
+    let copier = |edge: usize| {
+        Background::start(&mut command(&format!(
+            "copy {} {}",
+            edges[edge].0.address(),
+            links[edge]
+        )))
+    };
+    let mut copiers: Vec<_> = (0..2 * EDGES).map(|number| copier(number / 2)).collect();
+    let mut ends = Vec::new();
+    for round in 0..50 {
+        ends =
+            edges.iter().map(|(_, log)| append(log, round * 20..round * 20 + 20).get()).collect();
+        for _ in 0..3 {
+            let struck = rand::random_range(0..2 * EDGES);
+            copiers[struck] = copier(struck / 2);
+        }
+        // The pace of the load.
+        std::thread::sleep(Duration::from_millis(150));
+    }
+    for ((_, log), end) in edges.iter().zip(ends) {
+        until("the edge's cursor is at its end", DEADLINE, || {
+            block_on(log.names()).unwrap().iter().any(|name| name.offset == Some(end))
+        });
+    }
+    drop(copiers);
+    assert_eq!(entries(&core).len(), EDGES * 1000);
+    assert!(edges.iter().all(|(_, edge)| copied(&core, edge).into_iter().eq(0..1000)));
+}
+
+#[test]
+fn s45_a_copy_outlasts_the_leaders_of_its_target() {
+    let dir = Scratch::new();
+    let (node, edge) = dir.node("edge", &[]);
+    let (mut cluster, core) = cluster("");
+    let _copier = Background::start(&mut command(&format!(
+        "copy {} {}",
+        node.address(),
+        cluster.clients().join(",")
+    )));
+    for round in 0..2 {
+        let leader = cluster.leader().0;
+        append(&edge, round * 3000..round * 3000 + 3000);
+        cluster.kill(leader);
+        cluster.restart(leader);
+    }
+    until("all is copied", DEADLINE, || numbers(&core).last() == Some(&5999));
+    assert!(numbers(&core).into_iter().eq(0..6000));
+}
+
+#[test]
+fn s45_nothing_is_skipped_unless_an_offset_says_so() {
+    let dir = Scratch::new();
+    let ((source, edge), (target, core)) = (dir.node("edge", &[]), dir.node("core", &[]));
+    let (from, to, url) = (source.address(), target.address(), dir.path("archive"));
+    for round in 0..2 {
+        append(&edge, round * 10..round * 10 + 10);
+        run!(0, "copy {from} {to} --once --from -3");
+    }
+    let end = append(&edge, 20..300);
+    run!(0, "archive {url} --endpoints {from}");
+    block_on(edge.trim(end)).unwrap();
+    assert!(run!(6, "copy {from} {to} --once --from -3").contains("before they were copied"));
+    run!(0, "copy {url},{from} {to} --once");
+    let skipped = append(&edge, 300..310);
+    append(&edge, 310..320);
+    run!(0, "copy {from} {to} --once --from {skipped}");
+    assert!(numbers(&core).into_iter().eq((7..300).chain(310..320)));
+    assert!(run!(2, "copy {from} {from}").contains("the same log"));
+}
+
+#[test]
+fn a_period_is_copied_from_several_sources() {
+    let dir = Scratch::new();
+    let mut times = Vec::new();
+    for round in 0..3 {
+        // Each start writes the time into the log.
+        drop(["a", "b"].map(|name| dir.node(name, &[])));
+        times.push(rfc3339(SystemTime::now()));
+        for name in ["a", "b"] {
+            append(&dir.node(name, &[]).1, round * 10..round * 10 + 10);
+        }
+    }
+    let [a, b, core] = ["a", "b", "core"].map(|name| dir.node(name, &[]));
+    let logs = [&a, &b, &core].map(|(node, _)| node.address()).join(" ");
+    run!(0, "copy {logs} --filter-time {}..{}", times[1], times[2]);
+    assert!([a, b].iter().all(|(_, log)| copied(&core.1, log).into_iter().eq(10..20)));
+}

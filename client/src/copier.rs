@@ -1,0 +1,276 @@
+//! Copies the entries of one log into another, each exactly once (S45).
+//!
+//! An entry's sequence in the target is its end in the source. So the target knows where to
+//! continue, and the copier keeps nothing: after any failure it asks the target again.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::future::ready;
+use std::time::{Duration, SystemTime};
+
+use futures_util::stream::{BoxStream, StreamExt as _};
+use loglog_proto::error::Code;
+use loglog_proto::limits::WRITER_SEQUENCES_MAX;
+use loglog_proto::{Length, Offset};
+use tokio::sync::{mpsc, watch};
+use tokio::time::sleep;
+
+use crate::backoff;
+use crate::client::Client;
+use crate::connection::ReplySink;
+use crate::error::Error;
+use crate::hub::Route;
+use crate::names::NamedWriter;
+use crate::pipeline::state::{Attempt, LinkId};
+use crate::read::Entry;
+
+/// Entries that are handed to the connection together.
+const RUN_MAX: usize = 1024;
+/// Bytes of the source that may be on their way: enough to keep the target's disk busy.
+const IN_FLIGHT_MAX: Length = Length::new(12 << 20);
+/// How often the cursor in the source is saved. Each time adds an entry there.
+const SAVE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What a [`Copier`] copies. By default everything, for ever.
+#[derive(Clone, Debug, Default)]
+pub struct CopyOptions {
+    /// Where to begin if the target has nothing of this source yet, in place of its start.
+    pub first: Option<Offset>,
+    /// Entries before this offset are left out, wherever the last copier has ended.
+    pub from: Offset,
+    /// The copy ends at this offset.
+    pub to: Option<Offset>,
+    /// The copy ends before the first entry that was certainly appended at this time or later.
+    pub until: Option<SystemTime>,
+}
+
+/// What a [`Copier`] reports while it runs.
+#[derive(Clone, Copy, Debug)]
+pub enum CopyEvent<'a> {
+    /// The target has the source's entries up to this offset.
+    Copied(Offset),
+    /// The copier will try again.
+    Interrupted(&'a CopyError),
+    /// The source refuses the cursor, so its retention does not wait for the copier.
+    NoCursor(&'a Error),
+}
+
+/// Why a copy has stopped. It is always safe to start it again.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum CopyError {
+    /// The source could not be read.
+    #[error("the source: {0}")]
+    Source(Error),
+    /// The target did not take the entries.
+    #[error("the target: {0}")]
+    Target(Error),
+    /// The copy would never end.
+    #[error("source and target are the same log: name another one")]
+    SameLog,
+}
+
+/// Copies payloads from one log into another, in order and each once, however many copiers run and
+/// however often they die.
+#[derive(Debug)]
+pub struct Copier {
+    source: Client,
+    target: Client,
+    writer: String,
+    cursor: String,
+    options: CopyOptions,
+    /// How far the target has the source, once that is known.
+    copied: watch::Sender<Option<Offset>>,
+}
+
+impl Copier {
+    /// A copier whose writer in the target is called `name/<source's cluster id>`, and whose cursor
+    /// in the source `name/to-<target's cluster id>`.
+    ///
+    /// # Errors
+    /// [`CopyError`] if a log does not answer, or both are the same.
+    pub async fn new(
+        source: Client,
+        target: Client,
+        name: &str,
+        options: CopyOptions,
+    ) -> Result<Self, CopyError> {
+        let id = async |log: &Client| {
+            let known = log.hub().members().cluster();
+            if let Some(known) = known { Ok(known) } else { log.cluster().await }
+        };
+        let from = id(&source).await.map_err(CopyError::Source)?;
+        let to = id(&target).await.map_err(CopyError::Target)?;
+        if from == to {
+            return Err(CopyError::SameLog);
+        }
+        let (writer, cursor) = (format!("{name}/{from}"), format!("{name}/to-{to}"));
+        Ok(Self { source, target, writer, cursor, options, copied: watch::Sender::new(None) })
+    }
+
+    /// Copies until the end that the options set, through outages of any length. Returns how far
+    /// the target has the source.
+    ///
+    /// # Errors
+    /// [`CopyError`] that no retry would cure, such as [`Error::Trimmed`].
+    pub async fn run(&self, tell: impl Fn(CopyEvent<'_>)) -> Result<Offset, CopyError> {
+        let copying = async {
+            let end = tokio::select! {
+                end = self.copy_with_retries(&tell) => end?,
+                never = self.save_cursor(&tell) => match never {},
+            };
+            // A cursor that lags only keeps more of the source.
+            let _ = self.source.set_cursor(&self.cursor, end).await;
+            Ok(end)
+        };
+        self.target.hub().runtime().within(copying).await
+    }
+
+    async fn save_cursor(&self, tell: &impl Fn(CopyEvent<'_>)) -> Infallible {
+        let (mut copied, mut saved) = (self.copied.subscribe(), None);
+        let mut is_told = false;
+        loop {
+            let moved = copied.wait_for(|now| *now != saved).await.ok().and_then(|now| *now);
+            match self.source.set_cursor(&self.cursor, moved.unwrap_or_default()).await {
+                Ok(()) => saved = moved,
+                Err(error) if error.is_retryable() || is_told => {}
+                Err(error) => {
+                    is_told = true;
+                    tell(CopyEvent::NoCursor(&error));
+                }
+            }
+            sleep(SAVE_INTERVAL).await;
+        }
+    }
+
+    async fn copy_with_retries(&self, tell: &impl Fn(CopyEvent<'_>)) -> Result<Offset, CopyError> {
+        let (mut failures, mut trimmed_at) = (0, None);
+        loop {
+            let before = *self.copied.borrow();
+            let error = match self.target.writer(&self.writer).await {
+                Ok(writer) => match self.copy(&writer, tell).await {
+                    // Another copier is ahead, or the name must be asked for again (S42).
+                    Err(CopyError::Target(Error::Refused(refusal)))
+                        if [Code::OutOfOrder, Code::UnknownWriter, Code::Forbidden]
+                            .contains(&refusal.code) =>
+                    {
+                        None
+                    }
+                    // Another copier may have passed this place, which the target will tell.
+                    Err(CopyError::Source(Error::Trimmed { offset, .. }))
+                        if trimmed_at.replace(offset) != Some(offset) =>
+                    {
+                        None
+                    }
+                    Err(error) => Some(error),
+                    Ok(end) => return Ok(end),
+                },
+                Err(error) => Some(CopyError::Target(error)),
+            };
+            match &error {
+                Some(error @ (CopyError::Source(why) | CopyError::Target(why)))
+                    if why.is_retryable() =>
+                {
+                    tell(CopyEvent::Interrupted(error))
+                }
+                Some(error) => return Err(error.clone()),
+                None => {}
+            }
+            // A copier that another one overtakes again and again leaves the work to that one.
+            let has_moved = error.is_some() && *self.copied.borrow() != before;
+            failures = if has_moved { 0 } else { failures + 1 };
+            let pause = backoff::wait(failures, &mut rand::rng());
+            sleep(pause).await;
+        }
+    }
+
+    /// Copies over one connection, until the end or the first failure.
+    async fn copy(
+        &self,
+        writer: &NamedWriter,
+        tell: &impl Fn(CopyEvent<'_>),
+    ) -> Result<Offset, CopyError> {
+        let connection = self.target.hub().connection(Route::Leader).await;
+        let connection = connection.map_err(CopyError::Target)?;
+        let mut previous = writer.last();
+        let (mut copied, entries) = self.entries(previous).await.map_err(CopyError::Source)?;
+        let mut entries = entries.ready_chunks(RUN_MAX);
+        let (to, mut answers) = mpsc::unbounded_channel();
+        let sink = ReplySink { link: LinkId(0), to };
+        // The ends of the entries that are on their way.
+        let mut in_flight = VecDeque::new();
+        let mut ended = None;
+        loop {
+            self.copied.send_replace(Some(copied));
+            tell(CopyEvent::Copied(copied));
+            if let Some(ended) = ended.take_if(|_| in_flight.is_empty()) {
+                return Result::map(ended, |()| copied);
+            }
+            let has_space = in_flight.len() + RUN_MAX <= WRITER_SEQUENCES_MAX
+                && in_flight.back().is_none_or(|sent| *sent - copied < IN_FLIGHT_MAX);
+            tokio::select! {
+                biased;
+                Some(answers) = answers.recv() => {
+                    for (attempt, answer) in answers.replies {
+                        answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
+                        copied = copied.max(Offset::new(attempt.sequence.get()));
+                    }
+                    in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
+                }
+                () = connection.closed() => return Err(CopyError::Target(connection.lost())),
+                run = entries.next(), if has_space && ended.is_none() => {
+                    ended = run.is_none().then_some(Ok(()));
+                    let mut appends = Vec::new();
+                    for entry in run.unwrap_or_default() {
+                        match entry {
+                            Ok(Entry { end, payload, .. }) => {
+                                let before = previous.replace(end.get());
+                                let append = writer.request(before, end.get(), payload);
+                                let attempt = Attempt { generation: 0, sequence: append.sequence };
+                                appends.push((attempt, append));
+                                in_flight.push_back(end);
+                            }
+                            Err(error) => ended = Some(Err(CopyError::Source(error))),
+                        }
+                    }
+                    if !appends.is_empty() {
+                        connection.append(appends, sink.clone());
+                    }
+                }
+            }
+        }
+    }
+
+    /// The entries that follow the target's `last` one, and where they begin.
+    async fn entries(
+        &self,
+        last: Option<u64>,
+    ) -> Result<(Offset, BoxStream<'static, Result<Entry, Error>>), Error> {
+        let CopyOptions { first, from, to, until } = self.options;
+        let from = from.max(match last.map(Offset::new).or(first) {
+            Some(next) => next,
+            None if from > Offset::ZERO => from,
+            None => self.source.known_ends().await?.start,
+        });
+        if to.is_some_and(|to| to < from) {
+            // This fails if the source was put back from a copy.
+            self.source.read(from, Length::new(1)).await?;
+        }
+        let entries = match to {
+            Some(to) => self.source.entries(from..to.max(from)).boxed(),
+            // `entries` reads ahead, which is faster.
+            None => {
+                let end = self.source.known_ends().await?.end.max(from);
+                let mut has_failed = false;
+                let all = self.source.entries(from..end).chain(self.source.follow(end));
+                all.take_while(move |it| ready(!std::mem::replace(&mut has_failed, it.is_err())))
+                    .boxed()
+            }
+        };
+        if until.is_none() {
+            return Ok((from, entries));
+        }
+        let began = self.source.time_before(from).await?;
+        let is_late = move |entry: &Entry| entry.time.or(began) >= until;
+        Ok((from, entries.take_while(move |it| ready(!it.as_ref().is_ok_and(is_late))).boxed()))
+    }
+}
