@@ -1,10 +1,12 @@
 //! The door: accepts connections and finds out who is there, before the node hears of them.
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::io;
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use loglog_platform::tls::ClientAuth;
@@ -40,6 +42,8 @@ const ARRIVALS_MAX: usize = 8;
 const ACCEPTS_PER_TURN: usize = 8;
 /// Bytes that are read of a refused caller: more than a hello or a browser's request has.
 const REFUSED_BYTES_MAX: u64 = 16 << 10;
+/// Less than a signature takes, and more than a system call.
+const COSTLY_STEP: Duration = Duration::from_micros(80);
 /// Wait after a failed accept: the process may be out of file descriptors.
 const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
 
@@ -187,6 +191,21 @@ async fn refuse(mut socket: Socket, port: Port, refusal: Refusal) -> io::Result<
     copy(&mut socket.take(REFUSED_BYTES_MAX), &mut sink()).await.map(drop)
 }
 
+/// Lets this thread sleep for a moment after each costly step of a handshake. The kernel would let
+/// it run on for milliseconds, whatever its priority, while a client's request waits for its core.
+async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
+    let mut handshake = pin!(handshake);
+    poll_fn(|context| {
+        let began = Instant::now();
+        let polled = handshake.as_mut().poll(context);
+        if began.elapsed() > COSTLY_STEP {
+            std::thread::sleep(Duration::from_micros(1));
+        }
+        polled
+    })
+    .await
+}
+
 /// Accepts until nobody wants the connections.
 async fn admit_all(
     access: SharedAccess,
@@ -219,7 +238,8 @@ async fn admit_all(
         let turn = handshakes.turn(from);
         let own_turn = Arc::clone(&turn);
         let task = actix_rt::spawn(async move {
-            let admitted = timeout(HANDSHAKE_TIMEOUT, access.admit(socket, port, &own_turn)).await;
+            let admitting = with_pauses(access.admit(socket, port, &own_turn));
+            let admitted = timeout(HANDSHAKE_TIMEOUT, admitting).await;
             if let Ok(Some(socket)) = admitted {
                 // The node may have ended meanwhile.
                 let _ = to.send(socket.detach()).await;

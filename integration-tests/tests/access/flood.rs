@@ -4,13 +4,16 @@ use std::collections::VecDeque;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::Command;
-use std::sync::Barrier;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use loglog_proto::certificates::CLIENT_PROTOCOL;
 use loglog_proto::response::ResponseBody;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
 use super::kit::*;
 
@@ -36,6 +39,45 @@ fn begin_handshakes(address: &str, count: usize) -> VecDeque<TcpStream> {
         sockets.truncate(kept);
     }
     sockets
+}
+
+/// An attacker spends no time on checking the node. The node's work is the same.
+#[derive(Debug)]
+struct AnyServer;
+
+impl ServerCertVerifier for AnyServer {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        vec![SignatureScheme::ECDSA_NISTP256_SHA256]
+    }
 }
 
 /// A real attacker has processors of its own. So this thread, and those that it starts, take none
@@ -71,7 +113,8 @@ fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
             thread::sleep(APPEND_PAUSE);
         }
     };
-    let stranger = config(&certs.path("nobody"), &[CLIENT_PROTOCOL]);
+    let mut stranger = config(&certs.path("nobody"), &[CLIENT_PROTOCOL]);
+    Arc::make_mut(&mut stranger).dangerous().set_certificate_verifier(Arc::new(AnyServer));
     let flood = |began: Instant, done: &AtomicU32| {
         while began.elapsed() < ROUND {
             let due = ROUND * done.fetch_add(1, Ordering::Relaxed) / HANDSHAKES;
