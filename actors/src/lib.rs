@@ -28,3 +28,7 @@ pub use admin::health::Health;
 pub use connection::local_port::{LocalChannels, LocalPort};
 pub use node::{Node, NodeError, NodeOptions};
 pub use state::LogControl;
+
+// The gateway for streams checks its callers as a node does.
+pub use access::{Rights, Word, Words};
+pub use admin::guard::names_an_address;

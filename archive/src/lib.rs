@@ -2,14 +2,11 @@
 //!
 //! ```no_run
 //! # async fn tour() -> Result<(), Box<dyn std::error::Error>> {
-//! use loglog_archive::Archive;
 //! use loglog_client::{Client, Offset};
 //!
-//! // The archive alone, as a log that can only be read.
-//! let archive = Archive::open("s3://backups/orders").await?.client();
-//!
 //! // The whole history: first from the archive, then from the nodes.
-//! let log = Client::builder().endpoints("10.0.0.1:19194").archive(&archive).connect().await?;
+//! let endpoints = "s3://backups/orders,10.0.0.1:19194";
+//! let log = loglog_archive::connect(Client::builder(), endpoints).await?;
 //! let mut entries = log.follow(Offset::ZERO);
 //! while let Some(entry) = entries.next().await {
 //!     println!("{}", entry?.offset);
@@ -35,4 +32,5 @@ pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
 pub use scan::{Scanned, SegmentScan};
+pub use serve::connect;
 pub use store::{Description, is_archive_url};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use loglog_client::{Client, LocalEndpoint, LocalNode, LocalSocket};
+use loglog_client::{Client, ClientBuilder, LocalEndpoint, LocalNode, LocalSocket};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{PAYLOAD_BYTES_MAX, READ_WAIT_MS_MAX};
 use loglog_proto::manage::{Change, Managed};
@@ -19,11 +19,32 @@ use tokio::time::{Instant, sleep_until};
 use crate::archive::Archive;
 use crate::error::ArchiveError;
 use crate::scan::READ_BYTES;
+use crate::store::is_archive_url;
 
 /// How often a read at the end looks for new objects. Object stores charge for each listing.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// An object store is slower than a node.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Connects to `endpoints`, separated by commas: nodes, an archive, or both. With both, the archive
+/// serves what the nodes have trimmed.
+///
+/// # Errors
+/// [`ArchiveError`] says which of them cannot be used.
+pub async fn connect(builder: ClientBuilder, endpoints: &str) -> Result<Client, ArchiveError> {
+    let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
+    let (archives, nodes): (Vec<&str>, Vec<&str>) = all.partition(|it| is_archive_url(it));
+    let builder = match archives[..] {
+        [] => builder,
+        [url] if nodes.is_empty() => return Ok(Archive::open(url).await?.client()),
+        [url] => builder.archive(&Archive::open(url).await?.client()),
+        [one, other, ..] => {
+            let why = format!("{one} is one, too: name only one");
+            return Err(ArchiveError::Unusable { url: other.to_owned(), why });
+        }
+    };
+    Ok(builder.endpoints(nodes.join(",")).connect().await?)
+}
 
 impl Archive {
     /// The archive as a log that can be read, followed and searched by time. Everything else is

@@ -61,6 +61,8 @@ pub(crate) enum Certs {
     Client {
         /// The client's name, such as "orders"
         name: String,
+        /// Host names and IP addresses under which it serves HTTPS itself, as `loglog-streams` does
+        hosts: Vec<String>,
         #[command(flatten)]
         at: At,
         #[command(flatten)]
@@ -107,7 +109,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
         Certs::Node { node, hosts, cluster, at, valid } => {
             issue_node(&at.dir, *node, *cluster, hosts, valid.days)
         }
-        Certs::Client { name, at, valid } => issue_client(&at.dir, name, valid.days),
+        Certs::Client { name, hosts, at, valid } => issue_client(&at.dir, name, hosts, valid.days),
         Certs::Token { name } => check_client(name).map(|()| {
             let token = draw_token(name);
             eprintln!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
@@ -135,9 +137,15 @@ pub(crate) fn issue_node(
     authority.issue(&dir.join(format!("node-{node}")), &names, days)
 }
 
-pub(crate) fn issue_client(dir: &Path, name: &str, days: u32) -> Outcome<String> {
+pub(crate) fn issue_client(dir: &Path, name: &str, hosts: &[String], days: u32) -> Outcome<String> {
     check_client(name)?;
-    Authority::open(dir)?.issue(&dir.join(name), &[name.to_owned()], days)
+    // No client can pass for a node.
+    if let Some(host) =
+        hosts.iter().find(|it| is_of_a_node(&it.trim_end_matches('.').to_lowercase()))
+    {
+        return Err(Stop::failed(format!("only nodes have names like '{host}': leave it out")));
+    }
+    Authority::open(dir)?.issue(&dir.join(name), &[&[name.to_owned()], hosts].concat(), days)
 }
 
 /// What signs the certificates of one cluster.
@@ -207,8 +215,8 @@ impl Authority {
         params.distinguished_name.push(DnType::CommonName, names[0].clone());
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        // No client can pass for a node.
-        if is_of_a_node(&names[0]) {
+        // Only a server has further names.
+        if names.len() > 1 {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use loglog_archive::{Archive, ArchiveError, is_archive_url};
+use loglog_archive::{ArchiveError, is_archive_url};
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
 use loglog_platform::read_private;
 use loglog_platform::tls::CredentialsDir;
@@ -131,14 +131,8 @@ impl Endpoints {
         Self::of(&self.list().collect::<Vec<_>>().join(","))
     }
 
-    pub(crate) fn archive(&self) -> Outcome<Option<&str>> {
-        let mut archives = self.all().filter(|endpoint| is_archive_url(endpoint));
-        match (archives.next(), archives.next()) {
-            (Some(one), Some(other)) => {
-                Err(Stop::new(Exit::Usage, format!("{one} and {other} are two archives: name one")))
-            }
-            (one, _) => Ok(one),
-        }
+    pub(crate) fn archive(&self) -> Option<&str> {
+        self.all().find(|endpoint| is_archive_url(endpoint))
     }
 
     /// Where to reach what a node told. If it listens on all of its addresses, it tells none of
@@ -186,17 +180,10 @@ impl Endpoints {
     pub(crate) async fn connect_with(&self, builder: ClientBuilder) -> Outcome<Client> {
         // Reading continues with another node, or ends with an error. This names the node with the
         // damage.
-        let mut builder = builder.on_damage(|damage| eprintln!("loglog: {damage}"));
-        if let Some(url) = self.archive()? {
-            let archive = Archive::open(url).await?.client();
-            if self.list().next().is_none() {
-                return Ok(archive);
-            }
-            builder = builder.archive(&archive);
-        }
-        let client = builder.endpoints(&self.nodes().endpoints).connect().await;
-        client.map_err(|error| match stop(&error) {
-            Stop::Failure(Exit::Unavailable, message) => Stop::new(
+        let builder = builder.on_damage(|damage| eprintln!("loglog: {damage}"));
+        let client = loglog_archive::connect(builder, &self.endpoints).await;
+        client.map_err(|error| match Stop::from(error) {
+            Stop::Failure(Exit::Unavailable, message) if self.is_default() => Stop::new(
                 Exit::Unavailable,
                 format!(
                     "{message} (start one with `loglogd`, or set --endpoints or LOGLOG_ENDPOINTS \

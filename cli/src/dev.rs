@@ -7,10 +7,13 @@ use std::path::{Path, PathBuf};
 use loglog::config::{Effective, Sources};
 use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
+use loglog_client::Client;
 use loglog_proto::NodeId;
+use loglog_streams::{Options, Server};
 use tokio::sync::watch;
 
 use crate::certs;
+use crate::connect::stop;
 use crate::exit::{Outcome, Stop};
 
 /// The same for all such clusters, which other machines cannot reach.
@@ -44,6 +47,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "LEVEL", default_value = "warning")]
     log: LevelSpec,
 
+    /// Also serve streams over HTTP, with a page that shows them (docs/streams.md)
+    #[arg(long)]
+    streams: bool,
+
     /// Encrypt all connections, and make certificates for three clients with different rights
     // It takes the place of the global --tls DIR, so clap needs the same type.
     #[arg(long, num_args = 0, default_missing_value = "on")]
@@ -67,7 +74,7 @@ fn secure(dir: &Path, nodes: u16) -> Outcome {
         certs::issue_node(dir, node, None, &hosts, certs::DAYS)?;
     }
     for client in ["admin", "orders", "reports"] {
-        certs::issue_client(dir, client, certs::DAYS)?;
+        certs::issue_client(dir, client, &[], certs::DAYS)?;
     }
     if dir.join(ACCESS_FILE).exists() {
         return Ok(());
@@ -95,7 +102,15 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     for node in futures_util::future::join_all(starts).await {
         started.push(node.map_err(|error| Stop::failed(error.to_string()))?);
     }
-    tell(&started, args);
+    let streams = if args.streams { Some(streams(args).await?) } else { None };
+    tell(&started, streams.as_ref(), args);
+    if let Some(streams) = streams {
+        actix_rt::spawn(async {
+            if let Err(error) = streams.serve(std::future::pending()).await {
+                eprintln!("loglog: the streams have ended: {error}");
+            }
+        });
+    }
     let (stop, stopped) = watch::channel(false);
     let serving = started.into_iter().map(|node| {
         let mut stopped = stopped.clone();
@@ -122,7 +137,21 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
         .map_or(Ok(()), |error| Err(Stop::failed(error.to_string())))
 }
 
-fn tell(nodes: &[Node], args: &Args) {
+async fn streams(args: &Args) -> Outcome<Server> {
+    let certs = |name| args.certs().map(|dir| dir.join(name));
+    let builder = Client::builder().endpoints(address(0, 0).to_string());
+    let builder = certs("admin").iter().try_fold(builder, |builder, dir| builder.tls(dir));
+    let log = async { builder?.connect().await }.await.map_err(|error| stop(&error))?;
+    let options = Options {
+        data: args.data.join("streams"),
+        serve_tls: certs("node-1"),
+        access: certs(ACCESS_FILE),
+        ..Options::default()
+    };
+    Server::start(log, options).await.map_err(|error| Stop::failed(error.to_string()))
+}
+
+fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     let endpoints: Vec<String> =
         nodes.iter().filter_map(Node::address).map(|address| address.to_string()).collect();
     let list = endpoints.join(",");
@@ -136,6 +165,9 @@ fn tell(nodes: &[Node], args: &Args) {
         let page =
             node.admin_address().map(|page| format!("  {scheme}://{page}/")).unwrap_or_default();
         eprintln!("  node {}  {endpoint}{page}", number + 1);
+    }
+    if let Some(streams) = streams {
+        eprintln!("\n  streams, and an example for two windows: {}/", streams.url());
     }
     eprintln!("\ntry, in another terminal:\n");
     eprintln!("  export LOGLOG_ENDPOINTS={list}");

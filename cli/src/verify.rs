@@ -46,7 +46,7 @@ pub(crate) async fn run(args: &Args, at: &Endpoints) -> Outcome {
     if args.dirs.is_empty() {
         let missing =
             || Stop::new(Exit::Usage, "name a data directory, or an archive in --endpoints");
-        return archive::check(at.archive()?.ok_or_else(missing)?, args.to, args.json).await;
+        return archive::check(at.archive().ok_or_else(missing)?, args.to, args.json).await;
     }
     let mut reports = Vec::new();
     for dir in &args.dirs {

@@ -161,6 +161,8 @@ fn no_file_has_more_than_500_lines() {
         "client",
         "archive",
         "cli",
+        "streams",
+        "python",
         "integration-tests",
         "bench/src",
         "fuzz/src",

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
+use std::process;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
@@ -29,7 +31,13 @@ struct Name {
 type Found = Result<Vec<SocketAddr>, (io::ErrorKind, String)>;
 
 fn names() -> MutexGuard<'static, BTreeMap<String, Name>> {
-    NAMES.lock().unwrap_or_else(PoisonError::into_inner)
+    static PROCESS: AtomicU32 = AtomicU32::new(0);
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    // After a fork the parent's look-ups would never end.
+    if PROCESS.swap(process::id(), Ordering::Relaxed) != process::id() {
+        names.values_mut().for_each(|name| name.looking = None);
+    }
+    names
 }
 
 /// The last known addresses of `address`. The one that answered last comes first.

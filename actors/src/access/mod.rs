@@ -28,8 +28,8 @@ use audit::Audit;
 pub(crate) use audit::{AuditedChange, Usage};
 pub(crate) use door::{Arrivals, Port};
 pub(crate) use peers::Proven;
-use rights::Rights;
-pub(crate) use rights::{Word, Words, writer_prefix};
+pub(crate) use rights::writer_prefix;
+pub use rights::{Rights, Word, Words};
 pub(crate) use who::{Caller, Who};
 
 /// How this node protects its ports.

@@ -14,7 +14,7 @@ use toml::Spanned;
 
 /// What a client may do. No word contains another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Word {
+pub enum Word {
     Read = 1,
     Append = 2,
     Trim = 4,
@@ -23,11 +23,11 @@ pub(crate) enum Word {
 
 /// The rights of a client, a bit for each [`Word`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Words(u8);
+pub struct Words(u8);
 
 /// The content of an access file.
 #[derive(Debug)]
-pub(crate) struct Rights(BTreeMap<String, Client>);
+pub struct Rights(BTreeMap<String, Client>);
 
 #[derive(Debug)]
 struct Client {
@@ -122,7 +122,7 @@ impl Words {
 
     /// # Errors
     /// The word is missing.
-    pub(crate) fn check_word(self, who: &impl Display, word: Word) -> Result<(), Refusal> {
+    pub fn check_word(self, who: &impl Display, word: Word) -> Result<(), Refusal> {
         if self.has(word) {
             return Ok(());
         }
@@ -145,7 +145,7 @@ struct Entry {
 impl Rights {
     /// # Errors
     /// The file and the line at fault, without quoting the file.
-    pub(super) fn read(path: &Path) -> Result<Self, FileError> {
+    pub fn read(path: &Path) -> Result<Self, FileError> {
         let text = read_private(path)?;
         Self::parse(&text).map_err(|(at, why)| {
             let line = text.as_bytes()[..at.min(text.len())].split(|it| *it == b'\n').count();
@@ -177,11 +177,16 @@ impl Rights {
     }
 
     /// What a client may do. `None` if it is not known.
-    pub(super) fn of(&self, name: &str) -> Option<Words> {
+    pub fn of(&self, name: &str) -> Option<Words> {
         self.0.get(name).map(|client| client.may)
     }
 
-    /// Whose token this is.
+    /// The client that has this token.
+    pub fn holder_of(&self, token: &str) -> Option<&str> {
+        self.holder(&hash(token))
+    }
+
+    /// The client whose token has this hash.
     pub(super) fn holder(&self, hash: &TokenHash) -> Option<&str> {
         // All are compared, and each whole, so that the time tells nothing. What is compared is a
         // hash, which nobody can choose byte by byte.

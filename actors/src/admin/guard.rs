@@ -58,7 +58,7 @@ pub(super) fn add_headers(reply: &mut Reply) {
 
 /// Whether `Host` is a literal address, or `localhost`, with or without a port. (Where we listen is
 /// a literal address, too.)
-pub(super) fn names_an_address(host: Option<&HeaderValue>) -> bool {
+pub fn names_an_address(host: Option<&HeaderValue>) -> bool {
     let Some(host) = host.and_then(|host| host.to_str().ok()) else { return false };
     let is_port = |port: &str| port.parse::<u16>().is_ok();
     let name = match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {

@@ -13,7 +13,7 @@
 mod answers;
 mod api;
 mod described;
-mod guard;
+pub(crate) mod guard;
 pub(crate) mod health;
 mod http;
 mod metrics;

@@ -1,0 +1,20 @@
+"""LogLog: a replicated, strictly ordered, append-only binary log.
+
+    with loglog.connect("127.0.0.1:19194") as log:
+        log.append(b"hello")
+        for entry in log.follow():
+            print(entry.offset, entry.payload)
+
+`loglog.aio` has the same for asyncio. docs/python.md is the guide.
+"""
+
+from . import aio
+from ._errors import Conflict, Damaged, Error, Forbidden, Overtaken, Trimmed, Unavailable
+from ._native import Appended, Entry, pack
+from ._sync import Cursor, Entries, Lease, Log, MemoryLog, Node, Pipeline, Ticket, Writer, connect
+
+__all__ = [
+    "Appended", "Conflict", "Cursor", "Damaged", "Entries", "Entry", "Error", "Forbidden", "Lease",
+    "Log", "MemoryLog", "Node", "Overtaken", "Pipeline", "Ticket", "Trimmed", "Unavailable",
+    "Writer", "aio", "connect", "pack",
+]

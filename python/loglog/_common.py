@@ -1,0 +1,84 @@
+"""What the blocking interface and that for asyncio share: everything that does not wait."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import Union
+
+from . import _native
+from ._errors import Error
+
+Payload = Union[bytes, bytearray, memoryview]
+Path = Union[str, "os.PathLike[str]"]
+
+
+class LogBase:
+    _node: _native.Node | None = None
+
+    def __init__(
+        self, native: _native.Log, connect: Callable[[], _native.Call[_native.Log]] | None = None
+    ) -> None:
+        self._native: _native.Log | None = native
+        self._connect = connect
+
+    @property
+    def _log(self) -> _native.Log:
+        native = self._native
+        if native is None:
+            raise Error("the log is closed: connect again")
+        if self._connect and native.is_inherited():
+            native = self._native = self._connect().wait()
+        return native
+
+    def close(self) -> None:
+        """Closes the connections, once no reader, pipeline or other object uses them."""
+        self._native = None
+
+
+class MemoryBase(LogBase):
+    def __init__(self) -> None:
+        self._memory = _native.Memory()
+        super().__init__(self._memory.log())
+
+    def pause(self) -> None:
+        """Lets appends wait until `resume`, as a cluster without its majority does."""
+        self._memory.pause(True)
+
+    def resume(self) -> None:
+        """Commits what has waited."""
+        self._memory.pause(False)
+
+    def break_connections(self) -> None:
+        """Breaks every connection, as a restart does. Nothing is lost or doubled."""
+        self._memory.break_connections()
+
+
+class CursorBase:
+    def __init__(self, native: _native.Cursor) -> None:
+        self._native = native
+
+    @property
+    def at(self) -> int:
+        """The offset at which to continue."""
+        return self._native.at()
+
+
+class WriterBase:
+    def __init__(self, native: _native.Writer) -> None:
+        self._native = native
+
+    @property
+    def last(self) -> int | None:
+        """The newest position that the log certainly has under this name."""
+        return self._native.last()
+
+
+class LeaseBase:
+    def __init__(self, native: _native.Lease) -> None:
+        self._native = native
+
+    @property
+    def held(self) -> int | None:
+        """The token, while this contender holds the lease."""
+        return self._native.held()

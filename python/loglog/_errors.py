@@ -1,0 +1,59 @@
+"""The exceptions of this package."""
+
+
+class Error(Exception):
+    """A request has failed, after all retries that the client makes by itself."""
+
+    retryable: bool
+    """Whether the same request may succeed later."""
+
+    may_have_happened: bool
+    """Whether it may have been done all the same. Then a new append may double its entry."""
+
+    def __init__(
+        self, message: str, retryable: bool = False, may_have_happened: bool = False,
+        number: int = 0,
+    ) -> None:
+        super().__init__(message)
+        self.retryable = retryable
+        self.may_have_happened = may_have_happened
+        self._number = number
+
+
+class Unavailable(Error):
+    """No node or no leader has answered in time, or the disk is full."""
+
+
+class Forbidden(Error):
+    """The log does not know this client, or does not allow the request."""
+
+
+class Damaged(Error):
+    """An entry is damaged on every node that was asked."""
+
+
+class Conflict(Error):
+    """Somebody has appended since `expect_end`. Nothing was written."""
+
+    @property
+    def end(self) -> int:
+        """Where the log ended."""
+        return self._number
+
+
+class Trimmed(Error):
+    """The offset lies before the start of the log."""
+
+    @property
+    def start(self) -> int:
+        """Where the log starts."""
+        return self._number
+
+
+class Overtaken(Error):
+    """Another process has appended under this name meanwhile. Nothing was written."""
+
+    @property
+    def last(self) -> int:
+        """The position after which to continue."""
+        return self._number

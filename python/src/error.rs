@@ -1,0 +1,114 @@
+//! Turns the client's errors into the exceptions of `loglog/_errors.py`.
+
+use std::fmt::Display;
+
+use loglog::{AppendAtError, AppendError, Code, Error, LeaseError, ReplicaError};
+use loglog_archive::ArchiveError;
+use pyo3::prelude::*;
+
+/// An exception that can be made without the GIL.
+pub(crate) struct Failure {
+    class: &'static str,
+    message: String,
+    is_retryable: bool,
+    may_have_happened: bool,
+    /// The start, end or position that the class names.
+    number: u64,
+}
+
+impl Failure {
+    /// Nothing has happened, and a retry would fail again.
+    pub(crate) fn new(message: impl Display) -> Self {
+        Self::of("Error", 0, message)
+    }
+
+    pub(crate) fn of(class: &'static str, number: u64, message: impl Display) -> Self {
+        Self {
+            class,
+            message: message.to_string(),
+            is_retryable: false,
+            may_have_happened: false,
+            number,
+        }
+    }
+
+    fn retryable_if(is_retryable: bool, message: impl Display) -> Self {
+        let class = if is_retryable { "Unavailable" } else { "Error" };
+        Self { is_retryable, ..Self::of(class, 0, message) }
+    }
+
+    /// For a change that the client repeats by itself: an earlier attempt may have been made.
+    pub(crate) fn of_change(error: Error) -> Self {
+        let is_open = matches!(&error, Error::Refused(refusal) if refusal.code.may_have_happened());
+        let may_have_happened = is_open || error.is_retryable() || error == Error::Ended;
+        Self { may_have_happened, ..error.into() }
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        match &error {
+            Error::Trimmed { start, .. } => Self::of("Trimmed", start.get(), error),
+            Error::Damaged { .. } => Self::of("Damaged", 0, error),
+            Error::Refused(refusal) if is_denied(refusal.code) => Self::of("Forbidden", 0, error),
+            _ => Self::retryable_if(error.is_retryable(), error),
+        }
+    }
+}
+
+const fn is_denied(code: Code) -> bool {
+    matches!(code, Code::Forbidden | Code::Unknown)
+}
+
+impl From<AppendError> for Failure {
+    fn from(error: AppendError) -> Self {
+        let failure = match &error {
+            AppendError::Conflict { end, .. } => Self::of("Conflict", end.get(), &error),
+            AppendError::Refused { refusal, .. } if is_denied(refusal.code) => {
+                Self::of("Forbidden", 0, &error)
+            }
+            _ => Self::retryable_if(error.is_retryable(), &error),
+        };
+        Self { may_have_happened: error.may_have_happened(), ..failure }
+    }
+}
+
+impl From<AppendAtError> for Failure {
+    fn from(error: AppendAtError) -> Self {
+        match error {
+            AppendAtError::Failed(error) => Self::of_change(error),
+            AppendAtError::Overtaken { last } => Self::of("Overtaken", last, error),
+            AppendAtError::SetBack { .. } => Self::new(error),
+        }
+    }
+}
+
+impl From<LeaseError> for Failure {
+    fn from(error: LeaseError) -> Self {
+        match error {
+            LeaseError::Append(error) => error.into(),
+            LeaseError::Read(ReplicaError::Log(error)) => error.into(),
+            error => Self::new(error),
+        }
+    }
+}
+
+impl From<ArchiveError> for Failure {
+    fn from(error: ArchiveError) -> Self {
+        match error {
+            ArchiveError::Log(error) => error.into(),
+            error => Self::retryable_if(error.is_retryable(), error),
+        }
+    }
+}
+
+impl From<Failure> for PyErr {
+    fn from(failure: Failure) -> Self {
+        let Failure { class, message, is_retryable, may_have_happened, number } = failure;
+        let raised = Python::attach(|py| {
+            let class = py.import("loglog._errors")?.getattr(class)?;
+            class.call1((message, is_retryable, may_have_happened, number)).map(Self::from_value)
+        });
+        raised.unwrap_or_else(|error| error)
+    }
+}

@@ -1,0 +1,21 @@
+//! The native part of the Python package: the Rust client's futures, as objects that Python waits
+//! for. `python/loglog` wraps them twice, for threads and for asyncio.
+
+mod call;
+mod error;
+mod handles;
+mod log;
+mod process;
+mod values;
+
+#[pyo3::pymodule]
+mod _native {
+    #[pymodule_export]
+    use crate::call::{Call, Wakeups};
+    #[pymodule_export]
+    use crate::handles::{Cursor, Entries, Lease, Pipeline, Ticket, Writer};
+    #[pymodule_export]
+    use crate::log::{Log, Memory, Node, connect, start_node};
+    #[pymodule_export]
+    use crate::values::{Appended, Entry, pack};
+}

@@ -1,0 +1,194 @@
+//! A log: behind a connection, in a node of this process, or in memory.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::UNIX_EPOCH;
+
+use futures_util::TryStreamExt as _;
+use futures_util::stream::once;
+use loglog::{AppendOptions, Client, MemoryLog, Offset, PipelineOptions};
+use pyo3::prelude::*;
+
+use crate::call::{Call, duration, lock};
+use crate::error::Failure;
+use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Writer};
+use crate::process::Owned;
+use crate::values::{Appended, payload};
+
+#[pyclass(frozen, module = "loglog._native")]
+pub(crate) struct Log {
+    client: Owned<Client>,
+    appends: PipelineOptions,
+}
+
+#[pyfunction]
+pub(crate) fn connect(
+    endpoints: String,
+    tls: Option<PathBuf>,
+    token_file: Option<PathBuf>,
+    append_timeout: Option<f64>,
+) -> PyResult<Call> {
+    let appends = PipelineOptions::default().timeout(append_timeout.map(duration).transpose()?);
+    Ok(Call::new(async move {
+        let builder = Client::builder().append_options(appends);
+        let builder = tls.iter().try_fold(builder, |builder, dir| builder.tls(dir))?;
+        let builder =
+            token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
+        let client = loglog_archive::connect(builder, &endpoints).await?;
+        Ok(Log { client: Owned::new(client), appends })
+    }))
+}
+
+impl Log {
+    fn new(client: Client) -> Self {
+        Self { client: Owned::new(client), appends: PipelineOptions::default() }
+    }
+
+    fn call<T, F>(&self, with: impl FnOnce(Client) -> F) -> PyResult<Call>
+    where
+        T: for<'py> IntoPyObject<'py> + Send + 'static,
+        F: Future<Output = Result<T, Failure>> + Send + 'static,
+    {
+        Ok(Call::new(with(self.client.get()?.clone())))
+    }
+}
+
+#[pymethods]
+impl Log {
+    fn is_inherited(&self) -> bool {
+        self.client.get().is_err()
+    }
+
+    fn append(&self, value: &Bound<'_, PyAny>, expect_end: Option<u64>) -> PyResult<Call> {
+        let (payload, plain) = (payload(value)?, AppendOptions::default());
+        let options = expect_end.map_or(plain, |end| plain.expect_end(Offset::new(end)));
+        self.call(|log| async move { Ok(Appended::from(log.append_with(payload, options).await?)) })
+    }
+
+    fn pipeline(&self) -> PyResult<Call> {
+        let options = self.appends;
+        self.call(|log| async move { Ok(Pipeline(Owned::new(Arc::new(log.pipeline(options))))) })
+    }
+
+    fn read(&self, start: Option<u64>, end: Option<u64>) -> PyResult<Entries> {
+        let range = (
+            start.map(Offset::new).map_or(Unbounded, Included),
+            end.map(Offset::new).map_or(Unbounded, Excluded),
+        );
+        Ok(Entries::new(self.client.get()?.entries(range).err_into()))
+    }
+
+    fn follow(&self, start: Option<u64>) -> PyResult<Entries> {
+        let log = self.client.get()?.clone();
+        let beginning = once(async move {
+            Ok::<_, loglog::Error>(log.follow(match start {
+                Some(start) => Offset::new(start),
+                None => log.known_ends().await?.start,
+            }))
+        });
+        Ok(Entries::new(beginning.try_flatten().err_into()))
+    }
+
+    fn ends(&self) -> PyResult<Call> {
+        self.call(
+            |log| async move { Ok(log.ends().await.map(|it| (it.start.get(), it.end.get()))?) },
+        )
+    }
+
+    fn tail_start(&self, count: u64) -> PyResult<Call> {
+        self.call(|log| async move { Ok(log.tail_start(count).await?.get()) })
+    }
+
+    fn offset_at(&self, seconds: f64) -> PyResult<Call> {
+        let time = UNIX_EPOCH + duration(seconds.max(0.0))?;
+        self.call(|log| async move { Ok(log.offset_at(time).await?.get()) })
+    }
+
+    fn trim(&self, before: u64) -> PyResult<Call> {
+        self.call(|log| async move {
+            Ok(log.trim(Offset::new(before)).await.map_err(Failure::of_change)?.start)
+        })
+    }
+
+    fn cursor(&self, name: String) -> PyResult<Call> {
+        self.call(|log| async move { Ok(Cursor(Exclusive::new(log.cursor(&name).await?))) })
+    }
+
+    fn writer(&self, name: String) -> PyResult<Call> {
+        self.call(|log| async move { Ok(Writer(Exclusive::new(log.writer(&name).await?))) })
+    }
+
+    fn release(&self, name: String) -> PyResult<Call> {
+        self.call(|log| async move { log.release(&name).await.map_err(Failure::of_change) })
+    }
+
+    fn lease(&self, name: String, seconds: f64) -> PyResult<Call> {
+        let time = duration(seconds)?;
+        self.call(|log| async move {
+            Ok(Lease(Exclusive::new(loglog::Lease::open(log, name, time).await?)))
+        })
+    }
+}
+
+#[pyclass(frozen, module = "loglog._native")]
+pub(crate) struct Memory(Owned<MemoryLog>);
+
+#[pymethods]
+impl Memory {
+    #[new]
+    fn new() -> Self {
+        Self(Owned::new(MemoryLog::new()))
+    }
+
+    fn log(&self) -> PyResult<Log> {
+        Ok(Log::new(self.0.get()?.client().clone()))
+    }
+
+    fn pause(&self, is_paused: bool) -> PyResult<()> {
+        Ok(self.0.get().map(if is_paused { MemoryLog::pause } else { MemoryLog::resume })?)
+    }
+
+    fn break_connections(&self) -> PyResult<()> {
+        Ok(self.0.get().map(MemoryLog::break_connections)?)
+    }
+}
+
+#[pyclass(frozen, module = "loglog._native")]
+pub(crate) struct Node {
+    node: Owned<Mutex<Option<loglog::Node>>>,
+    #[pyo3(get)]
+    address: Option<String>,
+}
+
+/// Returns the node and its log.
+#[pyfunction]
+pub(crate) fn start_node(path: PathBuf, settings: BTreeMap<String, String>) -> PyResult<Call> {
+    // The nodes of a process share threads, which a child lacks.
+    static FIRST: OnceLock<Owned<()>> = OnceLock::new();
+    let forked =
+        "the parent process has run a node: start this one with 'spawn' in place of 'fork'";
+    FIRST.get_or_init(|| Owned::new(())).get().map_err(|_| Failure::new(forked))?;
+    let builder = loglog::Node::builder().data_dir(path);
+    let builder = settings.iter().fold(builder, |builder, (key, value)| builder.set(key, value));
+    Ok(Call::new(async {
+        let node = builder.start().await.map_err(Failure::new)?;
+        let (log, address) = (Log::new(node.log()), node.client_address().map(|it| it.to_string()));
+        Ok((Node { node: Owned::new(Mutex::new(Some(node))), address }, log))
+    }))
+}
+
+#[pymethods]
+impl Node {
+    /// In a child it does nothing.
+    fn stop(&self) -> Call {
+        let node = self.node.get().ok().and_then(|node| lock(node).take());
+        Call::new(async {
+            match node {
+                Some(node) => node.shutdown().await.map_err(Failure::new),
+                None => Ok(()),
+            }
+        })
+    }
+}

@@ -1,0 +1,62 @@
+//! What belongs to one process, and must not be used by a child after `fork`.
+
+use std::cell::Cell;
+use std::future::pending;
+use std::process;
+use std::sync::{Mutex, PoisonError};
+
+use pyo3::prelude::*;
+use tokio::runtime::{Builder, Handle};
+
+use crate::error::Failure;
+
+/// A value that a child neither uses nor drops: its threads are gone there, its locks may be held,
+/// and its sockets are the parent's.
+pub(crate) struct Owned<T> {
+    process: u32,
+    value: Option<T>,
+}
+
+impl<T> Owned<T> {
+    pub(crate) fn new(value: T) -> Self {
+        Self { process: process::id(), value: Some(value) }
+    }
+
+    pub(crate) fn get(&self) -> Result<&T, Failure> {
+        let value = self.value.as_ref().filter(|_| self.process == process::id());
+        value.ok_or_else(|| {
+            Failure::new("this was made before a fork: make it again in this process")
+        })
+    }
+}
+
+impl<T> Drop for Owned<T> {
+    fn drop(&mut self) {
+        if self.process != process::id() {
+            std::mem::forget(self.value.take());
+        }
+    }
+}
+
+/// The runtime of this process, in which all connections live. Its thread never takes the GIL.
+/// The caller holds the GIL, so no fork finds the lock taken.
+pub(crate) fn runtime(_: Python<'_>) -> PyResult<&'static Handle> {
+    static RUNTIME: Mutex<Option<(u32, &'static Handle)>> = Mutex::new(None);
+    thread_local!(static SEEDED_IN: Cell<u32> = const { Cell::new(0) });
+    let process = process::id();
+    // Children would draw the same writer ids, and their appends would count as repeats.
+    if SEEDED_IN.replace(process) != process {
+        rand::rng().reseed().map_err(Failure::new)?;
+    }
+    let mut known = RUNTIME.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, handle)) = known.filter(|(owner, _)| *owner == process) {
+        return Ok(handle);
+    }
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let handle = &*Box::leak(Box::new(runtime.handle().clone()));
+    std::thread::Builder::new()
+        .name("loglog".to_owned())
+        .spawn(move || runtime.block_on(pending::<()>()))?;
+    *known = Some((process, handle));
+    Ok(handle)
+}

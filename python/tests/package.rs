@@ -1,0 +1,34 @@
+//! Runs `test_package.py` with the library that cargo has built, which needs no second build for a
+//! wheel.
+
+use std::env::consts::DLL_EXTENSION;
+use std::path::Path;
+use std::process::Command;
+
+#[test]
+fn the_python_package_works() {
+    if Command::new("python3").arg("--version").output().is_err() {
+        return println!("skipped: needs python3");
+    }
+    let source = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let dir = tempfile::tempdir().unwrap();
+    assert!(
+        Command::new("cp")
+            .arg("-r")
+            .arg(source.join("loglog"))
+            .arg(dir.path())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let own = std::env::current_exe().unwrap();
+    let library = own.with_file_name("libloglog_python").with_extension(DLL_EXTENSION);
+    std::os::unix::fs::symlink(library, dir.path().join("loglog/_native.abi3.so")).unwrap();
+    let programs = own.ancestors().nth(2).unwrap().display();
+    let status = Command::new("python3")
+        .arg(source.join("tests/test_package.py"))
+        .env("PYTHONPATH", dir.path())
+        .env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()))
+        .status();
+    assert!(status.unwrap().success());
+}

@@ -1,0 +1,138 @@
+//! What gateways write into the log: four bytes of magic, a MessagePack value, and data.
+//!
+//! These bytes are a format: gateways of different versions must decide alike.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+const MAGIC: &[u8] = b"LLs1";
+
+/// When a request began, in milliseconds since 1970, and a random number.
+pub(crate) type RequestId = (u64, u64);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Command {
+    pub(crate) request: RequestId,
+    /// The sender's clock. Streams expire by it, and so on all gateways at the same entry.
+    pub(crate) now_ms: u64,
+    pub(crate) path: String,
+    /// How many [`Action::Piece`] of this request hold the data before its own.
+    pub(crate) pieces: usize,
+    pub(crate) action: Action,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Action {
+    Create(Create),
+    Append(Append),
+    Delete,
+    /// A part of a long body. It belongs to no stream before the request's last command.
+    Piece,
+    /// The stream was read, which renews its time to live.
+    Touch,
+    /// Only tells the time, and drops the request's pieces.
+    Tick,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Create {
+    pub(crate) content_type: String,
+    pub(crate) lifetime: Option<Lifetime>,
+    pub(crate) is_closed: bool,
+    pub(crate) fork: Option<Fork>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Lifetime {
+    /// Seconds after the last read or write.
+    Idle(u64),
+    /// Milliseconds since 1970.
+    Until(u64),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fork {
+    pub(crate) source: String,
+    /// `None` for the source's tail.
+    pub(crate) position: Option<u64>,
+    /// Bytes or JSON messages that it takes of the append at that position.
+    pub(crate) further: u64,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Append {
+    pub(crate) content_type: String,
+    /// `Stream-Seq`, which must grow within a stream.
+    pub(crate) order: Option<String>,
+    pub(crate) producer: Option<Producer>,
+    pub(crate) closes: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Producer {
+    pub(crate) id: String,
+    pub(crate) progress: Progress,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    pub(crate) epoch: u64,
+    pub(crate) sequence: u64,
+}
+
+impl Command {
+    pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
+        let mut payload = MAGIC.to_vec();
+        rmp_serde::encode::write(&mut payload, self).expect("a vector takes every command");
+        payload.extend_from_slice(data);
+        payload.into()
+    }
+
+    /// The command and its data. `None` for the entries of other programs.
+    pub(crate) fn decode(payload: &[u8]) -> Option<(Self, &[u8])> {
+        let mut rest = payload.strip_prefix(MAGIC)?;
+        let mut decoder = rmp_serde::Deserializer::new(&mut rest);
+        // Deeper nesting is not ours, and could overflow the stack.
+        decoder.set_max_depth(16);
+        Some((Self::deserialize(&mut decoder).ok()?, rest))
+    }
+}
+
+/// How the data of a stream is cut and sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Format {
+    /// Stored with one message on each line.
+    Json,
+    Text,
+    Binary,
+}
+
+impl Format {
+    pub(crate) fn of(content_type: &str) -> Self {
+        match &*media_type(content_type) {
+            "application/json" => Self::Json,
+            other if other.starts_with("text/") => Self::Text,
+            _ => Self::Binary,
+        }
+    }
+}
+
+/// A content type without what does not count when two are compared.
+pub(crate) fn media_type(content_type: &str) -> String {
+    content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn golden_bytes() {
+        let action = Action::Append(Append { content_type: "a/b".into(), ..Append::default() });
+        let command = Command { request: (1, 2), now_ms: 3, path: "/s".into(), pieces: 0, action };
+        let bytes = b"LLs1\x95\x92\x01\x02\x03\xa2/s\x00\x81\xa6Append\x94\xa3a/b\xc0\xc0\xc2hi";
+        assert_eq!(command.encode(b"hi"), bytes[..]);
+        assert_eq!(Command::decode(bytes).unwrap().1, b"hi");
+        assert!((0..bytes.len() - 2).all(|length| Command::decode(&bytes[..length]).is_none()));
+    }
+}

@@ -1,0 +1,48 @@
+//! Errors that end a gateway.
+
+use std::io;
+use std::net::SocketAddr;
+
+use loglog_client::Offset;
+
+/// Why a gateway does not start, or cannot continue. The log loses nothing by it.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages explain the variants")]
+pub enum GatewayError {
+    #[error("cannot listen at {address} ({source}): choose another address with --listen")]
+    Listen { address: SocketAddr, source: io::Error },
+    #[error(
+        "other machines could reach {address} without encryption: use --serve-tls, or --open in \
+         a network of your own"
+    )]
+    Unprotected { address: SocketAddr },
+    #[error(transparent)]
+    File(#[from] loglog_platform::FileError),
+    #[error("the store in --data cannot be used: {0}")]
+    Store(#[from] redb::Error),
+    #[error(
+        "the store in --data was made from another log, or the log was put back from a copy: \
+         check --endpoints, or start with an empty folder"
+    )]
+    OtherLog,
+    #[error(
+        "the store needs the log from offset {offset} on, and that starts at {start}: name the \
+         log's archive in --endpoints, or copy the folder of another gateway. If the log never had \
+         streams, start all gateways with --from {start}"
+    )]
+    Trimmed { offset: Offset, start: Offset },
+    #[error(transparent)]
+    Log(loglog_client::Error),
+}
+
+impl From<loglog_client::Error> for GatewayError {
+    fn from(error: loglog_client::Error) -> Self {
+        use loglog_client::Error::{BeyondEnd, OtherHistory, Trimmed};
+        match error {
+            Trimmed { offset, start } => Self::Trimmed { offset, start },
+            BeyondEnd { .. } | OtherHistory { .. } => Self::OtherLog,
+            error => Self::Log(error),
+        }
+    }
+}

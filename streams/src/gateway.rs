@@ -1,0 +1,226 @@
+//! Keeps the store up to date with the log, and lets requests wait for that.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::hash::{BuildHasher as _, RandomState};
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use futures_util::{FutureExt as _, StreamExt as _};
+use hyper::StatusCode;
+use loglog_client::{Client, Entry, Error, Length, Offset};
+use loglog_proto::marks::millis;
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::command::{Action, Command, RequestId};
+use crate::error::GatewayError;
+use crate::options::Options;
+use crate::reply::Failure;
+use crate::rules::Outcome;
+use crate::store::{LastEntry, Store};
+
+/// A gateway that was killed applies the entries of this time again.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+/// Bytes of the log in one transaction: its first request waits for its last.
+const TRANSACTION_BYTES: Length = Length::new(256 << 10);
+/// How long a request waits for the store, as long as the client tries an append.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longer than an entry usually takes from the log into the store.
+const APPLY_DELAY: Duration = Duration::from_millis(5);
+/// Each save of the cursor adds an entry to the log.
+const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
+/// Streams share so many lists of waiting readers, which need no cleaning up.
+const WAIT_LISTS: u16 = u16::MAX;
+
+pub(crate) struct Gateway {
+    log: Client,
+    pub(crate) store: Store,
+    /// The store has all commands before this offset.
+    applied: watch::Sender<Offset>,
+    /// The same for its last checkpoint.
+    saved: watch::Sender<Offset>,
+    waiting: Mutex<HashMap<RequestId, oneshot::Sender<Outcome>>>,
+    readers: Vec<Notify>,
+    hasher: RandomState,
+}
+
+pub(crate) fn now_ms() -> u64 {
+    millis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
+}
+
+/// A new request for the stream at `path`.
+pub(crate) fn command(path: &str, action: Action) -> Command {
+    let now_ms = now_ms();
+    Command { request: (now_ms, rand::random()), now_ms, path: path.to_owned(), pieces: 0, action }
+}
+
+impl Gateway {
+    pub(crate) async fn open(log: Client, options: &Options) -> Result<Arc<Self>, GatewayError> {
+        let store = Store::open(&options.data)?;
+        let last = store.last_entry()?;
+        // Terms are random, so no other log has this one at this offset.
+        if let Some(LastEntry { offset, end, term }) = last {
+            match log.entries(offset..end).next().await {
+                Some(Ok(entry)) if (entry.end, entry.term) == (end, term) => {}
+                Some(Err(Error::Trimmed { .. })) => {}
+                Some(Ok(_) | Err(Error::NotAnEntry { .. })) | None => {
+                    return Err(GatewayError::OtherLog);
+                }
+                Some(Err(error)) => return Err(error.into()),
+            }
+        }
+        let applied = last.map_or(options.from, |last| last.end);
+        log.read(applied, Length::new(1)).await?;
+        if let Some(name) = &options.cursor {
+            log.set_cursor(name, applied).await?;
+        }
+        Ok(Arc::new(Self {
+            log,
+            store,
+            applied: watch::Sender::new(applied),
+            saved: watch::Sender::new(applied),
+            waiting: Mutex::default(),
+            readers: (0..WAIT_LISTS).map(|_| Notify::new()).collect(),
+            hasher: RandomState::new(),
+        }))
+    }
+
+    pub(crate) fn applied(&self) -> Offset {
+        *self.applied.borrow()
+    }
+
+    /// Notified when the stream with this id has changed, and sometimes when another has.
+    pub(crate) fn readers(&self, id: u64) -> &Notify {
+        let list = self.hasher.hash_one(id) % u64::from(WAIT_LISTS);
+        &self.readers[usize::try_from(list).expect("it has 16 bits")]
+    }
+
+    /// Runs `work` on a thread that may wait for the disk.
+    pub(crate) async fn with_store<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Store) -> Result<T, redb::Error> + Send + 'static,
+    ) -> Result<T, redb::Error> {
+        let gateway = Arc::clone(self);
+        let done = tokio::task::spawn_blocking(move || work(&gateway.store)).await;
+        done.map_err(std::io::Error::other)?
+    }
+
+    /// Applies the log to the store, for ever.
+    pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
+        let mut end = *self.saved.borrow();
+        let mut follow = self.log.follow(end).fuse();
+        let (mut checkpoint_at, mut has_garbage) = (Instant::now(), true);
+        loop {
+            let until = if has_garbage { Instant::now() } else { checkpoint_at };
+            let mut next = timeout_at(until, follow.next()).await.ok().flatten();
+            let (began, mut entries) = (end, Vec::new());
+            while let Some(entry) = next.transpose()? {
+                end = entry.end;
+                entries.push(entry);
+                let has_space = end - began < TRANSACTION_BYTES;
+                next = has_space.then(|| follow.next().now_or_never()).flatten().flatten();
+            }
+            if has_garbage || !entries.is_empty() {
+                has_garbage = self.apply(entries).await?;
+                self.advance(end);
+            }
+            if Instant::now() >= checkpoint_at {
+                if end > *self.saved.borrow() {
+                    self.with_store(Store::checkpoint).await?;
+                    self.saved.send_replace(end);
+                }
+                checkpoint_at = Instant::now() + CHECKPOINT_INTERVAL;
+            }
+        }
+    }
+
+    /// Returns whether the store has garbage left.
+    async fn apply(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, redb::Error> {
+        let applied = self.with_store(move |store| store.apply(&entries)).await?;
+        applied.changed.iter().for_each(|id| self.readers(*id).notify_waiters());
+        let mut waiting = self.waiting();
+        for (request, outcome) in applied.outcomes {
+            // Its client may have gone.
+            if let Some(waiter) = waiting.remove(&request) {
+                drop(waiter.send(outcome));
+            }
+        }
+        Ok(applied.has_garbage)
+    }
+
+    fn advance(&self, to: Offset) {
+        self.applied.send_modify(|applied| *applied = to.max(*applied));
+    }
+
+    /// Has expired streams deleted, for ever.
+    pub(crate) async fn expire(&self) -> Result<Infallible, GatewayError> {
+        loop {
+            // Only a store that is up to date knows what is due.
+            let has_ticked = self.store.has_due(now_ms())?
+                && self.catch_up().await.is_ok()
+                && self.submit(&command("", Action::Tick), &[]).await.is_ok();
+            if !has_ticked {
+                sleep(CHECKPOINT_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Keeps the cursor with this name at the last checkpoint, for ever.
+    pub(crate) async fn hold(&self, name: Option<&str>) -> Infallible {
+        let Some(name) = name else { return std::future::pending().await };
+        let mut held = *self.saved.borrow();
+        loop {
+            sleep(CURSOR_INTERVAL).await;
+            let saved = *self.saved.borrow();
+            if saved != held && self.log.set_cursor(name, saved).await.is_ok() {
+                held = saved;
+            }
+        }
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, HashMap<RequestId, oneshot::Sender<Outcome>>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Appends a command to the log, and waits until the store has carried it out.
+    pub(crate) async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
+        struct Registration<'a>(&'a Gateway, RequestId);
+        impl Drop for Registration<'_> {
+            fn drop(&mut self) {
+                self.0.waiting().remove(&self.1);
+            }
+        }
+        let (waiter, outcome) = oneshot::channel();
+        self.waiting().insert(command.request, waiter);
+        let _registration = Registration(self, command.request);
+        self.log.append(command.encode(data)).await?;
+        let late = "the log has the request, and this gateway lags: it may have happened";
+        let outcome = timeout(APPLY_TIMEOUT, outcome).await.ok().and_then(Result::ok);
+        outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
+    }
+
+    /// Waits until the store has everything that any gateway has acknowledged before this call.
+    pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
+        let end = self.log.end().await?;
+        let mut applied = self.applied.subscribe();
+        // The log may end with entries of the cluster itself, which a follower does not see.
+        let skipping = pin!(async {
+            let mut delay = APPLY_DELAY;
+            while delay < APPLY_TIMEOUT {
+                let from = self.applied();
+                sleep(delay).await;
+                if from == self.applied() && self.log.entries(from..end).next().await.is_none() {
+                    self.advance(end);
+                }
+                delay += delay / 2;
+            }
+        });
+        tokio::select! {
+            biased;
+            _ = applied.wait_for(|applied| *applied >= end) => Ok(()),
+            () = skipping => Err(Failure::unavailable("this gateway lags behind the log: try again")),
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Reads the protocol's request headers.
+
+use chrono::DateTime;
+use hyper::HeaderMap;
+
+use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress};
+use crate::reply::{Failure, OFFSET_PREFIX};
+use crate::rules::Refusal;
+
+/// Paths and header values are stored with each append.
+pub(crate) const TEXT_BYTES_MAX: usize = 1024;
+/// The protocol's numbers are exact in JavaScript.
+const NUMBER_MAX: u64 = (1 << 53) - 1;
+
+pub(crate) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Failure> {
+    let mut all = headers.get_all(name).iter();
+    let Some(value) = all.next() else { return Ok(None) };
+    let text = value.to_str().ok().filter(|it| it.len() <= TEXT_BYTES_MAX && all.next().is_none());
+    let wrong =
+        || Failure::bad(format!("send {name} once, with up to {TEXT_BYTES_MAX} ASCII bytes"));
+    text.map(Some).ok_or_else(wrong)
+}
+
+fn number(headers: &HeaderMap, name: &str) -> Result<Option<u64>, Failure> {
+    let Some(text) = text(headers, name)? else { return Ok(None) };
+    let number = text.parse().ok().filter(|it: &u64| *it <= NUMBER_MAX && it.to_string() == text);
+    let wrong = || Failure::bad(format!("{name} is '{text}': send a plain number below 2^53"));
+    number.map(Some).ok_or_else(wrong)
+}
+
+/// The position in a stream that an offset names.
+pub(crate) fn position(offset: &str) -> Result<u64, Refusal> {
+    let digits = if offset == "-1" { Some("0") } else { offset.strip_prefix(OFFSET_PREFIX) };
+    let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
+    digits.and_then(|digits| digits.parse().ok()).ok_or(Refusal::Position)
+}
+
+fn closes(headers: &HeaderMap) -> Result<bool, Failure> {
+    Ok(text(headers, "stream-closed")?.is_some_and(|value| value.eq_ignore_ascii_case("true")))
+}
+
+/// Empty if there is none.
+fn content_type(headers: &HeaderMap) -> Result<String, Failure> {
+    Ok(text(headers, "content-type")?.filter(|it| it.contains('/')).unwrap_or_default().to_owned())
+}
+
+pub(crate) fn create(headers: &HeaderMap) -> Result<Create, Failure> {
+    let lifetime = match (number(headers, "stream-ttl")?, text(headers, "stream-expires-at")?) {
+        (Some(_), Some(_)) => {
+            return Err(Failure::bad("send Stream-TTL or Stream-Expires-At, not both"));
+        }
+        (None, Some(text)) => {
+            let wrong =
+                |_| Failure::bad(format!("'{text}' is no time: write 2026-12-01T09:00:00Z"));
+            let time = DateTime::parse_from_rfc3339(text).map_err(wrong)?;
+            Some(Lifetime::Until(time.timestamp_millis().try_into().unwrap_or_default()))
+        }
+        (seconds, None) => seconds.map(Lifetime::Idle),
+    };
+    let position = text(headers, "stream-fork-offset")?.map(position).transpose()?;
+    let further = number(headers, "stream-fork-sub-offset")?;
+    let source = text(headers, "stream-forked-from")?.map(str::to_owned);
+    if source.is_none() && position.or(further).is_some() {
+        return Err(Failure::bad("the offset of a fork needs Stream-Forked-From"));
+    }
+    let fork = source.map(|source| Fork { source, position, further: further.unwrap_or_default() });
+    Ok(Create { content_type: content_type(headers)?, lifetime, is_closed: closes(headers)?, fork })
+}
+
+pub(crate) fn append(headers: &HeaderMap) -> Result<Append, Failure> {
+    let numbers = (number(headers, "producer-epoch")?, number(headers, "producer-seq")?);
+    let producer = match (text(headers, "producer-id")?, numbers) {
+        (None, (None, None)) => None,
+        (Some(id), (Some(epoch), Some(sequence))) if !id.is_empty() => {
+            Some(Producer { id: id.to_owned(), progress: Progress { epoch, sequence } })
+        }
+        _ => {
+            return Err(Failure::bad(
+                "a producer needs Producer-Id, Producer-Epoch and Producer-Seq",
+            ));
+        }
+    };
+    let order = text(headers, "stream-seq")?.map(str::to_owned);
+    Ok(Append { content_type: content_type(headers)?, order, producer, closes: closes(headers)? })
+}

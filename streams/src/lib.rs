@@ -1,0 +1,32 @@
+//! A gateway that serves named streams over HTTP, by the Durable Streams protocol, from one log.
+//!
+//! ```text
+//!     PUT, POST, DELETE ─► command ─► log ─► every gateway applies it to its store ─► answer
+//!     GET, HEAD ─► wait until the store has the log's end ─► read the store
+//! ```
+//!
+//! Nothing is decided before the log has ordered it, so any number of gateways agree. Source:
+//! docs/streams.md.
+
+#![warn(missing_docs)]
+
+mod access;
+mod apply;
+mod body;
+mod command;
+mod error;
+mod gateway;
+mod headers;
+mod metrics;
+mod options;
+mod pages;
+mod read;
+mod reply;
+mod rules;
+mod server;
+mod store;
+mod write;
+
+pub use error::GatewayError;
+pub use options::Options;
+pub use server::Server;

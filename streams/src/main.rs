@@ -1,0 +1,63 @@
+//! `loglog-streams`: the gateway as a program.
+
+use std::error::Error;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Parser;
+use loglog_client::Client;
+use loglog_streams::{Options, Server};
+use tokio::signal::unix::{SignalKind, signal};
+
+#[derive(Parser)]
+#[command(name = "loglog-streams", version, max_term_width = 110)]
+#[command(about = "Serves named streams over HTTP from a log (docs/streams.md)")]
+struct Cli {
+    /// Addresses of the nodes, and perhaps of the log's archive, separated by commas
+    #[arg(
+        long,
+        value_name = "HOST:PORT,…",
+        env = "LOGLOG_ENDPOINTS",
+        default_value = "127.0.0.1:19194"
+    )]
+    endpoints: String,
+
+    /// Encrypt connections to the nodes, with the certificates of this folder
+    #[arg(long, value_name = "DIR", env = "LOGLOG_TLS")]
+    tls: Option<PathBuf>,
+
+    /// A file with the token by which the nodes know this gateway
+    #[arg(long, value_name = "FILE", env = "LOGLOG_TOKEN_FILE", hide_env_values = true)]
+    token_file: Option<PathBuf>,
+
+    #[command(flatten)]
+    options: Options,
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> ExitCode {
+    match run(Cli::parse()).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("loglog-streams: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
+    let builder = cli.tls.iter().try_fold(Client::builder(), |builder, dir| builder.tls(dir))?;
+    let builder =
+        cli.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
+    let log = loglog_archive::connect(builder, &cli.endpoints).await?;
+    let server = Server::start(log, cli.options).await?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    println!("serving {}", server.url());
+    let stop = async {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = tokio::signal::ctrl_c() => {}
+        }
+    };
+    Ok(server.serve(stop).await?)
+}

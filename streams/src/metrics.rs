@@ -1,0 +1,48 @@
+//! What a gateway counts, as Prometheus reads it.
+
+use std::sync::atomic::AtomicU64;
+
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::registry::Registry;
+
+pub(crate) const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub(crate) struct Metrics {
+    pub(crate) responses: Family<[(&'static str, u16); 1], Counter>,
+    pub(crate) append_seconds: Histogram,
+    pub(crate) connections: Gauge,
+    pub(crate) streams: Gauge<u64, AtomicU64>,
+    pub(crate) applied_offset: Gauge<u64, AtomicU64>,
+}
+
+impl Metrics {
+    pub(crate) fn new() -> Self {
+        Self {
+            responses: Family::default(),
+            append_seconds: Histogram::new(exponential_buckets(0.000_25, 2.0, 16)),
+            connections: Gauge::default(),
+            streams: Gauge::default(),
+            applied_offset: Gauge::default(),
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let mut all = Registry::with_prefix("loglog_streams");
+        all.register("responses", "Responses by their status", self.responses.clone());
+        all.register(
+            "append_seconds",
+            "Time from a POST to its answer",
+            self.append_seconds.clone(),
+        );
+        all.register("connections", "Open connections of clients", self.connections.clone());
+        all.register("stored", "Streams in the store", self.streams.clone());
+        let applied = "How far the store has the log. Compare it with loglog_committed_offset";
+        all.register("applied_offset", applied, self.applied_offset.clone());
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &all).expect("a string takes all");
+        text
+    }
+}

@@ -1,0 +1,50 @@
+//! What an operator can set of a gateway.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use clap::Parser;
+use loglog_client::Offset;
+
+/// The settings of a gateway.
+#[derive(Clone, Debug, Parser)]
+pub struct Options {
+    /// Where to answer HTTP. With port 0 the system chooses one
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4437")]
+    pub listen: SocketAddr,
+
+    /// The folder for this gateway's copy of the streams
+    #[arg(long, value_name = "DIR", default_value = "./loglog-streams-data")]
+    pub data: PathBuf,
+
+    /// Speak HTTPS, with ca.crt, tls.crt and tls.key of this folder. Callers then need a
+    /// certificate or a token
+    #[arg(long, value_name = "DIR")]
+    pub serve_tls: Option<PathBuf>,
+
+    /// Who may do what, written as a node's access file: `read`, `append`, and `trim` to delete
+    #[arg(long, value_name = "FILE")]
+    pub access: Option<PathBuf>,
+
+    /// Allow plain HTTP from other machines: behind a proxy, or in a network of your own
+    #[arg(long, conflicts_with = "serve_tls")]
+    pub open: bool,
+
+    /// Let pages of this origin use the streams (CORS), or those of all with '*'. May be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    pub allow_origin: Vec<String>,
+
+    /// Hold the log's retention back with this cursor. Each gateway needs its own
+    #[arg(long, value_name = "NAME")]
+    pub cursor: Option<String>,
+
+    /// Where a new store begins in the log. It must lie before the first stream
+    #[arg(long, value_name = "OFFSET", default_value = "0")]
+    pub from: Offset,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self::parse_from([""])
+    }
+}

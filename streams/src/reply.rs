@@ -1,0 +1,148 @@
+//! Responses, and the status of each failure.
+
+use std::fmt::Display;
+use std::io;
+
+use bytes::Bytes;
+use futures_util::{Stream, TryStreamExt as _};
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt as _, Full, StreamBody};
+use hyper::body::Frame;
+use hyper::header::HeaderValue;
+use hyper::{Response, StatusCode};
+use loglog_client::AppendError;
+
+use crate::rules::Refusal;
+
+/// Offsets have the shape that the protocol's test suite assumes: two numbers of 16 digits.
+pub(crate) const OFFSET_PREFIX: &str = "0000000000000000_";
+
+pub(crate) fn offset(position: u64) -> String {
+    format!("{OFFSET_PREFIX}{position:016}")
+}
+
+#[must_use]
+pub(crate) struct Reply(pub(crate) Response<UnsyncBoxBody<Bytes, io::Error>>);
+
+impl Reply {
+    pub(crate) fn new(status: StatusCode) -> Self {
+        let mut response = Response::default();
+        *response.status_mut() = status;
+        Self(response)
+    }
+
+    /// Adds a header, unless HTTP cannot carry its value.
+    pub(crate) fn with(mut self, name: &'static str, value: impl Display) -> Self {
+        if let Ok(value) = HeaderValue::try_from(value.to_string()) {
+            self.0.headers_mut().insert(name, value);
+        }
+        self
+    }
+
+    pub(crate) fn with_some(self, name: &'static str, value: Option<impl Display>) -> Self {
+        value.into_iter().fold(self, |reply, value| reply.with(name, value))
+    }
+
+    /// Says where to read next, and whether the stream is closed there.
+    pub(crate) fn ending_at(self, position: u64, is_closed: bool) -> Self {
+        self.with("stream-next-offset", offset(position))
+            .with_some("stream-closed", is_closed.then_some(true))
+    }
+
+    pub(crate) fn body(mut self, bytes: impl Into<Bytes>) -> Self {
+        *self.0.body_mut() = Full::new(bytes.into()).map_err(|never| match never {}).boxed_unsync();
+        self
+    }
+
+    pub(crate) fn text(self, line: impl Display) -> Self {
+        self.with("content-type", "text/plain; charset=utf-8").body(format!("{line}\n"))
+    }
+
+    /// A body that is made as fast as the client takes it. A failure breaks the connection.
+    pub(crate) fn streamed(
+        mut self,
+        parts: impl Stream<Item = Result<Vec<u8>, Failure>> + Send + 'static,
+    ) -> Self {
+        let frames = parts
+            .map_ok(|part| Frame::data(part.into()))
+            .map_err(|it| io::Error::other(it.message));
+        *self.0.body_mut() = StreamBody::new(frames).boxed_unsync();
+        self
+    }
+}
+
+/// Why a request is not served. Only after 504 it may have happened all the same.
+#[derive(Debug)]
+pub(crate) struct Failure {
+    status: StatusCode,
+    message: String,
+    refusal: Option<Refusal>,
+}
+
+impl Failure {
+    pub(crate) fn new(status: StatusCode, message: impl Display) -> Self {
+        Self { status, message: message.to_string(), refusal: None }
+    }
+
+    pub(crate) fn bad(message: impl Display) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, message)
+    }
+
+    pub(crate) fn unavailable(message: impl Display) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, message)
+    }
+
+    pub(crate) fn reply(self) -> Reply {
+        let reply = Reply::new(self.status).text(self.message);
+        match (self.refusal, self.status) {
+            (Some(Refusal::Closed { tail }), _) => reply.ending_at(tail, true),
+            (Some(Refusal::Fenced { epoch }), _) => reply.with("producer-epoch", epoch),
+            (Some(Refusal::Gap { expected, received }), _) => reply
+                .with("producer-expected-seq", expected)
+                .with("producer-received-seq", received),
+            (_, StatusCode::UNAUTHORIZED) => reply.with("www-authenticate", "Bearer"),
+            (_, StatusCode::SERVICE_UNAVAILABLE) => reply.with("retry-after", 1),
+            _ => reply,
+        }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        let status = match refusal {
+            Refusal::Missing => StatusCode::NOT_FOUND,
+            Refusal::Deleted => StatusCode::GONE,
+            Refusal::Fenced { .. } => StatusCode::FORBIDDEN,
+            Refusal::EpochStart | Refusal::Position | Refusal::TooDeep => StatusCode::BAD_REQUEST,
+            Refusal::PiecesLost => StatusCode::REQUEST_TIMEOUT,
+            Refusal::HasForks
+            | Refusal::OtherConfig
+            | Refusal::OtherType(_)
+            | Refusal::Closed { .. }
+            | Refusal::OutOfOrder(_)
+            | Refusal::Gap { .. } => StatusCode::CONFLICT,
+        };
+        Self { status, message: refusal.to_string(), refusal: Some(refusal) }
+    }
+}
+
+impl From<AppendError> for Failure {
+    fn from(error: AppendError) -> Self {
+        match error.may_have_happened() {
+            true => Self::new(StatusCode::GATEWAY_TIMEOUT, error),
+            false => Self::unavailable(error),
+        }
+    }
+}
+
+impl From<loglog_client::Error> for Failure {
+    fn from(error: loglog_client::Error) -> Self {
+        Self::unavailable(error)
+    }
+}
+
+impl From<redb::Error> for Failure {
+    fn from(error: redb::Error) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error)
+    }
+}

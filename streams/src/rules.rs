@@ -1,0 +1,159 @@
+//! The state of one stream, and what the protocol allows on it.
+
+use serde::{Deserialize, Serialize};
+
+use crate::command::{Append, Create, Format, Lifetime, Progress, media_type};
+
+/// A read renews a time to live by this part more, so that not every read needs an entry.
+const TOUCHES_PER_LIFETIME: u64 = 16;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Stream {
+    /// The offset of the entry that made it, so never used again.
+    pub(crate) id: u64,
+    pub(crate) path: String,
+    /// As it was asked for, with what a fork has inherited, and whether it is closed by now.
+    pub(crate) config: Create,
+    /// The stream that has its bytes before `base`.
+    pub(crate) parent: Option<u64>,
+    pub(crate) base: u64,
+    pub(crate) depth: u32,
+    /// Its length in bytes.
+    pub(crate) tail: u64,
+    pub(crate) forks: u64,
+    /// It stays only for its forks.
+    pub(crate) is_deleted: bool,
+    pub(crate) expires_ms: Option<u64>,
+    pub(crate) last_order: Option<String>,
+}
+
+/// What a command has done.
+#[derive(Debug)]
+pub(crate) enum Outcome {
+    Done,
+    Created(Stream),
+    Exists(Stream),
+    Appended(Stream, Option<Progress>),
+    /// It was done before.
+    Repeated(Stream, Option<Progress>),
+    Refused(Refusal),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error("there is no such stream: create it with PUT")]
+    Missing,
+    #[error("the stream is deleted")]
+    Deleted,
+    #[error("the stream is deleted, and its path is free once its forks are deleted, too")]
+    HasForks,
+    #[error("the stream exists with other settings: HEAD shows them")]
+    OtherConfig,
+    #[error("the stream's content type is {0}: send that")]
+    OtherType(String),
+    #[error("the stream is closed")]
+    Closed { tail: u64 },
+    #[error("Stream-Seq must sort after the last one, which is {0}")]
+    OutOfOrder(String),
+    #[error("this producer has begun epoch {epoch}: stop, or take a higher one")]
+    Fenced { epoch: u64 },
+    #[error("a new epoch must begin with Producer-Seq 0")]
+    EpochStart,
+    #[error("Producer-Seq {expected} is missing: send it before {received}")]
+    Gap { expected: u64, received: u64 },
+    #[error("the stream has no such offset: use one that a response has named")]
+    Position,
+    #[error("forks are nested too deep: copy the data into a new stream")]
+    TooDeep,
+    #[error("the body took too long, and nothing was appended: send it again")]
+    PiecesLost,
+}
+
+impl Stream {
+    pub(crate) fn format(&self) -> Format {
+        Format::of(&self.config.content_type)
+    }
+
+    pub(crate) fn is_expired(&self, now_ms: u64) -> bool {
+        !self.is_deleted && self.expires_ms.is_some_and(|at| at <= now_ms)
+    }
+
+    /// When it expires if it is used now.
+    pub(crate) fn deadline(&self, now_ms: u64) -> Option<u64> {
+        self.config.lifetime.map(|lifetime| match lifetime {
+            Lifetime::Idle(seconds) => now_ms.saturating_add(seconds.saturating_mul(1000)),
+            Lifetime::Until(at) => at,
+        })
+    }
+
+    pub(crate) fn renew(&mut self, now_ms: u64) {
+        self.expires_ms = self.expires_ms.max(self.deadline(now_ms));
+    }
+
+    pub(crate) fn touch(&mut self, now_ms: u64) {
+        let left = self.deadline(now_ms).unwrap_or_default().saturating_sub(now_ms);
+        self.renew(now_ms.saturating_add(left / TOUCHES_PER_LIFETIME));
+    }
+
+    pub(crate) fn check_type(&self, content_type: &str) -> Result<(), Refusal> {
+        let own = &self.config.content_type;
+        (media_type(own) == media_type(content_type))
+            .then_some(())
+            .ok_or_else(|| Refusal::OtherType(own.clone()))
+    }
+
+    /// Whether `asked` may be a repeat of the request that made it.
+    pub(crate) fn matches(&self, asked: &Create) -> bool {
+        let own = &self.config;
+        let mut fork = asked.fork.clone();
+        if let Some((fork, own)) = fork.as_mut().zip(own.fork.as_ref()) {
+            fork.position = fork.position.or(own.position);
+        }
+        let lifetime = asked.lifetime.or(own.lifetime.filter(|_| fork.is_some()));
+        self.check_type(&asked.content_type).is_ok()
+            && (lifetime, asked.is_closed, &fork) == (own.lifetime, own.is_closed, &own.fork)
+    }
+
+    /// Whether an append is new, and not a repeat. `known` is how far its producer has got.
+    pub(crate) fn admits(
+        &self,
+        append: &Append,
+        has_data: bool,
+        known: Option<Progress>,
+    ) -> Result<bool, Refusal> {
+        let is_new = match &append.producer {
+            Some(producer) => follows(known, producer.progress),
+            None => Ok(has_data || !self.config.is_closed),
+        };
+        if is_new == Ok(false) {
+            return is_new;
+        }
+        if self.config.is_closed {
+            return Err(Refusal::Closed { tail: self.tail });
+        }
+        if has_data {
+            self.check_type(&append.content_type)?;
+        }
+        is_new?;
+        match append.order.as_ref().zip(self.last_order.as_ref()) {
+            Some((order, last)) if order <= last => Err(Refusal::OutOfOrder(last.clone())),
+            _ => Ok(true),
+        }
+    }
+}
+
+/// Whether `sent` is a producer's next append, and not a repeat.
+fn follows(known: Option<Progress>, sent: Progress) -> Result<bool, Refusal> {
+    let expected = match known {
+        Some(Progress { epoch, .. }) if sent.epoch < epoch => {
+            return Err(Refusal::Fenced { epoch });
+        }
+        Some(known) if sent.epoch == known.epoch => known.sequence + 1,
+        Some(_) if sent.sequence > 0 => return Err(Refusal::EpochStart),
+        _ => 0,
+    };
+    if sent.sequence > expected {
+        return Err(Refusal::Gap { expected, received: sent.sequence });
+    }
+    Ok(sent.sequence == expected)
+}
