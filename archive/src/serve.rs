@@ -5,6 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use loglog_client::{Client, ClientBuilder, LocalEndpoint, LocalNode, LocalSocket};
+use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{PAYLOAD_BYTES_MAX, READ_WAIT_MS_MAX};
 use loglog_proto::manage::{Change, Managed};
@@ -127,14 +128,20 @@ impl Server {
         if end < needed {
             return Err(Refusal::beyond_end(needed, end));
         }
-        let mut bytes = if offset < end { self.bytes_at(offset).await? } else { Bytes::new() };
+        let mut bytes = if offset < end {
+            self.bytes_at(offset, Length::new(limit)).await?
+        } else {
+            Bytes::new()
+        };
         bytes.truncate(Length::new(limit).min(end - offset).as_usize());
         Ok(Data { offset, end, bytes })
     }
 
-    async fn bytes_at(&self, offset: Offset) -> Result<Bytes, Refusal> {
+    async fn bytes_at(&self, offset: Offset, limit: Length) -> Result<Bytes, Refusal> {
         let (at, bytes) = &mut *self.last_read.lock().await;
-        if !(*at..*at + Length::of(bytes.len())).contains(&offset) {
+        // Callers expect the prefix or suffix of an entry in one piece.
+        let needed = offset + limit.min(Length::of(OVERHEAD));
+        if offset < *at || needed > *at + Length::of(bytes.len()) {
             *bytes = self.archive.read(offset, READ_BYTES).await.map_err(refusal)?.1;
             *at = offset;
         }

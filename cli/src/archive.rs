@@ -20,6 +20,8 @@ use crate::table::{counted, facts};
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);
+/// An idle archiver must not keep the node and the store busy.
+const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(50);
 
 #[derive(clap::Args)]
 #[command(
@@ -96,7 +98,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         outages.recovered(format_args!("the archive has caught up, to offset {end}"));
         // A quarter of the time is left for the upload.
         let Some(every) = args.every else { break end };
-        sleep_until(began + every * 3 / 4).await;
+        sleep_until(began + ROUND_INTERVAL_MIN.max(every * 3 / 4)).await;
     };
     bar.finish_and_clear();
     let mut output = Output::new();

@@ -161,6 +161,11 @@ fn stop_copy(error: CopyError) -> Stop {
                  its archive with it, or give them up with --from {start}"
             ),
         ),
+        CopyError::Source(error @ (Error::OtherHistory { .. } | Error::BeyondEnd { .. })) => {
+            let advice = "If the source was restored, continue with another --name, and with \
+                --from where its backup ended";
+            Stop::new(Exit::NotFound, format!("the source: {error}. {advice}"))
+        }
         CopyError::Source(error) => stop(&error).after("the source: "),
         CopyError::Target(error) => stop(&error).after("the target: "),
         CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),

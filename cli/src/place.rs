@@ -2,27 +2,32 @@
 
 use std::time::{Duration, Instant};
 
+use indicatif::ProgressBar;
 use loglog_client::{Client, Cursor, Entry};
 use loglog_proto::Offset;
 
 use crate::connect::stop;
 use crate::exit::Outcome;
+use crate::notices::Notices;
 
 /// How often it is saved while entries come all the time. So many are done again after a crash.
 const SAVE_EVERY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Place {
     cursor: Cursor,
+    outage_max: Duration,
     /// The last entry that is done, if that is not saved yet.
     done: Option<Entry>,
     saved: Instant,
 }
 
 impl Place {
-    /// The place with this name, if it can be saved there again.
-    pub(crate) async fn find(client: &Client, name: &str) -> Outcome<Self> {
+    /// The place with this name, if it can be saved there again. A reader that `follows` the log
+    /// waits through outages when it saves.
+    pub(crate) async fn find(client: &Client, name: &str, follows: bool) -> Outcome<Self> {
         let cursor = client.cursor(name).await.map_err(|error| stop(&error))?;
-        Ok(Self { cursor, done: None, saved: Instant::now() })
+        let outage_max = if follows { Duration::MAX } else { Duration::ZERO };
+        Ok(Self { cursor, outage_max, done: None, saved: Instant::now() })
     }
 
     /// Where to go on.
@@ -39,7 +44,8 @@ impl Place {
     /// To be called at the end, and before waiting for more.
     pub(crate) async fn save(&mut self) -> Outcome {
         if let Some(entry) = self.done.take() {
-            self.cursor.save(&entry).await.map_err(|error| stop(&error))?;
+            let save = async || self.cursor.save(&entry).await.map_err(|error| stop(&error));
+            Notices::new(&ProgressBar::hidden()).retry(self.outage_max, save).await?;
             self.saved = Instant::now();
         }
         Ok(())

@@ -52,7 +52,7 @@ fn last(text: &str) -> Result<u64, &'static str> {
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     let place = match &args.cursor {
-        Some(name) => Some(Place::find(&client, name).await?),
+        Some(name) => Some(Place::find(&client, name, args.follow).await?),
         None => None,
     };
     let ends = client.ends().await.map_err(|error| no_leader(stop(&error)))?;

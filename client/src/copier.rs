@@ -9,9 +9,10 @@ use std::future::ready;
 use std::time::{Duration, SystemTime};
 
 use futures_util::stream::{BoxStream, StreamExt as _};
+use loglog_proto::entry::{SUFFIX, len_from_suffix};
 use loglog_proto::error::Code;
 use loglog_proto::limits::WRITER_SEQUENCES_MAX;
-use loglog_proto::{Length, Offset};
+use loglog_proto::{Length, Offset, crc32c};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
@@ -155,6 +156,12 @@ impl Copier {
                     {
                         None
                     }
+                    Err(CopyError::Target(Error::Refused(refusal)))
+                        if refusal.code == Code::SequenceTaken =>
+                    {
+                        let offset = Offset::new(writer.last().unwrap_or_default());
+                        Some(CopyError::Source(Error::OtherHistory { offset }))
+                    }
                     // Another copier may have passed this place, which the target will tell.
                     Err(CopyError::Source(Error::Trimmed { offset, .. }))
                         if trimmed_at.replace(offset) != Some(offset) =>
@@ -192,6 +199,7 @@ impl Copier {
         let connection = self.target.hub().connection(Route::Leader).await;
         let connection = connection.map_err(CopyError::Target)?;
         let mut previous = writer.last();
+        let mut previous_crc = self.crc_before(previous).await.map_err(CopyError::Source)?;
         let (mut copied, entries) = self.entries(previous).await.map_err(CopyError::Source)?;
         let mut entries = entries.ready_chunks(RUN_MAX);
         let (to, mut answers) = mpsc::unbounded_channel();
@@ -208,35 +216,57 @@ impl Copier {
             let has_space = in_flight.len() + RUN_MAX <= WRITER_SEQUENCES_MAX
                 && in_flight.back().is_none_or(|sent| *sent - copied < IN_FLIGHT_MAX);
             tokio::select! {
-                biased;
-                Some(answers) = answers.recv() => {
-                    for (attempt, answer) in answers.replies {
-                        answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
-                        copied = copied.max(Offset::new(attempt.sequence.get()));
-                    }
-                    in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
-                }
-                () = connection.closed() => return Err(CopyError::Target(connection.lost())),
-                run = entries.next(), if has_space && ended.is_none() => {
-                    ended = run.is_none().then_some(Ok(()));
-                    let mut appends = Vec::new();
-                    for entry in run.unwrap_or_default() {
-                        match entry {
-                            Ok(Entry { end, payload, .. }) => {
-                                let before = previous.replace(end.get());
-                                let append = writer.request(before, end.get(), payload);
-                                let attempt = Attempt { generation: 0, sequence: append.sequence };
-                                appends.push((attempt, append));
-                                in_flight.push_back(end);
+                            biased;
+                            Some(answers) = answers.recv() => {
+                                for (attempt, answer) in answers.replies {
+                                    answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
+                                    copied = copied.max(Offset::new(attempt.sequence.get()));
+                                }
+                                in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
                             }
-                            Err(error) => ended = Some(Err(CopyError::Source(error))),
+                            () = connection.closed() => return Err(CopyError::Target(connection.lost())),
+                            run = entries.next(), if has_space && ended.is_none() => {
+                                ended = run.is_none().then_some(Ok(()));
+                                let mut appends = Vec::new();
+                                for entry in run.unwrap_or_default() {
+                                    match entry {
+                                        Ok(Entry { end, payload, .. }) => {
+                                            let before = previous.replace(end.get());
+                                            let mut append = writer.request(before, end.get(), payload);
+            append.previous_crc = previous_crc.take();
+                                            let attempt = Attempt { generation: 0, sequence: append.sequence };
+                                            appends.push((attempt, append));
+                                            in_flight.push_back(end);
+                                        }
+                                        Err(error) => ended = Some(Err(CopyError::Source(error))),
+                                    }
+                                }
+                                if !appends.is_empty() {
+                                    connection.append(appends, sink.clone());
+                                }
+                            }
                         }
-                    }
-                    if !appends.is_empty() {
-                        connection.append(appends, sink.clone());
-                    }
-                }
-            }
+        }
+    }
+
+    /// The CRC of the source's payload that ends at `last`, unless it is trimmed. The target compares
+    /// it with what it has got, since the source may have been put back from a copy (S28).
+    async fn crc_before(&self, last: Option<u64>) -> Result<Option<u32>, Error> {
+        let Some(end) = last.map(Offset::new) else { return Ok(None) };
+        let reading = async {
+            // This fails at once if the source ends earlier.
+            self.source.read(end, Length::new(1)).await?;
+            let suffix =
+                self.source.read(end.saturating_back(Length::of(SUFFIX)), Length::of(SUFFIX));
+            let length = suffix.await?.bytes.last_chunk().and_then(len_from_suffix);
+            let begin = end.saturating_back(length.unwrap_or_default());
+            self.source.entries(begin..end).next().await.transpose()
+        };
+        match reading.await {
+            Ok(Some(entry)) if entry.end == end => Ok(Some(crc32c(&entry.payload))),
+            Ok(_) | Err(Error::NotAnEntry { .. }) => Err(Error::OtherHistory { offset: end }),
+            Err(Error::Trimmed { .. }) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 
@@ -251,10 +281,6 @@ impl Copier {
             None if from > Offset::ZERO => from,
             None => self.source.known_ends().await?.start,
         });
-        if to.is_some_and(|to| to < from) {
-            // This fails if the source was put back from a copy.
-            self.source.read(from, Length::new(1)).await?;
-        }
         let entries = match to {
             Some(to) => self.source.entries(from..to.max(from)).boxed(),
             // `entries` reads ahead, which is faster.

@@ -112,13 +112,16 @@ where
         let is_json = stream.format() == Format::Json;
         let (mut at, mut left) = (position, count);
         self.walk(stream, position..stream.tail, |bytes, is_last| {
-            for byte in bytes {
-                if left == 0 {
-                    break;
-                }
-                at += 1;
-                left -= u64::from(!is_json || *byte == b'\n');
+            let mut taken = bytes.len() as u64;
+            if is_json {
+                let wanted = usize::try_from(left).unwrap_or(usize::MAX);
+                let lines = bytes.split_inclusive(|byte| *byte == b'\n').take(wanted);
+                taken = lines.inspect(|_| left -= 1).map(|line| line.len() as u64).sum();
+            } else {
+                taken = taken.min(left);
+                left -= taken;
             }
+            at += taken;
             left > 0 && !is_last
         })?;
         Ok((left == 0).then_some(at))

@@ -47,6 +47,7 @@ use serde_json::{Value, json};
 use slog::{debug, warn};
 use tokio::sync::{Mutex, watch};
 use tokio::task::yield_now;
+use tokio_util::sync::CancellationToken;
 
 use self::admission::Batch;
 use self::awake::Awake;
@@ -98,14 +99,22 @@ pub struct Connection {
     /// Its named writers that have another prefix.
     named_writers: BTreeMap<WriterId, String>,
     usage: Usage,
-    /// Lets only one search of this connection wait for the node's turn.
-    search_turn: Option<Arc<Mutex<()>>>,
+    searches: Option<Arc<Searches>>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
     is_draining: bool,
     count: Arc<AtomicU64>,
     place: ClientPlace,
+}
+
+/// Shared by the searches by time of one connection.
+#[derive(Default)]
+struct Searches {
+    /// Lets only one of them wait for the node's turn.
+    turn: Mutex<()>,
+    /// A client that has hung up must not keep others waiting.
+    ending: CancellationToken,
 }
 
 /// Take no more requests; end when what is in flight is answered.
@@ -144,7 +153,7 @@ impl Connection {
             writer_prefix: None,
             named_writers: BTreeMap::new(),
             usage: Usage::default(),
-            search_turn: None,
+            searches: None,
             in_flight: 0,
             is_draining: false,
             count,
@@ -302,6 +311,7 @@ impl Connection {
     /// Takes no more requests; what can be answered is, then the connection ends.
     fn drain(&mut self, ctx: &mut Ctx<Self>) {
         self.is_draining = true;
+        self.searches.iter().for_each(|searches| searches.ending.cancel());
         for id in self.reads.close_waiting() {
             self.refuse(
                 id,

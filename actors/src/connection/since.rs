@@ -27,10 +27,14 @@ impl Connection {
         ctx: &mut Ctx<Self>,
     ) {
         let services = Arc::clone(&self.services);
-        let own_turn = Arc::clone(self.search_turn.get_or_insert_default());
+        let searches = Arc::clone(self.searches.get_or_insert_default());
         ctx.spawn(wrap_future::<_, Self>(async move {
-            let _own_turn = own_turn.lock().await;
-            let found = search(&services, time, end).await;
+            let searching = searches.ending.run_until_cancelled(async {
+                let _own_turn = searches.turn.lock().await;
+                search(&services, time, end).await
+            });
+            let ending = || Err(Refusal::new(Code::Unavailable, "the connection is ending"));
+            let found = searching.await.unwrap_or_else(ending);
             ticket.answer(found.map_or_else(Answer::Refused, |it| Answer::Managed(Box::new(it))));
         }));
     }

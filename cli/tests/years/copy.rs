@@ -1,5 +1,6 @@
 //! Copies between logs: over bad links, by copiers that die.
 
+use std::fs;
 use std::time::{Duration, Instant, SystemTime};
 
 use loglog::logging::rfc3339;
@@ -128,4 +129,28 @@ fn a_period_is_copied_from_several_sources() {
     let logs = [&a, &b, &core].map(|(node, _)| node.address()).join(" ");
     run!(0, "copy {logs} --filter-time {}..{}", times[1], times[2]);
     assert!([a, b].iter().all(|(_, log)| copied(&core.1, log).into_iter().eq(10..20)));
+}
+
+#[test]
+fn s45_a_source_that_was_put_back_is_noticed_though_its_offsets_fit() {
+    let dir = Scratch::new();
+    let ((source, edge), (target, core)) = (dir.node("edge", &[]), dir.node("core", &[]));
+    // As long as the entry that a start writes.
+    let append =
+        |log: &Client, payload| (0..5).for_each(|_| _ = block_on(log.append(payload)).unwrap());
+    // A node that knows its directory for a copy would open its term with a longer entry.
+    let segment = &files(dir.path("edge"), ".seg")[0];
+    let old =
+        [segment.clone(), segment.with_file_name("meta")].map(|it| (fs::read(&it).unwrap(), it));
+    append(&edge, "11111111");
+    run!(0, "copy {} {} --once", source.address(), target.address());
+    source.stop();
+    old.iter().for_each(|(bytes, path)| fs::write(path, bytes).unwrap());
+    let (source, edge) = dir.node("edge", &[]);
+    for _shorter_then_longer in 0..3 {
+        let said = run!(6, "copy {} {} --once", source.address(), target.address());
+        assert!(said.contains("If the source was restored"), "{said}");
+        append(&edge, "22222222");
+    }
+    assert_eq!(numbers(&core), [11_111_111; 5]);
 }

@@ -68,7 +68,7 @@ macro_rules! run {
 pub(crate) use run;
 
 /// A process that must not end by itself. It is killed with this value.
-pub(crate) struct Background(Child);
+pub(crate) struct Background(pub(crate) Child);
 
 impl Background {
     pub(crate) fn start(command: &mut Command) -> Self {

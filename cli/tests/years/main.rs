@@ -9,6 +9,7 @@
 mod archive;
 mod copy;
 mod kit;
+mod readers;
 mod restore;
 mod retention;
 mod s3;

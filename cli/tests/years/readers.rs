@@ -1,0 +1,51 @@
+//! Readers that meet an outage, or hang up.
+
+use std::fs::{self, File};
+use std::io::{Read as _, Write as _};
+use std::net::{Shutdown, TcpStream};
+
+use bytes::BytesMut;
+use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::until;
+use loglog_proto::RequestId;
+use loglog_proto::manage::{Change, Manage};
+use loglog_proto::request::{Request, RequestBody};
+
+use crate::kit::*;
+
+#[test]
+fn a_follower_with_a_cursor_outlasts_an_outage() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    let end = append(&log, 0..1).get();
+    let mut tail =
+        command(&format!("tail -f --cursor mailer --endpoints {} --each", node.address()));
+    tail.arg(format!("kill -STOP {}", node.id())).stderr(File::create(dir.path("said")).unwrap());
+    let _tail = Background(tail.spawn().unwrap());
+    until("a save has failed", DEADLINE, || !fs::read(dir.path("said")).unwrap().is_empty());
+    signal(node.id(), "CONT");
+    until("the place is saved", DEADLINE, || {
+        loglog::block_on(log.cursor("mailer")).is_ok_and(|cursor| cursor.at().get() == end)
+    });
+}
+
+#[test]
+fn searches_of_a_client_that_has_hung_up_are_dropped() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &["segment.bytes_max=8 MiB"]);
+    let what = Change::Since { unix_ms: 1 << 50, end: append(&log, 0..4000) };
+    let search = RequestBody::Manage(Box::new(Manage { what, dry_run: false }));
+    let mut socket = TcpStream::connect(node.address()).unwrap();
+    for bodies in [vec![RequestBody::hello(None)], vec![search; 500]] {
+        let mut frames = BytesMut::new();
+        for (id, body) in (1..).map(RequestId::new).zip(bodies) {
+            Request { id, body }.encode(&mut frames);
+        }
+        socket.write_all(&frames).unwrap();
+        socket.peek(&mut [0]).unwrap();
+    }
+    socket.shutdown(Shutdown::Write).unwrap();
+    let mut answers = Vec::new();
+    socket.read_to_end(&mut answers).unwrap();
+    assert!(String::from_utf8_lossy(&answers).matches("the connection is ending").count() > 250);
+}
