@@ -4,6 +4,7 @@ import { connect } from "node:net";
 
 const ROUNDS = 5;
 const BODY = "x".repeat(100);
+const refused = {};
 const median = (values) => Math.round(values.sort((a, b) => a - b)[values.length >> 1]);
 const request = (method, path, body = "") => `${method} ${path} HTTP/1.1\r\nhost: localhost\r\n` +
   `content-type: text/plain\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
@@ -12,19 +13,24 @@ const request = (method, path, body = "") => `${method} ${path} HTTP/1.1\r\nhost
 async function open(port) {
   const path = `/v1/stream/${crypto.randomUUID()}`;
   const headers = { "content-type": "text/plain" };
-  await fetch(`http://127.0.0.1:${port}${path}`, { method: "PUT", headers });
+  const created = await fetch(`http://127.0.0.1:${port}${path}`, { method: "PUT", headers });
+  if (!created.ok) throw new Error(await created.text());
   const socket = connect(port, "127.0.0.1").setNoDelay();
   const post = request("POST", path, BODY);
   async function append() {
     socket.write(post);
     const [answer] = await once(socket, "data");
-    if (!answer.includes("HTTP/1.1 204")) throw new Error(answer);
+    if (answer.includes("HTTP/1.1 204")) return;
+    // Under load the reference server's file store sometimes answers 404.
+    if (++refused[port] > 10_000) throw new Error(`port ${port}: ${answer}`);
+    await append();
   }
   return { path, socket, append };
 }
 
 async function rate(port, writers) {
-  const streams = await Promise.all(Array.from({ length: writers }, () => open(port)));
+  const streams = [];
+  while (streams.length < writers) streams.push(await open(port));
   const began = performance.now();
   let count = 0;
   await Promise.all(streams.map(async ({ socket, append }) => {
@@ -59,6 +65,7 @@ const loads = {
 const results = {};
 for (let round = 0; round < ROUNDS; round++) {
   for (const [port, name] of process.argv.slice(2).map((it) => it.split("="))) {
+    refused[port] ??= 0;
     for (const [load, run] of Object.entries(loads)) {
       ((results[name] ??= {})[load] ??= []).push(await run(Number(port)));
     }
@@ -66,3 +73,4 @@ for (let round = 0; round < ROUNDS; round++) {
 }
 for (const row of Object.values(results)) for (const load in row) row[load] = median(row[load]);
 console.table(results);
+console.log("refused and repeated, by port:", refused);

@@ -9,8 +9,9 @@
 """
 
 from . import aio
+from ._common import pack
 from ._errors import Conflict, Damaged, Error, Forbidden, Overtaken, Trimmed, Unavailable
-from ._native import Appended, Entry, pack
+from ._native import Appended, Entry
 from ._sync import Cursor, Entries, Lease, Log, MemoryLog, Node, Pipeline, Ticket, Writer, connect
 
 __all__ = [

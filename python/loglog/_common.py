@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Union
 
 from . import _native
@@ -13,9 +14,23 @@ Payload = Union[bytes, bytearray, memoryview]
 Path = Union[str, "os.PathLike[str]"]
 
 
-class LogBase:
-    _node: _native.Node | None = None
+def pack(events: Iterable[Payload], *, compress: bool = False, checksums: bool = False) -> bytes:
+    """Makes one payload of many events, which `Entry.events` returns again.
 
+    `compress` uses LZ4, and `checksums` gives each event a CRC of its own. Raises `ValueError` if
+    they do not fit into one entry.
+    """
+    return _native.pack(list(events), compress, checksums)
+
+
+def connector(
+    endpoints: str, tls: Path | None, token_file: Path | None, append_timeout: float | None
+) -> Callable[[], _native.Call[_native.Log]]:
+    folder, file = (None if path is None else os.path.abspath(path) for path in (tls, token_file))
+    return partial(_native.connect, endpoints, folder, file, append_timeout)
+
+
+class LogBase:
     def __init__(
         self, native: _native.Log, connect: Callable[[], _native.Call[_native.Log]] | None = None
     ) -> None:

@@ -4,20 +4,13 @@
 class Error(Exception):
     """A request has failed, after all retries that the client makes by itself."""
 
-    retryable: bool
+    retryable: bool = False
     """Whether the same request may succeed later."""
 
-    may_have_happened: bool
+    may_have_happened: bool = False
     """Whether it may have been done all the same. Then a new append may double its entry."""
 
-    def __init__(
-        self, message: str, retryable: bool = False, may_have_happened: bool = False,
-        number: int = 0,
-    ) -> None:
-        super().__init__(message)
-        self.retryable = retryable
-        self.may_have_happened = may_have_happened
-        self._number = number
+    _number: int = 0
 
 
 class Unavailable(Error):

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import os
+from collections.abc import Iterator, Mapping
 from datetime import datetime
-from functools import partial
 from typing import TypeVar
 
 from . import _native, aio
-from ._common import CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase
+from ._common import (
+    CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase, connector,
+)
 from ._native import Appended, Entry
 
 _Log = TypeVar("_Log", bound="Log")
+
+# A node runs until it is closed, also if only its pipelines or readers are left.
+_RUNNING: set[Node] = set()
 
 
 def connect(
@@ -24,7 +29,7 @@ def connect(
     separated by commas. `tls` is a folder that `loglog certs` has made. An append gives up after
     `append_timeout` seconds without progress; with `None` it tries until its outcome is known.
     """
-    call = partial(_native.connect, endpoints, tls, token_file, append_timeout)
+    call = connector(endpoints, tls, token_file, append_timeout)
     return Log(call().wait(), call)
 
 
@@ -161,6 +166,7 @@ class Lease(LeaseBase):
     """A contender for a lock. A `with` block acquires it, gives its token, and releases it.
 
     Nothing renews it but `renew`. Tokens grow: what the holder acts on must refuse older ones.
+    Threads or tasks that must exclude each other need a contender each.
     """
 
     def __enter__(self) -> int:
@@ -187,19 +193,19 @@ class Lease(LeaseBase):
 
 
 class Entries:
-    """An iterator of entries. A wait that is interrupted loses none. It ends after an `Error`."""
+    """An iterator of entries. It ends after an `Error`.
+
+    Ctrl-C may come at any line. So after one, read anew from the `end` of the last handled entry.
+    """
 
     def __init__(self, native: _native.Entries) -> None:
         self._native = native
 
-    def __iter__(self) -> Entries:
-        return self
+    def __iter__(self) -> Iterator[Entry]:
+        return self._native
 
     def __next__(self) -> Entry:
-        entry = self._native.next().wait()
-        if entry is None:
-            raise StopIteration
-        return entry
+        return next(self._native)
 
     def next(self, timeout: float | None = None) -> Entry | None:
         """The next entry, or `None` at the end. Raises `TimeoutError` after so many seconds."""
@@ -222,10 +228,9 @@ class Node:
     """Where other programs reach it, if it listens."""
 
     def __init__(self, path: Path, settings: Mapping[str, str] | None = None) -> None:
-        self._native, log = _native.start_node(path, dict(settings or {})).wait()
+        self._native, log = _native.start_node(os.fspath(path), dict(settings or {})).wait()
         self.log, self.aio, self.address = Log(log), aio.Log(log), self._native.address
-        # The node stops when nothing refers to it any more.
-        self.log._node = self.aio._node = self._native
+        _RUNNING.add(self)
 
     def __enter__(self) -> Node:
         return self
@@ -235,4 +240,5 @@ class Node:
 
     def close(self) -> None:
         """Finishes the appends in flight, stops the node, and frees its folder."""
+        _RUNNING.discard(self)
         self._native.stop().wait()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from typing import TypeVar
 from weakref import WeakKeyDictionary
 
@@ -10,8 +11,13 @@ from . import _native
 
 _T = TypeVar("_T")
 
-# Calls that are ready at once never suspend, so every so many let the other tasks run.
-_CALLS_PER_TURN = 512
+_TURNS = itertools.cycle(range(512))
+
+
+async def take_turns() -> None:
+    """Lets other tasks run now and then, since a call that is ready at once never suspends."""
+    if next(_TURNS) == 0:
+        await asyncio.sleep(0)
 
 
 class _Waiters:
@@ -42,8 +48,6 @@ async def wait(call: _native.Call[_T], timeout: float | None = None) -> _T:
         waiters = _LOOPS[loop] = _Waiters()
         loop.add_reader(waiters.wakeups.fileno(), waiters.wake_ready)
     key = waiters.calls = waiters.calls + 1
-    if key % _CALLS_PER_TURN == 0:
-        await asyncio.sleep(0)
     done = call.poll(waiters.wakeups, key)
     if done is not None:
         return done[0]

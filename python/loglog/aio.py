@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from datetime import datetime
-from functools import partial
 from typing import Any, TypeVar
 
 from . import _native
-from ._common import CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase
+from ._common import (
+    CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase, connector,
+)
 from ._native import Appended, Entry
-from ._wait import wait
+from ._wait import take_turns, wait
 
 _Log = TypeVar("_Log", bound="Log")
 
@@ -20,7 +21,7 @@ def connect(
     append_timeout: float | None = 30,
 ) -> Connecting:
     """As `loglog.connect`. Use it with `await` or `async with`."""
-    return Connecting(partial(_native.connect, endpoints, tls, token_file, append_timeout))
+    return Connecting(connector(endpoints, tls, token_file, append_timeout))
 
 
 class Connecting:
@@ -127,7 +128,10 @@ class Pipeline:
 
     async def append(self, payload: Payload) -> Ticket:
         """Hands an entry over, and waits only while the pipeline is full."""
-        return Ticket(await wait(self._native.append(payload)))
+        ticket = Ticket(await wait(self._native.append(payload)))
+        # Not before: another task's append would overtake this one.
+        await take_turns()
+        return ticket
 
     async def flush(self) -> None:
         """Waits for all appends. If one has failed, so have those after it, and this raises why."""
@@ -173,6 +177,7 @@ class Lease(LeaseBase):
     """A contender for a lock. A `with` block acquires it, gives its token, and releases it.
 
     Nothing renews it but `renew`. Tokens grow: what the holder acts on must refuse older ones.
+    Threads or tasks that must exclude each other need a contender each.
     """
 
     async def __aenter__(self) -> int:
@@ -199,7 +204,7 @@ class Lease(LeaseBase):
 
 
 class Entries:
-    """An iterator of entries. A wait that is interrupted loses none. It ends after an `Error`."""
+    """An iterator of entries. A wait that is cancelled loses none. It ends after an `Error`."""
 
     def __init__(self, native: _native.Entries) -> None:
         self._native = native
@@ -208,11 +213,12 @@ class Entries:
         return self
 
     async def __anext__(self) -> Entry:
-        entry = await wait(self._native.next())
+        entry = await self.next()
         if entry is None:
             raise StopAsyncIteration
         return entry
 
     async def next(self, timeout: float | None = None) -> Entry | None:
         """The next entry, or `None` at the end. Raises `TimeoutError` after so many seconds."""
+        await take_turns()
         return await wait(self._native.next(), timeout)

@@ -3,6 +3,7 @@
 //! The waiting thread polls the future itself. So what is ready at once costs no other thread, and
 //! a call that is cancelled takes no result with it.
 
+use std::cell::RefCell;
 use std::io::{Read as _, Write as _};
 use std::os::fd::{AsRawFd as _, RawFd};
 use std::os::unix::net::UnixStream;
@@ -26,7 +27,19 @@ const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 type Converter = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
 #[pyclass(frozen, generic, module = "loglog._native")]
-pub(crate) struct Call(Owned<Mutex<Option<BoxFuture<'static, Converter>>>>);
+pub(crate) struct Call {
+    future: Owned<Slot>,
+    /// The address of the object that it locks.
+    locks: Option<usize>,
+}
+
+/// Empty while the future is polled, and after it has ended.
+type Slot = Arc<Mutex<Option<BoxFuture<'static, Converter>>>>;
+
+thread_local! {
+    /// The calls during which this thread runs signal handlers, with what they lock.
+    static SUSPENDED: RefCell<Vec<(Option<usize>, Slot)>> = const { RefCell::new(Vec::new()) };
+}
 
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -47,12 +60,22 @@ impl Call {
             let result = future.await;
             Box::new(|py: Python<'_>| result?.into_py_any(py)) as Converter
         };
-        Self(Owned::new(Mutex::new(Some(Box::pin(converted)))))
+        Self { future: Owned::new(Arc::new(Mutex::new(Some(Box::pin(converted))))), locks: None }
+    }
+
+    /// Notes the object that this call locks. In a signal handler, it ends the interrupted call on
+    /// the same object, for which it would wait for ever.
+    pub(crate) fn locking(self, address: usize) -> Self {
+        let locks = Some(address);
+        SUSPENDED.with_borrow(|calls| {
+            calls.iter().filter(|call| call.0 == locks).for_each(|call| *lock(&call.1) = None);
+        });
+        Self { locks, ..self }
     }
 
     fn step(&self, py: Python<'_>, waker: &Waker) -> PyResult<Option<Py<PyAny>>> {
-        let slot = self.0.get()?;
-        let mut future = lock(slot).take().ok_or_else(|| Failure::new("this call has ended"))?;
+        let slot = self.future.get()?;
+        let mut future = lock(slot).take().ok_or_else(Failure::interrupted)?;
         let polled = {
             let _runtime = runtime(py)?.enter();
             future.as_mut().poll(&mut Context::from_waker(waker))
@@ -79,7 +102,11 @@ impl Call {
                 return Err(PyTimeoutError::new_err("nothing came in time"));
             }
             py.detach(|| thread::park_timeout(left.min(SIGNAL_INTERVAL)));
-            py.check_signals()?;
+            let slot = Arc::clone(self.future.get()?);
+            SUSPENDED.with_borrow_mut(|calls| calls.push((self.locks, slot)));
+            let handled = py.check_signals();
+            SUSPENDED.with_borrow_mut(Vec::pop);
+            handled?;
         }
     }
 }
@@ -87,7 +114,7 @@ impl Call {
 #[pymethods]
 impl Call {
     #[pyo3(signature = (timeout = None))]
-    fn wait(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Py<PyAny>> {
+    pub(crate) fn wait(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Py<PyAny>> {
         self.block(py, timeout.map(duration).transpose()?).inspect_err(|_| self.cancel())
     }
 
@@ -99,7 +126,7 @@ impl Call {
 
     /// Frees what the future holds. A traceback may keep this object alive for long.
     fn cancel(&self) {
-        drop(self.0.get().map(|slot| lock(slot).take()));
+        drop(self.future.get().map(|slot| lock(slot).take()));
     }
 }
 

@@ -32,6 +32,11 @@ impl Failure {
         }
     }
 
+    pub(crate) fn interrupted() -> Self {
+        let message = "a signal handler has used this object while it waited: call it again";
+        Self { is_retryable: true, may_have_happened: true, ..Self::new(message) }
+    }
+
     fn retryable_if(is_retryable: bool, message: impl Display) -> Self {
         let class = if is_retryable { "Unavailable" } else { "Error" };
         Self { is_retryable, ..Self::of(class, 0, message) }
@@ -107,7 +112,11 @@ impl From<Failure> for PyErr {
         let Failure { class, message, is_retryable, may_have_happened, number } = failure;
         let raised = Python::attach(|py| {
             let class = py.import("loglog._errors")?.getattr(class)?;
-            class.call1((message, is_retryable, may_have_happened, number)).map(Self::from_value)
+            let error = class.call1((message,))?;
+            error.setattr("retryable", is_retryable)?;
+            error.setattr("may_have_happened", may_have_happened)?;
+            error.setattr("_number", number)?;
+            Ok(Self::from_value(error))
         });
         raised.unwrap_or_else(|error| error)
     }

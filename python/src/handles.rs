@@ -7,29 +7,49 @@ use futures_util::stream::{BoxStream, Stream, StreamExt as _};
 use loglog::{Client, Offset};
 use pyo3::prelude::*;
 use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::Instant;
 
-use crate::call::Call;
+use crate::call::{Call, lock};
 use crate::error::Failure;
 use crate::process::Owned;
 use crate::values::{Appended, Entry, Received, payload};
 
-/// A value that one call at a time may change.
-pub(crate) struct Exclusive<T>(Owned<Arc<Mutex<T>>>);
+/// A value that one call at a time may change, and a summary of it that is read without waiting.
+pub(crate) struct Exclusive<T, S = ()>(Owned<Arc<Guarded<T, S>>>);
 
-impl<T> Exclusive<T> {
-    pub(crate) fn new(value: T) -> Self {
-        Self(Owned::new(Arc::new(Mutex::new(value))))
+struct Guarded<T, S> {
+    value: Mutex<T>,
+    summarise: fn(&T) -> S,
+    /// As it was when the running call began.
+    summary: std::sync::Mutex<S>,
+}
+
+impl<T, S> Guarded<T, S> {
+    async fn lock(&self) -> MutexGuard<'_, T> {
+        let value = self.value.lock().await;
+        *lock(&self.summary) = (self.summarise)(&value);
+        value
+    }
+}
+
+impl<T, S: Copy> Exclusive<T, S> {
+    pub(crate) fn new(value: T, summarise: fn(&T) -> S) -> Self {
+        let summary = summarise(&value).into();
+        Self(Owned::new(Arc::new(Guarded { value: Mutex::new(value), summarise, summary })))
     }
 
-    fn share(&self) -> Result<Arc<Mutex<T>>, Failure> {
-        self.0.get().cloned()
+    fn call<R, F>(&self, with: impl FnOnce(Arc<Guarded<T, S>>) -> F) -> PyResult<Call>
+    where
+        R: for<'py> IntoPyObject<'py> + Send + 'static,
+        F: Future<Output = Result<R, Failure>> + Send + 'static,
+    {
+        let shared = self.0.get()?;
+        Ok(Call::new(with(Arc::clone(shared))).locking(Arc::as_ptr(shared).addr()))
     }
 
-    fn idle(&self) -> Result<MutexGuard<'_, T>, Failure> {
-        self.0
-            .get()?
-            .try_lock()
-            .map_err(|_| Failure::new("another call uses this object: wait for it"))
+    fn summary(&self) -> Result<S, Failure> {
+        let Guarded { value, summarise, summary } = &**self.0.get()?;
+        Ok(value.try_lock().map_or_else(|_| *lock(summary), |value| summarise(&value)))
     }
 }
 
@@ -40,17 +60,25 @@ impl Entries {
     pub(crate) fn new(
         entries: impl Stream<Item = Result<loglog::Entry, Failure>> + Send + 'static,
     ) -> Self {
-        Self(Exclusive::new(entries.fuse().boxed()))
+        Self(Exclusive::new(entries.fuse().boxed(), |_| ()))
     }
 }
 
 #[pymethods]
 impl Entries {
+    const fn __iter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    /// In Python, Ctrl-C could come between taking an entry and returning it.
+    fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        Ok(Some(self.next()?.wait(py, None)?).filter(|entry| !entry.is_none(py)))
+    }
+
     fn next(&self) -> PyResult<Call> {
-        let entries = self.0.share()?;
-        Ok(Call::new(
-            async move { Ok(entries.lock().await.next().await.transpose()?.map(Received)) },
-        ))
+        self.0.call(|entries| async move {
+            Ok(entries.lock().await.next().await.transpose()?.map(Received))
+        })
     }
 }
 
@@ -84,66 +112,72 @@ impl Ticket {
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Cursor(pub(crate) Exclusive<loglog::Cursor>);
+pub(crate) struct Cursor(pub(crate) Exclusive<loglog::Cursor, Offset>);
 
 #[pymethods]
 impl Cursor {
     fn at(&self) -> PyResult<u64> {
-        Ok(self.0.idle()?.at().get())
+        Ok(self.0.summary()?.get())
     }
 
     fn save(&self, entry: &Entry) -> PyResult<Call> {
-        let (cursor, entry) = (self.0.share()?, entry.place.clone());
-        Ok(Call::new(
-            async move { cursor.lock().await.save(&entry).await.map_err(Failure::of_change) },
-        ))
+        let entry = entry.place.clone();
+        self.0.call(|cursor| async move {
+            cursor.lock().await.save(&entry).await.map_err(Failure::of_change)
+        })
     }
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Writer(pub(crate) Exclusive<loglog::NamedWriter>);
+pub(crate) struct Writer(pub(crate) Exclusive<loglog::NamedWriter, Option<u64>>);
 
 #[pymethods]
 impl Writer {
     fn last(&self) -> PyResult<Option<u64>> {
-        Ok(self.0.idle()?.last())
+        Ok(self.0.summary()?)
     }
 
     fn append(&self, first: Option<u64>, last: u64, value: &Bound<'_, PyAny>) -> PyResult<Call> {
-        let (writer, payload) = (self.0.share()?, payload(value)?);
-        Ok(Call::new(async move {
+        let payload = payload(value)?;
+        self.0.call(|writer| async move {
             let positions = first.unwrap_or(last)..=last;
             Ok(writer.lock().await.append_range(positions, payload).await?.map(Appended::from))
-        }))
+        })
     }
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Lease(pub(crate) Exclusive<loglog::Lease<Client>>);
+pub(crate) struct Lease(pub(crate) Exclusive<loglog::Lease<Client>, Option<(Offset, Instant)>>);
 
 #[pymethods]
 impl Lease {
     fn held(&self) -> PyResult<Option<u64>> {
-        Ok(self.0.idle()?.held().map(Offset::get))
+        Ok(self
+            .0
+            .summary()?
+            .filter(|(_, until)| Instant::now() < *until)
+            .map(|(token, _)| token.get()))
     }
 
     fn acquire(&self) -> PyResult<Call> {
-        let lease = self.0.share()?;
-        Ok(Call::new(async move { Ok(lease.lock().await.acquire().await?.get()) }))
+        self.0.call(|lease| async move { Ok(lease.lock().await.acquire().await?.get()) })
     }
 
     fn try_acquire(&self) -> PyResult<Call> {
-        let lease = self.0.share()?;
-        Ok(Call::new(async move { Ok(lease.lock().await.try_acquire().await?.map(Offset::get)) }))
+        self.0.call(
+            |lease| async move { Ok(lease.lock().await.try_acquire().await?.map(Offset::get)) },
+        )
     }
 
     fn renew(&self) -> PyResult<Call> {
-        let lease = self.0.share()?;
-        Ok(Call::new(async move { Ok(lease.lock().await.renew().await?.map(Offset::get)) }))
+        self.0.call(|lease| async move { Ok(lease.lock().await.renew().await?.map(Offset::get)) })
     }
 
     fn release(&self) -> PyResult<Call> {
-        let lease = self.0.share()?;
-        Ok(Call::new(async move { Ok(lease.lock().await.release().await?) }))
+        self.0.call(|lease| async move {
+            let mut value = lease.lock().await;
+            *lock(&lease.summary) = None;
+            Ok(value.release().await?)
+        })
     }
 }

@@ -1,5 +1,8 @@
 //! The native part of the Python package: the Rust client's futures, as objects that Python waits
 //! for. `python/loglog` wraps them twice, for threads and for asyncio.
+//!
+//! No Python code may run below these functions, not even an `__init__` or a generator: at exit the
+//! interpreter ends a daemon thread in it, which aborts the process.
 
 mod call;
 mod error;

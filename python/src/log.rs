@@ -113,11 +113,15 @@ impl Log {
     }
 
     fn cursor(&self, name: String) -> PyResult<Call> {
-        self.call(|log| async move { Ok(Cursor(Exclusive::new(log.cursor(&name).await?))) })
+        self.call(|log| async move {
+            Ok(Cursor(Exclusive::new(log.cursor(&name).await?, loglog::Cursor::at)))
+        })
     }
 
     fn writer(&self, name: String) -> PyResult<Call> {
-        self.call(|log| async move { Ok(Writer(Exclusive::new(log.writer(&name).await?))) })
+        self.call(|log| async move {
+            Ok(Writer(Exclusive::new(log.writer(&name).await?, loglog::NamedWriter::last)))
+        })
     }
 
     fn release(&self, name: String) -> PyResult<Call> {
@@ -127,7 +131,10 @@ impl Log {
     fn lease(&self, name: String, seconds: f64) -> PyResult<Call> {
         let time = duration(seconds)?;
         self.call(|log| async move {
-            Ok(Lease(Exclusive::new(loglog::Lease::open(log, name, time).await?)))
+            Ok(Lease(Exclusive::new(
+                loglog::Lease::open(log, name, time).await?,
+                loglog::Lease::held_until,
+            )))
         })
     }
 }

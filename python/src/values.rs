@@ -7,7 +7,7 @@ use loglog::{Compression, PackBuilder, PackOptions};
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
-use pyo3::types::{PyBytes, PyMemoryView};
+use pyo3::types::{PyBytes, PyList, PyMemoryView};
 
 /// Smaller payloads are copied, which costs less than keeping their Python object alive.
 const SHARED_FROM_BYTES: usize = 16 << 10;
@@ -32,14 +32,9 @@ pub(crate) fn payload(value: &Bound<'_, PyAny>) -> PyResult<Bytes> {
     })
 }
 
-/// Makes one payload of many events, which `Entry.events` returns again.
-///
-/// `compress` uses LZ4, and `checksums` gives each event a CRC of its own. Raises `ValueError` if
-/// they do not fit into one entry.
 #[pyfunction]
-#[pyo3(signature = (events, *, compress = false, checksums = false))]
 pub(crate) fn pack<'py>(
-    events: &Bound<'py, PyAny>,
+    events: &Bound<'py, PyList>,
     compress: bool,
     checksums: bool,
 ) -> PyResult<Bound<'py, PyBytes>> {
@@ -49,8 +44,8 @@ pub(crate) fn pack<'py>(
         Compression::None
     });
     let mut pack = PackBuilder::with(if checksums { options.checksums() } else { options });
-    for event in events.try_iter()? {
-        pack.push(immutable(&event?)?.as_bytes())
+    for event in events {
+        pack.push(immutable(&event)?.as_bytes())
             .map_err(|it| PyValueError::new_err(it.to_string()))?;
     }
     let py = events.py();
@@ -75,6 +70,15 @@ impl From<loglog::Appended> for Appended {
 
 #[pymethods]
 impl Appended {
+    #[new]
+    const fn new(offset: u64, end: u64) -> Self {
+        Self { offset, end }
+    }
+
+    const fn __getnewargs__(&self) -> (u64, u64) {
+        (self.offset, self.end)
+    }
+
     fn __repr__(&self) -> String {
         format!("Appended(offset={}, end={})", self.offset, self.end)
     }

@@ -178,6 +178,34 @@ class Package(unittest.TestCase):
         with loglog.Node("embedded") as node:
             self.assertEqual(payloads(node.log.read()).count(b"row"), 1)
 
+    def test_a_signal_handler_may_use_the_object_that_waits(self):
+        log = loglog.MemoryLog()
+        log.lease("lock", 100).acquire()
+        lease = log.lease("lock", 100)
+        signal.signal(signal.SIGALRM, lambda *_: lease.held or lease.release())
+        signal.alarm(1)
+        self.assertRaisesRegex(loglog.Error, "signal handler", lease.acquire)
+
+    def test_a_program_ends_while_its_daemon_threads_work(self):
+        run(sys.executable, "-c", """if True:
+            import contextlib, loglog, threading
+            log = loglog.MemoryLog()
+            def work():
+                while True:
+                    with contextlib.suppress(loglog.Conflict):
+                        log.append(loglog.pack(b"x" for _ in range(100_000)), expect_end=0)
+            for _ in range(4):
+                threading.Thread(target=work, daemon=True).start()
+            next(log.follow())""")
+
+    def test_tasks_append_to_a_pipeline_in_the_order_of_their_start(self):
+        async def main(log, sent):
+            async with log.pipeline() as pipeline:
+                await asyncio.gather(*map(pipeline.append, sent))
+            self.assertEqual([entry.payload async for entry in log.read()], sent)
+
+        asyncio.run(main(loglog.aio.MemoryLog(), [b"%d" % number for number in range(1200)]))
+
     def test_certificates_tokens_and_archives(self):
         for words in "new", "node 1", "client admin":
             run("loglog", "certs", *words.split())

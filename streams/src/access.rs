@@ -20,7 +20,7 @@ pub(crate) struct Access {
     is_open: bool,
 }
 
-/// What a request needs, and what it has shown. A long read checks it again and again.
+/// What a request needs, and what it has shown. A long request checks it again and again.
 pub(crate) struct Permit {
     access: Arc<Access>,
     needs: Option<Word>,

@@ -178,6 +178,7 @@ impl<'a> Machine<'a> {
     ) -> Result<Stream, NotDone> {
         let mut stream = Stream {
             id,
+            family: id,
             path: command.path.clone(),
             config: create.clone(),
             parent: None,
@@ -203,6 +204,7 @@ impl<'a> Machine<'a> {
                 self.pages.advance(&source, position, fork.further)?.ok_or(Refusal::Position)?;
             stream.tail = stream.base;
             stream.parent = Some(source.id);
+            stream.family = source.family;
             stream.depth = source.depth + 1;
             stream.config.lifetime = create.lifetime.or(source.config.lifetime);
             source.forks += 1;

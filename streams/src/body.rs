@@ -8,7 +8,7 @@ use crate::command::Format;
 use crate::reply::Failure;
 
 /// Just below a power of two, in which the store allocates.
-const PIECE_BYTES: usize = 250 << 10;
+const PIECE_BYTES: usize = 62 << 10;
 /// A JSON message is checked and read as a whole.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
@@ -154,7 +154,7 @@ mod tests {
     fn pieces_end_with_whole_characters_and_messages() {
         let text = "€".repeat(200_000);
         let pieces = cut(Format::Text, &text).unwrap();
-        assert!(pieces.len() == 3 && pieces.concat() == text);
+        assert!(pieces.len() == 10 && pieces.concat() == text);
         let pieces =
             cut(Format::Json, &format!("[{}\"{text}\",1]", "123456,".repeat(50_000))).unwrap();
         assert!(pieces.len() > 2 && pieces.iter().all(|it| it.is_empty() || it.ends_with('\n')));

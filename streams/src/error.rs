@@ -28,8 +28,8 @@ pub enum GatewayError {
     OtherLog,
     #[error(
         "the store needs the log from offset {offset} on, and that starts at {start}: name the \
-         log's archive in --endpoints, or copy the folder of another gateway. If the log never had \
-         streams, start all gateways with --from {start}"
+         log's archive in --endpoints, or copy the folder of another gateway. If the trimmed part \
+         had no streams, use --no-streams-trimmed"
     )]
     Trimmed { offset: Offset, start: Offset },
     #[error(transparent)]

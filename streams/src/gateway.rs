@@ -71,7 +71,11 @@ impl Gateway {
                 Some(Err(error)) => return Err(error.into()),
             }
         }
-        let applied = last.map_or(options.from, |last| last.end);
+        let applied = match last {
+            Some(last) => last.end,
+            None if options.no_streams_trimmed => log.known_ends().await?.start,
+            None => Offset::ZERO,
+        };
         log.read(applied, Length::new(1)).await?;
         if let Some(name) = &options.cursor {
             log.set_cursor(name, applied).await?;

@@ -4,7 +4,7 @@ use chrono::DateTime;
 use hyper::HeaderMap;
 
 use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress};
-use crate::reply::{Failure, OFFSET_PREFIX};
+use crate::reply::Failure;
 use crate::rules::Refusal;
 
 /// Paths and header values are stored with each append.
@@ -28,11 +28,13 @@ fn number(headers: &HeaderMap, name: &str) -> Result<Option<u64>, Failure> {
     number.map(Some).ok_or_else(wrong)
 }
 
-/// The position in a stream that an offset names.
-pub(crate) fn position(offset: &str) -> Result<u64, Refusal> {
-    let digits = if offset == "-1" { Some("0") } else { offset.strip_prefix(OFFSET_PREFIX) };
-    let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
-    digits.and_then(|digits| digits.parse().ok()).ok_or(Refusal::Position)
+/// The family of streams that an offset belongs to, and the position that it names.
+pub(crate) fn parse_offset(offset: &str) -> Result<(u64, u64), Refusal> {
+    let halves = if offset == "-1" { Some(("0", "0")) } else { offset.split_once('_') };
+    let number = |digits: &str| digits.parse().ok().filter(|_| !digits.starts_with('+'));
+    halves
+        .and_then(|(family, position)| number(family).zip(number(position)))
+        .ok_or(Refusal::Position)
 }
 
 fn closes(headers: &HeaderMap) -> Result<bool, Failure> {
@@ -57,7 +59,8 @@ pub(crate) fn create(headers: &HeaderMap) -> Result<Create, Failure> {
         }
         (seconds, None) => seconds.map(Lifetime::Idle),
     };
-    let position = text(headers, "stream-fork-offset")?.map(position).transpose()?;
+    let position =
+        text(headers, "stream-fork-offset")?.map(parse_offset).transpose()?.map(|it| it.1);
     let further = number(headers, "stream-fork-sub-offset")?;
     let source = text(headers, "stream-forked-from")?.map(str::to_owned);
     if source.is_none() && position.or(further).is_some() {

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
-use loglog_client::Offset;
 
 /// The settings of a gateway.
 #[derive(Clone, Debug, Parser)]
@@ -38,9 +37,10 @@ pub struct Options {
     #[arg(long, value_name = "NAME")]
     pub cursor: Option<String>,
 
-    /// Where a new store begins in the log. It must lie before the first stream
-    #[arg(long, value_name = "OFFSET", default_value = "0")]
-    pub from: Offset,
+    /// Let a new store begin on a trimmed log. If the trimmed part had streams, this gateway would
+    /// disagree with the others
+    #[arg(long)]
+    pub no_streams_trimmed: bool,
 }
 
 impl Default for Options {

@@ -21,6 +21,8 @@ pub(crate) const DATA: TableDefinition<u64, &[u8]> = TableDefinition::new("data"
 
 /// A page ends with the chunk that reaches this size. It is what a slow reader holds in memory.
 pub(crate) const PAGE_BYTES: u64 = 64 << 10;
+/// How far a fork may reach into an append. Every gateway reads that much while all requests wait.
+const ADVANCE_BYTES_MAX: u64 = 2 << 20;
 
 /// The tables of a transaction that reads or writes.
 pub(crate) struct Pages<P, B, C> {
@@ -111,19 +113,24 @@ where
         }
         let is_json = stream.format() == Format::Json;
         let (mut at, mut left) = (position, count);
-        self.walk(stream, position..stream.tail, |bytes, is_last| {
-            let mut taken = bytes.len() as u64;
-            if is_json {
-                let wanted = usize::try_from(left).unwrap_or(usize::MAX);
-                let lines = bytes.split_inclusive(|byte| *byte == b'\n').take(wanted);
-                taken = lines.inspect(|_| left -= 1).map(|line| line.len() as u64).sum();
-            } else {
-                taken = taken.min(left);
-                left -= taken;
-            }
-            at += taken;
-            left > 0 && !is_last
-        })?;
+        self.walk(
+            stream,
+            position..stream.tail.min(position + ADVANCE_BYTES_MAX),
+            |bytes, is_last| {
+                let mut taken = bytes.len() as u64;
+                if is_json {
+                    let wanted = usize::try_from(left).unwrap_or(usize::MAX);
+                    let lines = bytes.split_inclusive(|byte| *byte == b'\n').take(wanted);
+                    let lines = lines.filter(|line| line.ends_with(b"\n"));
+                    taken = lines.inspect(|_| left -= 1).map(|line| line.len() as u64).sum();
+                } else {
+                    taken = taken.min(left);
+                    left -= taken;
+                }
+                at += taken;
+                left > 0 && !is_last
+            },
+        )?;
         Ok((left == 0).then_some(at))
     }
 }

@@ -16,7 +16,7 @@ use crate::command::{Action, Format, Lifetime};
 use crate::gateway::{Gateway, command, now_ms};
 use crate::headers;
 use crate::pages::PAGE_BYTES;
-use crate::reply::{Failure, Reply, offset};
+use crate::reply::{Failure, Reply};
 use crate::rules::{Refusal, Stream};
 use crate::store::Store;
 
@@ -30,10 +30,11 @@ const CURSOR_INTERVAL_MS: u64 = 20_000;
 
 pub(crate) async fn head(gateway: &Gateway, path: &str) -> Result<Reply, Failure> {
     gateway.catch_up().await?;
-    let Stream { tail, config, .. } = find(gateway, path).await?;
+    let stream = find(gateway, path).await?;
+    let config = &stream.config;
     let reply = Reply::new(StatusCode::OK)
-        .ending_at(tail, config.is_closed)
-        .with("content-type", config.content_type);
+        .ending_at(stream.offset(stream.tail), config.is_closed)
+        .with("content-type", &config.content_type);
     Ok(match config.lifetime {
         Some(Lifetime::Idle(seconds)) => reply.with("stream-ttl", seconds),
         Some(Lifetime::Until(at)) => {
@@ -68,13 +69,16 @@ pub(crate) async fn get(
         None if live.is_some() => {
             return Err(Failure::bad("a live read needs an offset: -1 is the start"));
         }
-        None => Some(0),
+        None => Some((0, 0)),
         Some("now") => None,
-        Some(offset) => Some(headers::position(offset)?),
+        Some(offset) => Some(headers::parse_offset(offset)?),
     };
     gateway.catch_up().await?;
     let stream = find(gateway, head.uri.path()).await?;
-    let at = position.unwrap_or(stream.tail);
+    let (family, at) = position.unwrap_or((stream.family, stream.tail));
+    if at > 0 && family != stream.family {
+        return Err(Refusal::Recreated.into());
+    }
     if !gateway.store.view()?.is_boundary(&stream, at)? {
         return Err(Refusal::Position.into());
     }
@@ -128,8 +132,9 @@ struct Reader {
 
 impl Reader {
     /// Renews the stream's time to live. Reads go on while the log takes no appends.
-    async fn touch(&self) {
+    async fn touch(&mut self) {
         if self.stream.deadline(now_ms()) > self.stream.expires_ms {
+            self.stream.touch(now_ms());
             let _ = self.gateway.submit(&command(&self.stream.path, Action::Touch), &[]).await;
         }
     }
@@ -176,6 +181,7 @@ impl Reader {
 
     /// The next page before `end`. JSON messages get the commas and brackets of an array.
     async fn next(&mut self, end: u64, opens: bool, closes: bool) -> Result<Vec<u8>, Failure> {
+        self.touch().await;
         let mut page = self.page(self.at, end).await?;
         self.at += page.len() as u64;
         if self.stream.format() == Format::Json {
@@ -189,7 +195,8 @@ impl Reader {
 
     fn reply(&self, status: StatusCode, end: u64) -> Reply {
         let is_at_tail = end == self.stream.tail;
-        let reply = Reply::new(status).ending_at(end, is_at_tail && self.stream.config.is_closed);
+        let reply = Reply::new(status)
+            .ending_at(self.stream.offset(end), is_at_tail && self.stream.config.is_closed);
         reply.with_some("stream-up-to-date", is_at_tail.then_some(true))
     }
 
@@ -260,9 +267,9 @@ impl Reader {
                 // Parsers drop one space after the colon.
                 events.extend([if line.starts_with(' ') { "data: " } else { "data:" }, line, "\n"]);
             }
-            events.extend(["id:", &offset(self.at), "\n\n"]);
+            events.extend(["id:", &self.stream.offset(self.at), "\n\n"]);
         }
-        let next = offset(self.at);
+        let next = self.stream.offset(self.at);
         let mut control = json!({ "streamNextOffset": next });
         if self.at == self.stream.tail {
             control["upToDate"] = true.into();

@@ -14,13 +14,6 @@ use loglog_client::AppendError;
 
 use crate::rules::Refusal;
 
-/// Offsets have the shape that the protocol's test suite assumes: two numbers of 16 digits.
-pub(crate) const OFFSET_PREFIX: &str = "0000000000000000_";
-
-pub(crate) fn offset(position: u64) -> String {
-    format!("{OFFSET_PREFIX}{position:016}")
-}
-
 #[must_use]
 pub(crate) struct Reply(pub(crate) Response<UnsyncBoxBody<Bytes, io::Error>>);
 
@@ -44,8 +37,8 @@ impl Reply {
     }
 
     /// Says where to read next, and whether the stream is closed there.
-    pub(crate) fn ending_at(self, position: u64, is_closed: bool) -> Self {
-        self.with("stream-next-offset", offset(position))
+    pub(crate) fn ending_at(self, offset: String, is_closed: bool) -> Self {
+        self.with("stream-next-offset", offset)
             .with_some("stream-closed", is_closed.then_some(true))
     }
 
@@ -111,7 +104,7 @@ impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         let status = match refusal {
             Refusal::Missing => StatusCode::NOT_FOUND,
-            Refusal::Deleted => StatusCode::GONE,
+            Refusal::Deleted | Refusal::Recreated => StatusCode::GONE,
             Refusal::Fenced { .. } => StatusCode::FORBIDDEN,
             Refusal::EpochStart | Refusal::Position | Refusal::TooDeep => StatusCode::BAD_REQUEST,
             Refusal::PiecesLost => StatusCode::REQUEST_TIMEOUT,

@@ -11,6 +11,9 @@ const TOUCHES_PER_LIFETIME: u64 = 16;
 pub(crate) struct Stream {
     /// The offset of the entry that made it, so never used again.
     pub(crate) id: u64,
+    /// The id of its oldest ancestor, or its own. It is part of offsets, so that those of a deleted
+    /// stream do not fit a new one at its path.
+    pub(crate) family: u64,
     pub(crate) path: String,
     /// As it was asked for, with what a fork has inherited, and whether it is closed by now.
     pub(crate) config: Create,
@@ -52,7 +55,7 @@ pub(crate) enum Refusal {
     #[error("the stream's content type is {0}: send that")]
     OtherType(String),
     #[error("the stream is closed")]
-    Closed { tail: u64 },
+    Closed { tail: String },
     #[error("Stream-Seq must sort after the last one, which is {0}")]
     OutOfOrder(String),
     #[error("this producer has begun epoch {epoch}: stop, or take a higher one")]
@@ -63,6 +66,8 @@ pub(crate) enum Refusal {
     Gap { expected: u64, received: u64 },
     #[error("the stream has no such offset: use one that a response has named")]
     Position,
+    #[error("the offset is of an earlier stream at this path: read from -1")]
+    Recreated,
     #[error("forks are nested too deep: copy the data into a new stream")]
     TooDeep,
     #[error("the body took too long, and nothing was appended: send it again")]
@@ -70,6 +75,11 @@ pub(crate) enum Refusal {
 }
 
 impl Stream {
+    /// The protocol's test suite assumes two numbers of 16 digits, and zeros for the start.
+    pub(crate) fn offset(&self, position: u64) -> String {
+        format!("{:016}_{position:016}", if position == 0 { 0 } else { self.family })
+    }
+
     pub(crate) fn format(&self) -> Format {
         Format::of(&self.config.content_type)
     }
@@ -129,7 +139,7 @@ impl Stream {
             return is_new;
         }
         if self.config.is_closed {
-            return Err(Refusal::Closed { tail: self.tail });
+            return Err(Refusal::Closed { tail: self.offset(self.tail) });
         }
         if has_data {
             self.check_type(&append.content_type)?;

@@ -232,7 +232,7 @@ impl Routes {
         certificate: Option<Arc<Certificate>>,
     ) -> Result<Reply, Failure> {
         let (gateway, path) = (&self.gateway, head.uri.path());
-        let permit = |needs| self.access.permit(needs, certificate, &head.headers);
+        let permit = |needs| self.access.permit(needs, certificate.clone(), &head.headers);
         let ok = Reply::new(StatusCode::OK);
         match (head.method.as_str(), path) {
             ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
@@ -272,9 +272,11 @@ impl Routes {
                 read::head(gateway, path).await
             }
             ("PUT", _) => {
-                permit(Some(Word::Append))?;
+                if head.headers.contains_key("stream-forked-from") {
+                    permit(Some(Word::Read))?;
+                }
                 let host = headers::text(&head.headers, "host")?;
-                let reply = write::create(gateway, head, body).await?;
+                let reply = write::create(gateway, head, permit(Some(Word::Append))?, body).await?;
                 let host = host.filter(|_| reply.0.status() == StatusCode::CREATED);
                 Ok(reply.with_some(
                     "location",
@@ -282,16 +284,12 @@ impl Routes {
                 ))
             }
             ("POST", _) => {
-                permit(Some(Word::Append))?;
                 let began = Instant::now();
-                let reply = write::append(gateway, head, body).await;
+                let reply = write::append(gateway, head, permit(Some(Word::Append))?, body).await;
                 self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
                 reply
             }
-            ("DELETE", _) => {
-                permit(Some(Word::Trim))?;
-                write::delete(gateway, head).await
-            }
+            ("DELETE", _) => write::delete(gateway, head, permit(Some(Word::Trim))?).await,
             _ => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED).with("allow", METHODS)),
         }
     }

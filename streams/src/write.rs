@@ -8,6 +8,7 @@ use hyper::body::{Body as _, Incoming};
 use hyper::http::request::Parts;
 use tokio::time::timeout;
 
+use crate::access::Permit;
 use crate::body::Cutter;
 use crate::command::{Action, Command, Format, Progress};
 use crate::gateway::{Gateway, command, now_ms};
@@ -23,6 +24,7 @@ const BODY_SILENCE_MAX: Duration = Duration::from_secs(60);
 pub(crate) async fn create(
     gateway: &Gateway,
     head: &Parts,
+    permit: Permit,
     body: Incoming,
 ) -> Result<Reply, Failure> {
     let mut create = headers::create(&head.headers)?;
@@ -42,7 +44,7 @@ pub(crate) async fn create(
             None => "application/octet-stream".to_owned(),
         };
     }
-    let mut upload = Upload::new(gateway, head);
+    let mut upload = Upload::new(gateway, head, permit);
     let rest = upload.receive(body, Format::of(&create.content_type)).await;
     upload.finish(Action::Create(create), rest.map(Option::unwrap_or_default)).await
 }
@@ -50,10 +52,11 @@ pub(crate) async fn create(
 pub(crate) async fn append(
     gateway: &Gateway,
     head: &Parts,
+    permit: Permit,
     body: Incoming,
 ) -> Result<Reply, Failure> {
     let append = headers::append(&head.headers)?;
-    let mut upload = Upload::new(gateway, head);
+    let mut upload = Upload::new(gateway, head, permit);
     let rest = upload.receive(body, Format::of(&append.content_type)).await;
     let rest = rest.and_then(|rest| match rest {
         None if append.closes => Ok(Vec::new()),
@@ -66,19 +69,24 @@ pub(crate) async fn append(
     upload.finish(Action::Append(append), rest).await
 }
 
-pub(crate) async fn delete(gateway: &Gateway, head: &Parts) -> Result<Reply, Failure> {
-    Upload::new(gateway, head).finish(Action::Delete, Ok(Vec::new())).await
+pub(crate) async fn delete(
+    gateway: &Gateway,
+    head: &Parts,
+    permit: Permit,
+) -> Result<Reply, Failure> {
+    Upload::new(gateway, head, permit).finish(Action::Delete, Ok(Vec::new())).await
 }
 
 /// A request on its way into the log.
 struct Upload<'a> {
     gateway: &'a Gateway,
+    permit: Permit,
     command: Command,
 }
 
 impl<'a> Upload<'a> {
-    fn new(gateway: &'a Gateway, head: &Parts) -> Self {
-        Self { gateway, command: command(head.uri.path(), Action::Piece) }
+    fn new(gateway: &'a Gateway, head: &Parts, permit: Permit) -> Self {
+        Self { gateway, permit, command: command(head.uri.path(), Action::Piece) }
     }
 
     /// Appends the body's pieces to the log, and returns the rest. `None` if there is no body.
@@ -96,6 +104,7 @@ impl<'a> Upload<'a> {
             };
             let bytes = frame.map_err(Failure::bad)?.into_data().unwrap_or_default();
             received += bytes.len() as u64;
+            self.permit.check()?;
             cutter.feed(&bytes)?;
             while let Some(piece) = cutter.piece() {
                 self.gateway.submit(&self.command, &piece).await?;
@@ -112,13 +121,14 @@ impl<'a> Upload<'a> {
         rest: Result<Vec<u8>, Failure>,
     ) -> Result<Reply, Failure> {
         let mut command = Command { now_ms: now_ms(), action, ..self.command };
+        let rest = self.permit.check().and(rest);
         if rest.is_err() && command.pieces > 0 {
             command.action = Action::Tick;
             // If this fails, the pieces are dropped a day later.
             let _ = self.gateway.submit(&command, &[]).await;
         }
         let about = |status, stream: &Stream| {
-            Reply::new(status).ending_at(stream.tail, stream.config.is_closed)
+            Reply::new(status).ending_at(stream.offset(stream.tail), stream.config.is_closed)
         };
         let created = |status, stream| {
             about(status, &stream).with("content-type", stream.config.content_type)

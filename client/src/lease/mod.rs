@@ -188,6 +188,12 @@ impl<L: Log> Lease<L> {
         self.held.filter(|held| Instant::now() < held.until).map(|held| held.token)
     }
 
+    /// The newest token, and when [`Lease::held`] stops returning it unless it is renewed.
+    #[must_use]
+    pub fn held_until(&self) -> Option<(Offset, Instant)> {
+        self.held.map(|held| (held.token, held.until))
+    }
+
     /// Reads the log to its end.
     async fn look(&mut self) -> Result<(), LeaseError> {
         self.replica.catch_up().await?;

@@ -44,6 +44,8 @@ fn callers_may_do_what_the_access_file_says_for_as_long_as_it_does() {
             expected
         );
     }
+    let fork = &format!("{orders} -H stream-forked-from:/v1/stream/s");
+    assert_eq!(status(fork, "PUT", "/v1/stream/f"), "403");
     assert_eq!(["/metrics", "/health/ready"].map(|path| status("", "GET", path)), ["401", "200"]);
 
     let mut follower = curl(reports, "GET", "/v1/stream/s?offset=now&live=sse");
@@ -79,4 +81,22 @@ fn other_machines_and_other_sites_must_be_allowed() {
     let mut rebound = Http::connect(gateway.address()).unwrap();
     rebound.send("GET /v1/stream/s HTTP/1.1\r\nhost: evil.example\r\n\r\n").unwrap();
     assert_eq!(rebound.response().unwrap().status, 403);
+}
+
+#[test]
+fn an_upload_ends_with_its_right() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, file) = (dir.path(), dir.path().join("access"));
+    let [token, line] = loglog(dir, "certs token orders");
+    fs::write(&file, format!("[orders]\nmay = [\"append\"]\n{line}")).unwrap();
+    fs::set_permissions(&file, Permissions::from_mode(0o600)).unwrap();
+    let node = node(dir);
+    let gateway = Gateway::start(dir, node.address(), "--access access").unwrap();
+    let headers = format!("authorization: Bearer {}\r\n", token.trim());
+    let mut upload = Http::connect(gateway.address()).unwrap();
+    upload.send(Http::request("PUT", "s", &headers, "!").trim_end_matches('!')).unwrap();
+    fs::write(&file, "").unwrap();
+    until("the token is unknown", DEADLINE, || gateway.ask("GET", "s", &headers, "").status == 401);
+    upload.send("!").unwrap();
+    assert_eq!(upload.response().unwrap().status, 401);
 }

@@ -83,3 +83,20 @@ fn neither_a_long_body_nor_slow_readers_fill_the_memory() {
     println!("{} MiB at most", peak >> 20);
     assert!(peak < 240 << 20);
 }
+
+#[test]
+fn offsets_of_a_deleted_stream_and_far_sub_offsets_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let old = gateway.ask("PUT", "s", TEXT, "old");
+    gateway.ask("DELETE", "s", "", "");
+    gateway.ask("PUT", "s", TEXT, &"x".repeat(3 << 20));
+    let resumed = format!("s?offset={}", old.header("stream-next-offset").unwrap());
+    assert_eq!(gateway.ask("GET", &resumed, "", "").status, 410);
+    let fork =
+        "stream-forked-from: /v1/stream/s\r\nstream-fork-offset: -1\r\nstream-fork-sub-offset";
+    let statuses = [3 << 20, 1 << 20]
+        .map(|it| gateway.ask("PUT", "f", &format!("{fork}: {it}\r\n"), "").status);
+    assert_eq!((statuses, gateway.ask("GET", "f", "", "").body.len()), ([400, 201], 1 << 20));
+}
