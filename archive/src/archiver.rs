@@ -79,7 +79,7 @@ impl Archiver {
             Some(end) => end,
             None => self.log.known_ends().await?.end,
         };
-        // Known before each listing: what the listing lacks of the time before is lost.
+        // The log's start, read before each listing: earlier bytes that are not listed are lost.
         let mut start = Offset::ZERO;
         loop {
             match self.step(start, goal, &tell).await {

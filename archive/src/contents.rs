@@ -150,6 +150,7 @@ fn furthest<'a>(objects: impl Iterator<Item = &'a Object>) -> Option<Object> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::collection::vec;
     use proptest::prelude::*;
 
     use super::*;
@@ -170,7 +171,7 @@ mod tests {
         /// Each step: which archiver, whether it lists first, the log's growth, whether it deletes.
         #[test]
         fn s44_archivers_with_old_listings_leave_no_hole_and_few_parts(
-            steps in proptest::collection::vec((0..3usize, any::<bool>(), 1..500u64, any::<bool>()), 1..500),
+            steps in vec((0..3usize, any::<bool>(), 1..500u64, any::<bool>()), 1..500),
         ) {
             let (mut store, mut end) = (Contents::default(), Offset::ZERO);
             let mut seen: [Contents; 3] = Default::default();

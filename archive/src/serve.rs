@@ -40,7 +40,7 @@ pub async fn connect(builder: ClientBuilder, endpoints: &str) -> Result<Client, 
         [url] if nodes.is_empty() => return Ok(Archive::open(url).await?.client()),
         [url] => builder.archive(&Archive::open(url).await?.client()),
         [one, other, ..] => {
-            let why = format!("{one} is one, too: name only one");
+            let why = format!("the endpoints name the archive {one}, too: remove one");
             return Err(ArchiveError::Unusable { url: other.to_owned(), why });
         }
     };

@@ -33,7 +33,7 @@ use crate::error::ArchiveError;
 const DESCRIPTION: &str = "archive.json";
 
 /// The first limit for one request. The library shows no progress, so the limit doubles each time
-/// that it is reached, and any line gets a segment through.
+/// that it is reached, until even a slow link can transfer a segment.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// No archiver still writes to a temporary file that has not changed for so long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
@@ -73,7 +73,7 @@ impl Store {
     pub(crate) fn create(url: &str) -> Result<Self, ArchiveError> {
         let make = |folder: &str| {
             DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-            // A folder that we may not open is none that we have made.
+            // A folder that cannot be opened was not made here, so it needs no sync.
             let path = std::fs::canonicalize(folder)?;
             path.ancestors().flat_map(File::open).try_for_each(|folder| folder.sync_all())
         };

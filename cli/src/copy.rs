@@ -35,7 +35,7 @@ pub(crate) struct Args {
     from: From,
 
     /// Copy only what was appended between two times, and up to a minute around them:
-    /// '2026-12-01..2026-12-02'. Either may be left out
+    /// '2026-12-01..2026-12-02'. Either may be left out. It applies to each run anew
     #[arg(long, value_name = "SINCE..UNTIL", value_parser = period)]
     filter_time: Option<Period>,
 
@@ -43,7 +43,7 @@ pub(crate) struct Args {
     #[arg(long)]
     once: bool,
 
-    /// How the names of the writer in the target and of the cursor in the source begin. Under
+    /// The name prefix of the writer in the target and of the cursor in the source. Under
     /// another name, everything is copied again
     #[arg(long, default_value = "copy")]
     name: String,
@@ -158,11 +158,11 @@ fn stop_copy(error: CopyError) -> Stop {
             Exit::NotFound,
             format!(
                 "the source has trimmed offsets {offset} to {start} before they were copied: name \
-                 its archive with it, or give them up with --from {start}"
+                 its archive in FROM, or skip them with --from {start}"
             ),
         ),
         CopyError::Source(error @ (Error::OtherHistory { .. } | Error::BeyondEnd { .. })) => {
-            let advice = "If the source was restored, continue with another --name, and with \
+            let advice = "If the source was put back, continue with another --name, and with \
                 --from where its backup ended";
             Stop::new(Exit::NotFound, format!("the source: {error}. {advice}"))
         }

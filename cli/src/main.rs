@@ -100,7 +100,8 @@ enum Command {
     /// Make a new cluster from an archive
     Restore(restore::Args),
     /// Copy the entries of logs into another log, each exactly once
-    Copy(copy::Args),
+    #[command(name = "copy")]
+    CopyLogs(copy::Args),
     /// Make certificates for nodes and clients
     #[command(subcommand)]
     Certs(certs::Certs),
@@ -160,7 +161,7 @@ fn run(cli: Cli) -> Outcome {
         Command::Recover(args) => recover::run(&args),
         Command::Archive(args) => online(archive::run(args, at)),
         Command::Restore(args) => online(restore::run(args)),
-        Command::Copy(args) => online(copy::run(args)),
+        Command::CopyLogs(args) => online(copy::run(args)),
         Command::Certs(what) => certs::run(&what),
         Command::Dev(args) => dev::run(&args),
         Command::Bench(bench) => online(bench::run(bench, at)),

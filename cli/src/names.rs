@@ -69,7 +69,8 @@ mod tests {
         let cursor = Name { name: "mailer".into(), offset: Some(40), ..Name::default() };
         assert_eq!(
             for_people(&[writer, cursor]),
-            "name    kind    position  writer\norders  writer         7  -\nmailer  cursor        40  -\n"
+            "name    kind    position  writer\norders  writer         7  -\n\
+             mailer  cursor        40  -\n"
         );
     }
 }

@@ -82,6 +82,11 @@ pub(crate) async fn run(args: Args) -> Outcome {
     // The first error says more than one of cleaning up.
     let entries = restored.inspect_err(|_| drop(job.dir.abandon()))?;
     let (mut output, dir) = (Output::new(), args.dir.display());
+    if start > end.saturating_back(WRITER_MEMORY) {
+        eprintln!(
+            "loglog: names from before offset {start} may be missing: check `loglog names list`"
+        );
+    }
     let shown = if args.json {
         output.json(&json!({
             "directory": dir.to_string(), "cluster": cluster.to_string(), "node": 1,

@@ -249,8 +249,8 @@ impl Copier {
         }
     }
 
-    /// The CRC of the source's payload that ends at `last`, unless it is trimmed. The target compares
-    /// it with what it has got, since the source may have been put back from a copy (S28).
+    /// The CRC of the source's payload that ends at `last`, unless it is trimmed. The target
+    /// compares it with what it has got, since the source may have been put back from a copy (S28).
     async fn crc_before(&self, last: Option<u64>) -> Result<Option<u32>, Error> {
         let Some(end) = last.map(Offset::new) else { return Ok(None) };
         let reading = async {

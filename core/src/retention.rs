@@ -1,6 +1,6 @@
 //! Decides how much of the log stays (S43).
 //!
-//! Keeps:  whatever is not known, such as the time, keeps more of the log.
+//! Keeps:  if an input such as the time is unknown, less is trimmed, never more.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

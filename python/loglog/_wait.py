@@ -62,7 +62,7 @@ async def wait(call: _native.Call[_T], timeout: float | None = None) -> _T:
     try:
         while done is None:
             if is_late:
-                raise TimeoutError("nothing came in time")
+                raise TimeoutError("no entry arrived before the timeout")
             future = waiters.futures[key] = loop.create_future()
             await future
             done = call.poll(waiters.wakeups, key)

@@ -48,7 +48,8 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(crate) fn duration(seconds: f64) -> PyResult<Duration> {
     // Longer ones overflow the clock.
     let duration = Duration::try_from_secs_f64(seconds).ok().filter(|it| it.as_secs() < 1 << 36);
-    duration.ok_or_else(|| PyValueError::new_err(format!("{seconds} is no number of seconds")))
+    duration
+        .ok_or_else(|| PyValueError::new_err(format!("{seconds} is not from 0 to 2^36 seconds")))
 }
 
 impl Call {
@@ -99,7 +100,7 @@ impl Call {
             let left =
                 deadline.map_or(SIGNAL_INTERVAL, |it| it.saturating_duration_since(Instant::now()));
             if left.is_zero() {
-                return Err(PyTimeoutError::new_err("nothing came in time"));
+                return Err(PyTimeoutError::new_err("no entry arrived before the timeout"));
             }
             py.detach(|| thread::park_timeout(left.min(SIGNAL_INTERVAL)));
             let slot = Arc::clone(self.future.get()?);

@@ -1,7 +1,7 @@
 //! The native part of the Python package: the Rust client's futures, as objects that Python waits
 //! for. `python/loglog` wraps them twice, for threads and for asyncio.
 //!
-//! No Python code may run below these functions, not even an `__init__` or a generator: at exit the
+//! Of Python code, only signal handlers may run below these functions: at exit the
 //! interpreter ends a daemon thread in it, which aborts the process.
 
 mod call;

@@ -85,7 +85,13 @@ impl Log {
         let beginning = once(async move {
             Ok::<_, loglog::Error>(log.follow(match start {
                 Some(start) => Offset::new(start),
-                None => log.known_ends().await?.start,
+                None => loop {
+                    match log.known_ends().await {
+                        // Each attempt has taken its whole timeout.
+                        Err(error) if error.is_retryable() => {}
+                        ends => break ends?.start,
+                    }
+                },
             }))
         });
         Ok(Entries::new(beginning.try_flatten().err_into()))

@@ -94,7 +94,7 @@ pub(crate) struct Entry {
     payload: Py<PyBytes>,
 }
 
-/// Becomes an [`Entry`] once there is the GIL.
+/// Becomes an [`Entry`] once the GIL is held.
 pub(crate) struct Received(pub(crate) loglog::Entry);
 
 impl<'py> IntoPyObject<'py> for Received {

@@ -65,7 +65,7 @@ impl Access {
         {
             return Ok(Some(origin));
         }
-        forbidden(format!("pages of {origin} may not ask: start with --allow-origin"))
+        forbidden(format!("this origin is not allowed: start with --allow-origin {origin}"))
     }
 
     /// Checks that the caller is known, and has the word that it `needs`.

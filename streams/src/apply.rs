@@ -6,7 +6,7 @@ use redb::{Error, ReadableTable as _, Table, TableDefinition, WriteTransaction};
 
 use crate::command::{Action, Append, Command, Create, Progress};
 use crate::pages::{CHUNKS, ChunkKey, ChunkValue, DATA, PATHS, Pages, STREAMS};
-use crate::rules::{Outcome, Refusal, Stream};
+use crate::rules::{Outcome, Rejection, Stream};
 
 /// A request's id, and the offset of one of its pieces.
 type PieceKey = (u64, u64, u64);
@@ -52,7 +52,7 @@ struct Piece {
 #[derive(Debug, thiserror::Error)]
 enum NotDone {
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] Rejection),
     #[error(transparent)]
     Store(#[from] Error),
 }
@@ -112,7 +112,7 @@ impl<'a> Machine<'a> {
             Some(Ok(outcome)) => outcome,
             Some(Err(NotDone::Refused(refusal))) => Outcome::Refused(refusal),
             Some(Err(NotDone::Store(error))) => return Err(error),
-            None => Outcome::Refused(Refusal::PiecesLost),
+            None => Outcome::Refused(Rejection::PiecesLost),
         };
         for unused in body {
             self.pages.data.remove(unused.offset)?;
@@ -137,14 +137,14 @@ impl<'a> Machine<'a> {
                 Outcome::Created(self.create(offset, command, create, body)?)
             }
             (Action::Create(_), Some(stream)) if stream.is_deleted => {
-                Outcome::Refused(Refusal::HasForks)
+                Outcome::Refused(Rejection::HasForks)
             }
             (Action::Create(create), Some(stream)) if stream.matches(create) => {
                 Outcome::Exists(stream)
             }
-            (Action::Create(_), Some(_)) => Outcome::Refused(Refusal::OtherConfig),
-            (_, None) => Outcome::Refused(Refusal::Missing),
-            (_, Some(stream)) if stream.is_deleted => Outcome::Refused(Refusal::Deleted),
+            (Action::Create(_), Some(_)) => Outcome::Refused(Rejection::OtherConfig),
+            (_, None) => Outcome::Refused(Rejection::Missing),
+            (_, Some(stream)) if stream.is_deleted => Outcome::Refused(Rejection::Deleted),
             (Action::Append(append), Some(stream)) => self.append(stream, append, now_ms, body)?,
             (Action::Delete, Some(stream)) => {
                 self.delete(stream)?;
@@ -191,17 +191,18 @@ impl<'a> Machine<'a> {
             last_order: None,
         };
         if let Some(fork) = &mut stream.config.fork {
-            let mut source = self.find(&fork.source, command.now_ms)?.ok_or(Refusal::Missing)?;
+            let mut source = self.find(&fork.source, command.now_ms)?.ok_or(Rejection::Missing)?;
             if source.is_deleted {
-                return Err(Refusal::HasForks.into());
+                return Err(Rejection::HasForks.into());
             }
             if source.depth >= FORK_DEPTH_MAX {
-                return Err(Refusal::TooDeep.into());
+                return Err(Rejection::TooDeep.into());
             }
             source.check_type(&create.content_type)?;
-            let position = *fork.position.get_or_insert(source.tail);
+            let offset = *fork.position.get_or_insert((source.family, source.tail));
+            let position = source.position(offset).ok_or(Rejection::Position)?;
             stream.base =
-                self.pages.advance(&source, position, fork.further)?.ok_or(Refusal::Position)?;
+                self.pages.advance(&source, position, fork.further)?.ok_or(Rejection::Position)?;
             stream.tail = stream.base;
             stream.parent = Some(source.id);
             stream.family = source.family;

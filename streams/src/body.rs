@@ -171,7 +171,9 @@ mod tests {
                 Value::Array(messages) => messages,
                 message => vec![message],
             });
-            let parse = |lines: String| lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<Value>>();
+            let parse = |lines: String| -> Vec<Value> {
+                lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+            };
             prop_assert_eq!(cut(Format::Json, &body).ok().map(|it| parse(it.concat())), expected);
         }
     }

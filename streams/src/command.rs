@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 const MAGIC: &[u8] = b"LLs1";
 
 /// When a request began, in milliseconds since 1970, and a random number.
-pub(crate) type RequestId = (u64, u64);
+pub(crate) type RequestKey = (u64, u64);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Command {
-    pub(crate) request: RequestId,
+    pub(crate) request: RequestKey,
     /// The sender's clock. Streams expire by it, and so on all gateways at the same entry.
     pub(crate) now_ms: u64,
     pub(crate) path: String,
@@ -53,8 +53,8 @@ pub(crate) enum Lifetime {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fork {
     pub(crate) source: String,
-    /// `None` for the source's tail.
-    pub(crate) position: Option<u64>,
+    /// Both halves of an offset. `None` for the source's tail.
+    pub(crate) position: Option<(u64, u64)>,
     /// Bytes or JSON messages that it takes of the append at that position.
     pub(crate) further: u64,
 }

@@ -14,7 +14,7 @@ use loglog_proto::marks::millis;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::command::{Action, Command, RequestId};
+use crate::command::{Action, Command, RequestKey};
 use crate::error::GatewayError;
 use crate::options::Options;
 use crate::reply::Failure;
@@ -41,7 +41,7 @@ pub(crate) struct Gateway {
     applied: watch::Sender<Offset>,
     /// The same for its last checkpoint.
     saved: watch::Sender<Offset>,
-    waiting: Mutex<HashMap<RequestId, oneshot::Sender<Outcome>>>,
+    waiting: Mutex<HashMap<RequestKey, oneshot::Sender<Outcome>>>,
     readers: Vec<Notify>,
     hasher: RandomState,
 }
@@ -184,13 +184,13 @@ impl Gateway {
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, HashMap<RequestId, oneshot::Sender<Outcome>>> {
+    fn waiting(&self) -> MutexGuard<'_, HashMap<RequestKey, oneshot::Sender<Outcome>>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Appends a command to the log, and waits until the store has carried it out.
     pub(crate) async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
-        struct Registration<'a>(&'a Gateway, RequestId);
+        struct Registration<'a>(&'a Gateway, RequestKey);
         impl Drop for Registration<'_> {
             fn drop(&mut self) {
                 self.0.waiting().remove(&self.1);
@@ -200,7 +200,7 @@ impl Gateway {
         self.waiting().insert(command.request, waiter);
         let _registration = Registration(self, command.request);
         self.log.append(command.encode(data)).await?;
-        let late = "the log has the request, and this gateway lags: it may have happened";
+        let late = "this gateway lags, so the outcome is unknown: check before you retry";
         let outcome = timeout(APPLY_TIMEOUT, outcome).await.ok().and_then(Result::ok);
         outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
     }
@@ -209,7 +209,7 @@ impl Gateway {
     pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
         let end = self.log.end().await?;
         let mut applied = self.applied.subscribe();
-        // The log may end with entries of the cluster itself, which a follower does not see.
+        // The log may end with entries of the cluster itself, which `follow` does not return.
         let skipping = pin!(async {
             let mut delay = APPLY_DELAY;
             while delay < APPLY_TIMEOUT {
@@ -224,7 +224,7 @@ impl Gateway {
         tokio::select! {
             biased;
             _ = applied.wait_for(|applied| *applied >= end) => Ok(()),
-            () = skipping => Err(Failure::unavailable("this gateway lags behind the log: try again")),
+            () = skipping => Err(Failure::unavailable("this gateway lags: try again")),
         }
     }
 }

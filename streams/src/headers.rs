@@ -5,7 +5,7 @@ use hyper::HeaderMap;
 
 use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress};
 use crate::reply::Failure;
-use crate::rules::Refusal;
+use crate::rules::Rejection;
 
 /// Paths and header values are stored with each append.
 pub(crate) const TEXT_BYTES_MAX: usize = 1024;
@@ -29,12 +29,12 @@ fn number(headers: &HeaderMap, name: &str) -> Result<Option<u64>, Failure> {
 }
 
 /// The family of streams that an offset belongs to, and the position that it names.
-pub(crate) fn parse_offset(offset: &str) -> Result<(u64, u64), Refusal> {
+pub(crate) fn parse_offset(offset: &str) -> Result<(u64, u64), Rejection> {
     let halves = if offset == "-1" { Some(("0", "0")) } else { offset.split_once('_') };
     let number = |digits: &str| digits.parse().ok().filter(|_| !digits.starts_with('+'));
     halves
         .and_then(|(family, position)| number(family).zip(number(position)))
-        .ok_or(Refusal::Position)
+        .ok_or(Rejection::Position)
 }
 
 fn closes(headers: &HeaderMap) -> Result<bool, Failure> {
@@ -53,17 +53,16 @@ pub(crate) fn create(headers: &HeaderMap) -> Result<Create, Failure> {
         }
         (None, Some(text)) => {
             let wrong =
-                |_| Failure::bad(format!("'{text}' is no time: write 2026-12-01T09:00:00Z"));
+                |_| Failure::bad(format!("'{text}' is not RFC 3339: write 2026-12-01T09:00:00Z"));
             let time = DateTime::parse_from_rfc3339(text).map_err(wrong)?;
             Some(Lifetime::Until(time.timestamp_millis().try_into().unwrap_or_default()))
         }
         (seconds, None) => seconds.map(Lifetime::Idle),
     };
-    let position =
-        text(headers, "stream-fork-offset")?.map(parse_offset).transpose()?.map(|it| it.1);
+    let position = text(headers, "stream-fork-offset")?.map(parse_offset).transpose()?;
     let further = number(headers, "stream-fork-sub-offset")?;
     let source = text(headers, "stream-forked-from")?.map(str::to_owned);
-    if source.is_none() && position.or(further).is_some() {
+    if source.is_none() && (position.is_some() || further.is_some()) {
         return Err(Failure::bad("the offset of a fork needs Stream-Forked-From"));
     }
     let fork = source.map(|source| Fork { source, position, further: further.unwrap_or_default() });

@@ -17,7 +17,7 @@ use crate::gateway::{Gateway, command, now_ms};
 use crate::headers;
 use crate::pages::PAGE_BYTES;
 use crate::reply::{Failure, Reply};
-use crate::rules::{Refusal, Stream};
+use crate::rules::{Rejection, Stream};
 use crate::store::Store;
 
 /// How long a live read stays silent: less than proxies allow.
@@ -25,8 +25,8 @@ const LIVE_WAIT: Duration = Duration::from_secs(15);
 /// About the most that one response has, since clients hold it in memory.
 const RESPONSE_BYTES: u64 = 16 << 20;
 /// The protocol's cursors count intervals of 20 s since 2024-10-09. Caches use them as keys.
-const CURSOR_EPOCH_MS: u64 = 1_728_432_000_000;
-const CURSOR_INTERVAL_MS: u64 = 20_000;
+const CACHE_CURSOR_EPOCH_MS: u64 = 1_728_432_000_000;
+const CACHE_CURSOR_INTERVAL_MS: u64 = 20_000;
 
 pub(crate) async fn head(gateway: &Gateway, path: &str) -> Result<Reply, Failure> {
     gateway.catch_up().await?;
@@ -75,12 +75,10 @@ pub(crate) async fn get(
     };
     gateway.catch_up().await?;
     let stream = find(gateway, head.uri.path()).await?;
-    let (family, at) = position.unwrap_or((stream.family, stream.tail));
-    if at > 0 && family != stream.family {
-        return Err(Refusal::Recreated.into());
-    }
+    let at =
+        position.map_or(Some(stream.tail), |it| stream.position(it)).ok_or(Rejection::Recreated)?;
     if !gateway.store.view()?.is_boundary(&stream, at)? {
-        return Err(Refusal::Position.into());
+        return Err(Rejection::Position.into());
     }
     let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, permit };
     reader.touch().await;
@@ -110,14 +108,14 @@ async fn find(gateway: &Gateway, path: &str) -> Result<Stream, Failure> {
     Ok(alive(found)?)
 }
 
-fn alive(found: Option<Stream>) -> Result<Stream, Refusal> {
-    let stream = found.ok_or(Refusal::Missing)?;
-    if stream.is_deleted { Err(Refusal::Deleted) } else { Ok(stream) }
+fn alive(found: Option<Stream>) -> Result<Stream, Rejection> {
+    let stream = found.ok_or(Rejection::Missing)?;
+    if stream.is_deleted { Err(Rejection::Deleted) } else { Ok(stream) }
 }
 
 /// A cursor above the client's, so that no cache answers its next request with this response.
 fn next_cursor(sent: Option<u64>) -> u64 {
-    let now = now_ms().saturating_sub(CURSOR_EPOCH_MS) / CURSOR_INTERVAL_MS;
+    let now = now_ms().saturating_sub(CACHE_CURSOR_EPOCH_MS) / CACHE_CURSOR_INTERVAL_MS;
     sent.filter(|sent| *sent >= now)
         .map_or(now, |sent| sent.saturating_add(rand::random_range(1..=180)))
 }
@@ -139,7 +137,7 @@ impl Reader {
         }
     }
 
-    /// Waits until there is data, the stream is closed, or it is time for a sign of life.
+    /// Waits until there is data, the stream is closed, or it is time for a keep-alive.
     async fn wait(&mut self) -> Result<(), Failure> {
         let until = Instant::now()
             + match self.stream.config.lifetime {
@@ -176,7 +174,7 @@ impl Reader {
         let is_new = self.stream.tail - from < PAGE_BYTES / 16;
         let page =
             if is_new { read(&self.gateway.store) } else { self.gateway.with_store(read).await };
-        Ok(page?.ok_or(Refusal::Missing)?)
+        Ok(page?.ok_or(Rejection::Missing)?)
     }
 
     /// The next page before `end`. JSON messages get the commas and brackets of an array.

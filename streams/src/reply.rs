@@ -12,7 +12,7 @@ use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode};
 use loglog_client::AppendError;
 
-use crate::rules::Refusal;
+use crate::rules::Rejection;
 
 #[must_use]
 pub(crate) struct Reply(pub(crate) Response<UnsyncBoxBody<Bytes, io::Error>>);
@@ -69,7 +69,7 @@ impl Reply {
 pub(crate) struct Failure {
     status: StatusCode,
     message: String,
-    refusal: Option<Refusal>,
+    refusal: Option<Rejection>,
 }
 
 impl Failure {
@@ -88,9 +88,9 @@ impl Failure {
     pub(crate) fn reply(self) -> Reply {
         let reply = Reply::new(self.status).text(self.message);
         match (self.refusal, self.status) {
-            (Some(Refusal::Closed { tail }), _) => reply.ending_at(tail, true),
-            (Some(Refusal::Fenced { epoch }), _) => reply.with("producer-epoch", epoch),
-            (Some(Refusal::Gap { expected, received }), _) => reply
+            (Some(Rejection::Closed { tail }), _) => reply.ending_at(tail, true),
+            (Some(Rejection::Fenced { epoch }), _) => reply.with("producer-epoch", epoch),
+            (Some(Rejection::Gap { expected, received }), _) => reply
                 .with("producer-expected-seq", expected)
                 .with("producer-received-seq", received),
             (_, StatusCode::UNAUTHORIZED) => reply.with("www-authenticate", "Bearer"),
@@ -100,20 +100,22 @@ impl Failure {
     }
 }
 
-impl From<Refusal> for Failure {
-    fn from(refusal: Refusal) -> Self {
+impl From<Rejection> for Failure {
+    fn from(refusal: Rejection) -> Self {
         let status = match refusal {
-            Refusal::Missing => StatusCode::NOT_FOUND,
-            Refusal::Deleted | Refusal::Recreated => StatusCode::GONE,
-            Refusal::Fenced { .. } => StatusCode::FORBIDDEN,
-            Refusal::EpochStart | Refusal::Position | Refusal::TooDeep => StatusCode::BAD_REQUEST,
-            Refusal::PiecesLost => StatusCode::REQUEST_TIMEOUT,
-            Refusal::HasForks
-            | Refusal::OtherConfig
-            | Refusal::OtherType(_)
-            | Refusal::Closed { .. }
-            | Refusal::OutOfOrder(_)
-            | Refusal::Gap { .. } => StatusCode::CONFLICT,
+            Rejection::Missing => StatusCode::NOT_FOUND,
+            Rejection::Deleted | Rejection::Recreated => StatusCode::GONE,
+            Rejection::Fenced { .. } => StatusCode::FORBIDDEN,
+            Rejection::EpochStart | Rejection::Position | Rejection::TooDeep => {
+                StatusCode::BAD_REQUEST
+            }
+            Rejection::PiecesLost => StatusCode::REQUEST_TIMEOUT,
+            Rejection::HasForks
+            | Rejection::OtherConfig
+            | Rejection::OtherType(_)
+            | Rejection::Closed { .. }
+            | Rejection::OutOfOrder(_)
+            | Rejection::Gap { .. } => StatusCode::CONFLICT,
         };
         Self { status, message: refusal.to_string(), refusal: Some(refusal) }
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::{Append, Create, Format, Lifetime, Progress, media_type};
 
-/// A read renews a time to live by this part more, so that not every read needs an entry.
+/// A read adds this fraction of the time to live, so that not every read needs an entry.
 const TOUCHES_PER_LIFETIME: u64 = 16;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -39,11 +39,11 @@ pub(crate) enum Outcome {
     Appended(Stream, Option<Progress>),
     /// It was done before.
     Repeated(Stream, Option<Progress>),
-    Refused(Refusal),
+    Refused(Rejection),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum Rejection {
     #[error("there is no such stream: create it with PUT")]
     Missing,
     #[error("the stream is deleted")]
@@ -80,6 +80,11 @@ impl Stream {
         format!("{:016}_{position:016}", if position == 0 { 0 } else { self.family })
     }
 
+    /// The position that the halves of an offset name, unless it is of another family.
+    pub(crate) fn position(&self, (family, position): (u64, u64)) -> Option<u64> {
+        (position == 0 || family == self.family).then_some(position)
+    }
+
     pub(crate) fn format(&self) -> Format {
         Format::of(&self.config.content_type)
     }
@@ -105,11 +110,11 @@ impl Stream {
         self.renew(now_ms.saturating_add(left / TOUCHES_PER_LIFETIME));
     }
 
-    pub(crate) fn check_type(&self, content_type: &str) -> Result<(), Refusal> {
+    pub(crate) fn check_type(&self, content_type: &str) -> Result<(), Rejection> {
         let own = &self.config.content_type;
         (media_type(own) == media_type(content_type))
             .then_some(())
-            .ok_or_else(|| Refusal::OtherType(own.clone()))
+            .ok_or_else(|| Rejection::OtherType(own.clone()))
     }
 
     /// Whether `asked` may be a repeat of the request that made it.
@@ -130,7 +135,7 @@ impl Stream {
         append: &Append,
         has_data: bool,
         known: Option<Progress>,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, Rejection> {
         let is_new = match &append.producer {
             Some(producer) => follows(known, producer.progress),
             None => Ok(has_data || !self.config.is_closed),
@@ -139,31 +144,31 @@ impl Stream {
             return is_new;
         }
         if self.config.is_closed {
-            return Err(Refusal::Closed { tail: self.offset(self.tail) });
+            return Err(Rejection::Closed { tail: self.offset(self.tail) });
         }
         if has_data {
             self.check_type(&append.content_type)?;
         }
         is_new?;
         match append.order.as_ref().zip(self.last_order.as_ref()) {
-            Some((order, last)) if order <= last => Err(Refusal::OutOfOrder(last.clone())),
+            Some((order, last)) if order <= last => Err(Rejection::OutOfOrder(last.clone())),
             _ => Ok(true),
         }
     }
 }
 
 /// Whether `sent` is a producer's next append, and not a repeat.
-fn follows(known: Option<Progress>, sent: Progress) -> Result<bool, Refusal> {
+fn follows(known: Option<Progress>, sent: Progress) -> Result<bool, Rejection> {
     let expected = match known {
         Some(Progress { epoch, .. }) if sent.epoch < epoch => {
-            return Err(Refusal::Fenced { epoch });
+            return Err(Rejection::Fenced { epoch });
         }
         Some(known) if sent.epoch == known.epoch => known.sequence + 1,
-        Some(_) if sent.sequence > 0 => return Err(Refusal::EpochStart),
+        Some(_) if sent.sequence > 0 => return Err(Rejection::EpochStart),
         _ => 0,
     };
     if sent.sequence > expected {
-        return Err(Refusal::Gap { expected, received: sent.sequence });
+        return Err(Rejection::Gap { expected, received: sent.sequence });
     }
     Ok(sent.sequence == expected)
 }

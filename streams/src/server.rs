@@ -47,6 +47,8 @@ const IDLE_MAX: Duration = Duration::from_secs(75);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long requests may finish at a stop, a client may take to close, and a health check waits.
 const GRACE: Duration = Duration::from_secs(2);
+/// Wait after a failed accept: the process may be out of file descriptors.
+const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
 /// The buffer of a connection in each direction, and so the limit for a request's head.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
@@ -132,7 +134,7 @@ impl Server {
         let mut turns: HashMap<IpAddr, Weak<Semaphore>> = HashMap::new();
         loop {
             let Ok(socket) = self.acceptor.next().await else {
-                sleep(GRACE / 20).await;
+                sleep(ACCEPT_RETRY_WAIT).await;
                 continue;
             };
             while connections.try_join_next().is_some() {}
@@ -140,7 +142,7 @@ impl Server {
                 turns.retain(|_, turn| turn.strong_count() > 0);
             }
             let known = turns.entry(socket.source()).or_default();
-            if connections.len() >= max || known.strong_count() > max / 2 {
+            if connections.len() >= max || known.strong_count() >= max / 2 {
                 continue;
             }
             let turn = known.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(1)));

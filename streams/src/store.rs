@@ -14,7 +14,7 @@ use redb::{
 };
 
 use crate::apply::{DEADLINES, Machine};
-use crate::command::{Command, RequestId};
+use crate::command::{Command, RequestKey};
 use crate::pages::{CHUNKS, ChunkKey, ChunkValue, DATA, PATHS, Pages, STREAMS};
 use crate::rules::Outcome;
 
@@ -43,7 +43,7 @@ pub(crate) struct LastEntry {
 
 /// What one transaction has done.
 pub(crate) struct Applied {
-    pub(crate) outcomes: Vec<(RequestId, Outcome)>,
+    pub(crate) outcomes: Vec<(RequestKey, Outcome)>,
     pub(crate) changed: Vec<u64>,
     pub(crate) has_garbage: bool,
 }
@@ -142,43 +142,56 @@ mod tests {
         store.apply(&[entry]).unwrap().outcomes.remove(0).1
     }
 
+    fn compare_with_model(steps: Vec<(u8, usize, usize, u8)>) {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let mut model: [Option<Vec<u8>>; 5] = Default::default();
+        for (step, (kind, path, source, position)) in (0u8..).zip(steps) {
+            let found = store.view().unwrap().at_path(&source.to_string()).unwrap();
+            let offset = found.map(|it| (it.family, position.into()));
+            let fork = Fork { source: source.to_string(), position: offset, further: 0 };
+            let fork = (kind > 0).then_some(fork);
+            let action = match kind {
+                0..4 => Action::Create(Create {
+                    content_type: String::new(),
+                    lifetime: None,
+                    is_closed: false,
+                    fork,
+                }),
+                4..7 => Action::Append(Append::default()),
+                _ => Action::Delete,
+            };
+            let data = [step, 200, 201];
+            run(&store, path, 0, Action::Piece, &data[..2]);
+            model[path] = match run(&store, path, 1, action, &data[2..]) {
+                Outcome::Created(_) if kind == 0 => Some(data.to_vec()),
+                Outcome::Created(_) => {
+                    Some([&model[source].as_ref().unwrap()[..position.into()], &data].concat())
+                }
+                Outcome::Appended(..) => Some([&model[path].as_ref().unwrap()[..], &data].concat()),
+                Outcome::Done => None,
+                _ => model[path].take(),
+            };
+            let view = store.view().unwrap();
+            for (path, expected) in model.iter().enumerate() {
+                let stream = view.at_path(&path.to_string()).unwrap().filter(|it| !it.is_deleted);
+                let read = stream.map(|it| view.page(&it, it.tail / 3..it.tail).unwrap());
+                assert_eq!(read.as_deref(), expected.as_ref().map(|it| &it[it.len() / 3..]));
+            }
+        }
+        (0..5).for_each(|path| drop(run(&store, path, 0, Action::Delete, &[])));
+        let view = store.view().unwrap();
+        let rows = [view.paths.len(), view.streams.len(), view.chunks.len(), view.data.len()];
+        assert_eq!(rows.map(Result::unwrap), [0; 4]);
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(30))]
         #[test]
         fn forks_read_like_copies_and_nothing_stays_of_deleted_streams(
             steps in proptest::collection::vec((0..8u8, 0..5usize, 0..5usize, 0..12u8), 1..80),
         ) {
-            let dir = tempfile::tempdir().unwrap();
-            let store = Store::open(dir.path()).unwrap();
-            let mut model: [Option<Vec<u8>>; 5] = Default::default();
-            for (step, (kind, path, source, position)) in (0u8..).zip(steps) {
-                let fork = Fork { source: source.to_string(), position: Some(position.into()), further: 0 };
-                let fork = (kind > 0).then_some(fork);
-                let action = match kind {
-                    0..4 => Action::Create(Create { content_type: String::new(), lifetime: None, is_closed: false, fork }),
-                    4..7 => Action::Append(Append::default()),
-                    _ => Action::Delete,
-                };
-                let data = [step, 200, 201];
-                run(&store, path, 0, Action::Piece, &data[..2]);
-                model[path] = match run(&store, path, 1, action, &data[2..]) {
-                    Outcome::Created(_) if kind == 0 => Some(data.to_vec()),
-                    Outcome::Created(_) => Some([&model[source].as_ref().unwrap()[..position.into()], &data].concat()),
-                    Outcome::Appended(..) => Some([&model[path].as_ref().unwrap()[..], &data].concat()),
-                    Outcome::Done => None,
-                    _ => model[path].take(),
-                };
-                let view = store.view().unwrap();
-                for (path, expected) in model.iter().enumerate() {
-                    let stream = view.at_path(&path.to_string()).unwrap().filter(|it| !it.is_deleted);
-                    let read = stream.map(|it| view.page(&it, it.tail / 3..it.tail).unwrap());
-                    prop_assert_eq!(read.as_deref(), expected.as_ref().map(|it| &it[it.len() / 3..]));
-                }
-            }
-            (0..5).for_each(|path| drop(run(&store, path, 0, Action::Delete, &[])));
-            let view = store.view().unwrap();
-            let rows = [view.paths.len(), view.streams.len(), view.chunks.len(), view.data.len()];
-            prop_assert_eq!(rows.map(Result::unwrap), [0; 4]);
+            compare_with_model(steps);
         }
     }
 }

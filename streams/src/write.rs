@@ -14,7 +14,7 @@ use crate::command::{Action, Command, Format, Progress};
 use crate::gateway::{Gateway, command, now_ms};
 use crate::headers;
 use crate::reply::{Failure, Reply};
-use crate::rules::{Outcome, Refusal, Stream};
+use crate::rules::{Outcome, Rejection, Stream};
 
 /// All pieces of a body join their stream in one transaction, for which others wait.
 const BODY_BYTES_MAX: u64 = 256 << 20;
@@ -37,7 +37,7 @@ pub(crate) async fn create(
                     .store
                     .view()?
                     .at_path(&fork.source)?
-                    .ok_or(Refusal::Missing)?
+                    .ok_or(Rejection::Missing)?
                     .config
                     .content_type
             }

@@ -49,7 +49,8 @@ impl Quantity {
                  TB), such as \"64 MiB\""
             }
             Self::Duration => {
-                "expected a duration with its unit (us, ms, s, min, h, d, years), such as \"250 ms\""
+                "expected a duration with its unit (us, ms, s, min, h, d, years), such as \
+                 \"250 ms\""
             }
         }
     }

@@ -134,8 +134,13 @@ impl<T> ModelNode<T> {
         {
             return Err(Refusal::sequence_taken(last));
         }
+        // The cluster's own entries break no condition.
+        let clients_last = self.entries.iter().rfind(|entry| entry.writer != WriterId::NONE);
+        let unchanged = clients_last.map_or(self.start, |entry| entry.at.end)..=self.end;
         match append.expect_end {
-            Some(expected) if expected != self.end => Err(Refusal::conflict(expected, self.end)),
+            Some(expected) if !unchanged.contains(&expected) => {
+                Err(Refusal::conflict(expected, self.end))
+            }
             _ => Ok(None),
         }
     }

@@ -36,7 +36,7 @@ pub enum Order {
     Lead(NodeId),
     /// Which names the log remembers.
     Names,
-    /// The same for retention, which no flood of clients' questions may keep waiting.
+    /// As `Names`, for retention. It has no rate limit, so clients cannot starve it.
     Cursors,
     /// Change one of them.
     Name(NameChange),

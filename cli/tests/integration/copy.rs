@@ -149,7 +149,7 @@ fn s45_a_source_that_was_put_back_is_noticed_though_its_offsets_fit() {
     let (source, edge) = dir.node("edge", &[]);
     for _shorter_then_longer in 0..3 {
         let said = run!(6, "copy {} {} --once", source.address(), target.address());
-        assert!(said.contains("If the source was restored"), "{said}");
+        assert!(said.contains("If the source was put back"), "{said}");
         append(&edge, "22222222");
     }
     assert_eq!(numbers(&core), [11_111_111; 5]);
