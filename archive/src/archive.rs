@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use loglog_proto::{Length, Offset, since};
+use loglog_proto::{Length, Offset, since, walk};
 use tokio::runtime::Handle;
 
 use crate::contents::{Contents, Object};
@@ -42,9 +42,13 @@ impl Archive {
                 break;
             }
         }
+        let url = url.to_owned();
+        if contents.last().is_none() {
+            return Err(ArchiveError::Empty { url });
+        }
         // Read last, so that its level covers all that is listed.
-        let description = store.description().await?.filter(|_| contents.last().is_some());
-        let description = description.ok_or_else(|| ArchiveError::Empty { url: url.to_owned() })?;
+        let why = "it has segments and no archive.json: see docs/format.md".to_owned();
+        let description = store.description().await?.ok_or(ArchiveError::Unusable { url, why })?;
         Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)) })
     }
 
@@ -77,15 +81,16 @@ impl Archive {
     /// As [`Client::offset_at`](loglog_client::Client::offset_at).
     ///
     /// # Errors
-    /// [`ArchiveError`] if the store cannot be read.
+    /// [`ArchiveError`] if the store cannot be read, or the search meets damage: an early answer
+    /// would end a restore too soon.
     pub async fn offset_at(&self, time: SystemTime) -> Result<Offset, ArchiveError> {
         let time = time.duration_since(UNIX_EPOCH).unwrap_or_default();
         let (archive, runtime) = (self.clone(), Handle::current());
         let searching = tokio::task::spawn_blocking(move || {
             let bases: Vec<Offset> = archive.segments().iter().map(|it| it.start).collect();
             let failure = OnceCell::new();
-            let read = |at, max| match runtime.block_on(archive.read(at, Length::of(max))) {
-                Ok((_, bytes)) => Some(bytes),
+            let read = |at, max| match runtime.block_on(archive.read_entries(at, Length::of(max))) {
+                Ok(bytes) => Some(bytes),
                 Err(ArchiveError::Hole { .. }) => None,
                 Err(error) => failure.set(error).ok().and(None),
             };
@@ -122,6 +127,17 @@ impl Archive {
             Ok((object, self.store.read(&object, at).await?))
         };
         self.with_object(offset, read).await
+    }
+
+    /// As [`Archive::read`] from where an entry begins, and checks the whole entries.
+    async fn read_entries(&self, offset: Offset, limit: Length) -> Result<Bytes, ArchiveError> {
+        let (object, bytes) = self.read(offset, limit).await?;
+        let mut entries = walk::Entries::new(offset, &bytes);
+        while entries.next_entry().map_err(|it| self.store.damaged(&object, it))?.is_some() {}
+        if offset + limit >= object.to && !entries.rest().is_empty() {
+            return Err(self.store.damaged(&object, "it ends inside an entry"));
+        }
+        Ok(bytes)
     }
 
     /// Runs `read` on the object that holds the byte at `offset`.

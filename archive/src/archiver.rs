@@ -129,7 +129,7 @@ impl Archiver {
             self.check_history(&last, &segment).await?;
         }
         let base = segment.base_offset;
-        self.hold(base, tell).await?;
+        self.hold(base, tell).await;
         tell(ArchiverEvent::Left(base.max(archived.unwrap_or(base))..goal));
         let object = match segment.is_sealed {
             true => Some(Object { base, from: base, to: segment.end, is_sealed: true }),
@@ -180,7 +180,9 @@ impl Archiver {
                 Err(ArchiveError::OtherCluster { url, expected: self.cluster, found })
             }
             None if self.contents.last().is_some() => {
-                let why = "it has segments and no archive.json: choose an empty place".to_owned();
+                let why = "it has segments and no archive.json: choose an empty place, or write \
+                    that file again (docs/format.md)"
+                    .to_owned();
                 Err(ArchiveError::Unusable { url, why })
             }
             description => {
@@ -198,7 +200,9 @@ impl Archiver {
             let _ = self.store.describe(&new, PutMode::Create).await;
             self.read_description().await?;
         }
-        if self.level < Some(level) {
+        // A bucket's rule for old objects deletes this one first.
+        let is_lost = segment.is_sealed && self.store.description().await?.is_none();
+        if self.level < Some(level) || is_lost {
             self.store.describe(&new, PutMode::Overwrite).await?;
             self.level = Some(level);
         }
@@ -224,18 +228,16 @@ impl Archiver {
         continues.then_some(()).ok_or(ArchiveError::OtherHistory { end: last.to })
     }
 
-    /// Asks retention to keep the log from `base` on.
-    async fn hold(&mut self, base: Offset, tell: &impl Fn(ArchiverEvent)) -> Result<(), Error> {
+    /// Asks retention to keep the log from `base` on. An archive without that is better than none.
+    async fn hold(&mut self, base: Offset, tell: &impl Fn(ArchiverEvent)) {
         if self.held != Some(base) {
             let late = Error::TimedOut { after: LEADER_WAIT, last: None };
             let setting = timeout(LEADER_WAIT, self.log.set_cursor(&self.cursor, base));
             match setting.await.unwrap_or(Err(late)) {
                 Ok(()) => self.held = Some(base),
-                Err(error) if error.is_retryable() => tell(ArchiverEvent::NoCursor(error)),
-                Err(error) => return Err(error),
+                Err(error) => tell(ArchiverEvent::NoCursor(error)),
             }
         }
-        Ok(())
     }
 
     /// The checked bytes of an object.

@@ -24,7 +24,7 @@ use object_store::{
     ClientConfigKey, GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as _, PutMode,
     RetryConfig,
 };
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio::time::timeout;
 
 use crate::contents::Object;
@@ -42,11 +42,20 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Description {
     /// The id of the log.
+    #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
     pub cluster: ClusterId,
     /// The cluster's highest level so far (docs/compatibility.md).
     pub level: u32,
     /// The cluster's segment limit, in bytes.
     pub segment_bytes_max: u64,
+}
+
+fn to_hex<S: Serializer>(cluster: &ClusterId, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_str(cluster)
+}
+
+fn from_hex<'de, D: Deserializer<'de>>(from: D) -> Result<ClusterId, D::Error> {
+    String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
 }
 
 /// Whether an address names an archive and not a node: a URL, or a path with a slash.
@@ -223,7 +232,7 @@ impl Store {
         description: &Description,
         mode: PutMode,
     ) -> Result<(), ArchiveError> {
-        let text = serde_json::to_string(description).expect("it has only numbers") + "\n";
+        let text = serde_json::to_string(description).expect("it has no map") + "\n";
         let path = DESCRIPTION.into();
         let putting = self.objects.put_opts(&path, text.into(), mode.into());
         self.request("write", DESCRIPTION, putting).await.map(drop)
@@ -245,7 +254,7 @@ impl Store {
 }
 
 fn folder_of(url: &str) -> Option<&str> {
-    url.strip_prefix("file://").or((!url.contains("://")).then_some(url))
+    url.strip_prefix("file://").or((!url.contains(":/")).then_some(url))
 }
 
 /// Credentials and endpoints come from the environment, as for the providers' own tools.

@@ -66,7 +66,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         return check(url, None, *json).await;
     }
     let url = args.url.unwrap_or_default();
-    let bar = progress(Some(0), false);
+    let bar = progress(Some(1), false);
     let (outages, others) = (Notices::new(&bar), Notices::new(&bar));
     let limit = args.every.map_or(ONCE_RETRY_MAX, |_| Duration::MAX);
     let open =
@@ -86,9 +86,8 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
                 "offsets {start} to {end} were trimmed before they were archived"
             ));
         }
-        ArchiverEvent::NoCursor(error) => {
-            others.trouble(format_args!("the cursor is not saved: {error}"))
-        }
+        ArchiverEvent::NoCursor(error) => others
+            .trouble(format_args!("retention may not wait, since --cursor is not saved: {error}")),
         ArchiverEvent::NotDeleted(error) => others.trouble(error),
     };
     let end = loop {

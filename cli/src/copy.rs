@@ -139,14 +139,14 @@ async fn options(source: &Client, args: &Args) -> Outcome<CopyOptions> {
     let mut options = CopyOptions { to, until, ..CopyOptions::default() };
     match args.from {
         From::Start => {}
-        From::At(_) => options.from = args.from.find(source, ends).await?,
+        From::At(_) => options.from = Some(args.from.find(source, ends).await?),
         relative => options.first = Some(relative.find(source, ends).await?),
     }
     if let Some(since) = since {
         // The start of the log would hide that entries of that time were trimmed.
         let found = From::Time(since).find(source, ends).await?;
         if found > ends.start {
-            options.from = options.from.max(found);
+            options.from = options.from.max(Some(found));
         }
     }
     Ok(options)
@@ -162,12 +162,15 @@ fn stop_copy(error: CopyError) -> Stop {
             ),
         ),
         CopyError::Source(error @ (Error::OtherHistory { .. } | Error::BeyondEnd { .. })) => {
-            let advice = "If the source was put back, continue with another --name, and with \
-                --from where its backup ended";
+            let advice = "An archive may only lag: try again later. If the source was put back \
+                from a backup, continue with another --name, and with --from where that ended";
             Stop::new(Exit::NotFound, format!("the source: {error}. {advice}"))
         }
         CopyError::Source(error) => stop(&error).after("the source: "),
         CopyError::Target(error) => stop(&error).after("the target: "),
+        CopyError::PositionLost { .. } => Stop::failed(format!(
+            "{error}. Continue with --from OFFSET (docs/years.md, \"Restore\")"
+        )),
         CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),
     }
 }

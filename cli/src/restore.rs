@@ -80,7 +80,13 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let restored = job.restore(segments, incarnation).await;
     job.bar.finish_and_clear();
     // The first error says more than one of cleaning up.
-    let entries = restored.inspect_err(|_| drop(job.dir.abandon()))?;
+    let entries = restored.inspect_err(|_| drop(job.dir.abandon())).map_err(|stop| match stop {
+        Stop::Failure(Exit::Damaged, why) => {
+            let advice = "Move that object away to restore what lies before or after it";
+            Stop::new(Exit::Damaged, format!("{why}. {advice}"))
+        }
+        stop => stop,
+    })?;
     let (mut output, dir) = (Output::new(), args.dir.display());
     if start > end.saturating_back(WRITER_MEMORY) {
         eprintln!(

@@ -139,7 +139,7 @@ async fn a_failure_is_kept_for_a_flush_that_is_waited_for() {
     let node = node().await;
     let client = client(&node).await;
     let pipeline = client.pipeline(PipelineOptions::default());
-    let wrong = AppendOptions::default().expect_end(Offset::new(7));
+    let wrong = AppendOptions::default().expect_end(Offset::new(7000));
     let refused = pipeline.append_with("a", wrong).await.unwrap();
     assert!(pipeline.flush().now_or_never().is_none(), "given up");
     refused.await.unwrap_err();

@@ -38,7 +38,7 @@ pub struct CopyOptions {
     /// Where to begin if the target has nothing of this source yet, in place of its start.
     pub first: Option<Offset>,
     /// Entries before this offset are left out, wherever the last copier has ended.
-    pub from: Offset,
+    pub from: Option<Offset>,
     /// The copy ends at this offset.
     pub to: Option<Offset>,
     /// The copy ends before the first entry that was certainly appended at this time or later.
@@ -65,6 +65,15 @@ pub enum CopyError {
     /// The target did not take the entries.
     #[error("the target: {0}")]
     Target(Error),
+    /// Entries would be doubled, unless [`CopyOptions::from`] says where to continue.
+    #[error(
+        "the source was copied to this target up to about {cursor}, but the target has no \
+         position of it: a log was restored, or a name released"
+    )]
+    PositionLost {
+        /// The cursor in the source.
+        cursor: Offset,
+    },
     /// The copy would never end.
     #[error("source and target are the same log: name another one")]
     SameLog,
@@ -200,7 +209,11 @@ impl Copier {
         let connection = connection.map_err(CopyError::Target)?;
         let mut previous = writer.last();
         let mut previous_crc = self.crc_before(previous).await.map_err(CopyError::Source)?;
-        let (mut copied, entries) = self.entries(previous).await.map_err(CopyError::Source)?;
+        let mut copied = self.options.from.unwrap_or_default().max(match previous {
+            Some(last) => Offset::new(last),
+            None => self.beginning().await?,
+        });
+        let entries = self.entries(copied).await.map_err(CopyError::Source)?;
         let mut entries = entries.ready_chunks(RUN_MAX);
         let (to, mut answers) = mpsc::unbounded_channel();
         let sink = ReplySink { link: LinkId(0), to };
@@ -215,38 +228,60 @@ impl Copier {
             }
             let has_space = in_flight.len() + RUN_MAX <= WRITER_SEQUENCES_MAX
                 && in_flight.back().is_none_or(|sent| *sent - copied < IN_FLIGHT_MAX);
-            tokio::select! {
-                            biased;
-                            Some(answers) = answers.recv() => {
-                                for (attempt, answer) in answers.replies {
-                                    answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
-                                    copied = copied.max(Offset::new(attempt.sequence.get()));
-                                }
-                                in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
-                            }
-                            () = connection.closed() => return Err(CopyError::Target(connection.lost())),
-                            run = entries.next(), if has_space && ended.is_none() => {
-                                ended = run.is_none().then_some(Ok(()));
-                                let mut appends = Vec::new();
-                                for entry in run.unwrap_or_default() {
-                                    match entry {
-                                        Ok(Entry { end, payload, .. }) => {
-                                            let before = previous.replace(end.get());
-                                            let mut append = writer.request(before, end.get(), payload);
-            append.previous_crc = previous_crc.take();
-                                            let attempt = Attempt { generation: 0, sequence: append.sequence };
-                                            appends.push((attempt, append));
-                                            in_flight.push_back(end);
-                                        }
-                                        Err(error) => ended = Some(Err(CopyError::Source(error))),
-                                    }
-                                }
-                                if !appends.is_empty() {
-                                    connection.append(appends, sink.clone());
-                                }
-                            }
-                        }
+            let run = tokio::select! {
+                biased;
+                Some(answers) = answers.recv() => {
+                    for (attempt, answer) in answers.replies {
+                        answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
+                        copied = copied.max(Offset::new(attempt.sequence.get()));
+                    }
+                    in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
+                    continue;
+                }
+                () = connection.closed() => return Err(CopyError::Target(connection.lost())),
+                run = entries.next(), if has_space && ended.is_none() => run,
+            };
+            ended = run.is_none().then_some(Ok(()));
+            let mut appends = Vec::new();
+            for entry in run.unwrap_or_default() {
+                match entry {
+                    Ok(Entry { end, payload, .. }) => {
+                        let before = previous.replace(end.get());
+                        let mut append = writer.request(before, end.get(), payload);
+                        append.previous_crc = previous_crc.take();
+                        appends
+                            .push((Attempt { generation: 0, sequence: append.sequence }, append));
+                        in_flight.push_back(end);
+                    }
+                    Err(error) => ended = Some(Err(CopyError::Source(error))),
+                }
+            }
+            if !appends.is_empty() {
+                connection.append(appends, sink.clone());
+            }
         }
+    }
+
+    /// Where to begin if the target has nothing of this source. A cursor in the source shows that
+    /// an earlier copier has begun.
+    async fn beginning(&self) -> Result<Offset, CopyError> {
+        let names = match self.source.names().await {
+            // An archive has none.
+            Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => Vec::new(),
+            names => names.map_err(CopyError::Source)?,
+        };
+        let cursor = names.iter().find(|it| it.name == self.cursor).and_then(|it| it.offset);
+        let cursor = cursor.map(Offset::new);
+        if let Some(chosen) =
+            self.options.first.map(|first| cursor.unwrap_or(first)).or(self.options.from)
+        {
+            return Ok(chosen);
+        }
+        let start = self.source.known_ends().await.map_err(CopyError::Source)?.start;
+        let Some(cursor) = cursor.filter(|cursor| *cursor > start) else { return Ok(start) };
+        // Another copier may have begun just now. Then the target refuses what we send.
+        let writer = self.target.writer(&self.writer).await.map_err(CopyError::Target)?;
+        writer.last().map(|_| start).ok_or(CopyError::PositionLost { cursor })
     }
 
     /// The CRC of the source's payload that ends at `last`, unless it is trimmed. The target
@@ -270,17 +305,11 @@ impl Copier {
         }
     }
 
-    /// The entries that follow the target's `last` one, and where they begin.
     async fn entries(
         &self,
-        last: Option<u64>,
-    ) -> Result<(Offset, BoxStream<'static, Result<Entry, Error>>), Error> {
-        let CopyOptions { first, from, to, until } = self.options;
-        let from = from.max(match last.map(Offset::new).or(first) {
-            Some(next) => next,
-            None if from > Offset::ZERO => from,
-            None => self.source.known_ends().await?.start,
-        });
+        from: Offset,
+    ) -> Result<BoxStream<'static, Result<Entry, Error>>, Error> {
+        let CopyOptions { to, until, .. } = self.options;
         let entries = match to {
             Some(to) => self.source.entries(from..to.max(from)).boxed(),
             // `entries` reads ahead, which is faster.
@@ -293,10 +322,10 @@ impl Copier {
             }
         };
         if until.is_none() {
-            return Ok((from, entries));
+            return Ok(entries);
         }
         let began = self.source.time_before(from).await?;
         let is_late = move |entry: &Entry| entry.time.or(began) >= until;
-        Ok((from, entries.take_while(move |it| ready(!it.as_ref().is_ok_and(is_late))).boxed()))
+        Ok(entries.take_while(move |it| ready(!it.as_ref().is_ok_and(is_late))).boxed())
     }
 }

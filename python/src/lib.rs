@@ -20,5 +20,7 @@ mod _native {
     #[pymodule_export]
     use crate::log::{Log, Memory, Node, connect, start_node};
     #[pymodule_export]
+    use crate::process::forked;
+    #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
 }

@@ -154,3 +154,22 @@ fn s45_a_source_that_was_put_back_is_noticed_though_its_offsets_fit() {
     }
     assert_eq!(numbers(&core), [11_111_111; 5]);
 }
+
+#[test]
+fn s45_a_target_without_a_position_neither_skips_nor_doubles() {
+    let dir = Scratch::new();
+    let ((source, edge), (target, core)) = (dir.node("edge", &[]), dir.node("core", &[]));
+    let (from, to, url) = (source.address(), target.address(), dir.path("archive"));
+    let ends = [0..3, 3..6].map(|numbers| {
+        let end = append(&edge, numbers);
+        run!(0, "copy {from} {to} --once --from end");
+        end
+    });
+    run!(0, "archive {url} --endpoints {from}");
+    run!(0, "restore {url} {}", dir.path("restored"));
+    let (source, edge) = dir.node("restored", &[]);
+    append(&edge, 6..9);
+    assert!(run!(1, "copy {} {to} --once", source.address()).contains("a log was restored"));
+    run!(0, "copy {} {to} --once --from {}", source.address(), ends[1]);
+    assert!(numbers(&core).into_iter().eq(3..9));
+}

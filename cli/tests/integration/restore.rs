@@ -39,4 +39,12 @@ fn a_restore_ends_before_any_entry_or_time_and_keeps_the_names() {
         assert_ne!(block_on(restored.cluster()), block_on(log.cluster()));
         append(&restored, 0..100);
     }
+
+    // The search by time must not take damage for the time that it looks for.
+    for object in &files(&url, ".seg")[1..] {
+        let mut bytes = std::fs::read(object).unwrap();
+        bytes[67] = 0;
+        std::fs::write(object, bytes).unwrap();
+    }
+    run!(7, "restore {url} {} --until {between}", dir.path("damaged"));
 }

@@ -117,6 +117,7 @@ impl Client {
         let Some(archive) = self.archive().await? else {
             return Err(Error::Trimmed { offset, start });
         };
+        let limit = limit.min(start.max(offset + Length::new(1)) - offset);
         match archive.read_once(ReadOptions::at(offset).limit(limit)).await {
             Ok((data, connection)) if data.end > offset => {
                 Ok((Data { end: data.end.max(self.hub().end()), ..data }, connection))
