@@ -2,7 +2,6 @@
 
 extern crate loglog_client as loglog;
 
-// The page begins here.
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, Read, Write};
@@ -46,6 +45,7 @@ impl StateMachine for Bank {
     }
 }
 
+// The page begins here.
 /// Moves half of the richest account's coins to another one.
 async fn share(host: Host) -> Result<(), Box<dyn Error>> {
     let bank = Replica::open(host.log, Bank::default(), ReplicaOptions::default()).await?;
