@@ -96,24 +96,24 @@ impl Paths {
 #[derive(clap::Args, Clone, Copy, Debug)]
 pub(crate) struct Connections {
     /// Connections to LogLog, each a writer of its own.
-    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = connections)]
+    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = count)]
     pub(crate) loglog_connections: usize,
 
     /// Connections to Redis. Default: 4, with payloads from 16 KiB on 16.
-    #[arg(long, value_name = "N", global = true, value_parser = connections)]
+    #[arg(long, value_name = "N", global = true, value_parser = count)]
     pub(crate) redis_connections: Option<usize>,
 
     /// Connections to NATS.
-    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = connections)]
+    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = count)]
     pub(crate) nats_connections: usize,
 
     /// Connections to etcd.
-    #[arg(long, value_name = "N", global = true, default_value_t = 2, value_parser = connections)]
+    #[arg(long, value_name = "N", global = true, default_value_t = 2, value_parser = count)]
     pub(crate) etcd_connections: usize,
 
     /// Threads of the client, with every system. More than one may help where there are cores that
     /// the servers leave alone.
-    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = connections)]
+    #[arg(long, value_name = "N", global = true, default_value_t = 1, value_parser = count)]
     pub(crate) client_threads: usize,
 
     /// With one append in flight on a connection, LogLog's node and client, and our client of
@@ -131,6 +131,8 @@ pub(crate) enum What {
     Three,
     /// Both of these.
     All,
+    /// One node and three, with 64, 256 and 1,000 connections that have one append each.
+    Many,
     /// One load, on the systems that --systems names.
     Run {
         /// Bytes of payload in each entry, with or without a unit: 100, 1KiB, 64KiB.
@@ -138,8 +140,12 @@ pub(crate) enum What {
         payload: usize,
 
         /// Appends in flight.
-        #[arg(long, value_name = "N", default_value_t = 64, value_parser = in_flight)]
+        #[arg(long, value_name = "N", default_value_t = 64, value_parser = count)]
         in_flight: usize,
+
+        /// Give each append in flight a connection of its own.
+        #[arg(long)]
+        apart: bool,
     },
 }
 
@@ -149,17 +155,16 @@ impl Args {
             What::Single => vec![Plan::single()],
             What::Three => vec![Plan::three()],
             What::All => vec![Plan::single(), Plan::three()],
-            What::Run { payload, in_flight } => {
+            What::Many => [Plan::single(), Plan::three()].map(Plan::with_many_clients).to_vec(),
+            &What::Run { payload, in_flight, apart } => {
                 let systems = [Plan::single().systems, Plan::three().systems].concat();
-                vec![Plan {
-                    systems,
-                    loads: vec![Load { payload: *payload, in_flight: *in_flight }],
-                }]
+                vec![Plan { systems, loads: vec![Load { payload, in_flight, is_apart: apart }] }]
             }
         };
         if !self.systems.is_empty() {
             // All loads of the presets, on what was named.
             plans.iter_mut().for_each(|plan| plan.systems.clone_from(&self.systems));
+            plans.dedup();
         }
         plans
     }
@@ -202,14 +207,9 @@ fn bytes(text: &str) -> Result<usize, String> {
     Ok(bytes as usize)
 }
 
-fn in_flight(text: &str) -> Result<usize, String> {
+fn count(text: &str) -> Result<usize, String> {
     let expected = "expected a number from 1 to 4096";
     text.parse().ok().filter(|count| (1..=4096).contains(count)).ok_or_else(|| expected.to_owned())
-}
-
-fn connections(text: &str) -> Result<usize, String> {
-    let expected = "expected a number from 1 to 256";
-    text.parse().ok().filter(|count| (1..=256).contains(count)).ok_or_else(|| expected.to_owned())
 }
 
 #[cfg(test)]

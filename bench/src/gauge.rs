@@ -6,7 +6,7 @@
 //!         one atomic read and one write an append.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -203,13 +203,17 @@ pub(crate) struct Payloads {
 }
 
 impl Payloads {
-    /// How much there is beside one payload.
+    /// Payloads begin within this many bytes of the pool, and none is longer.
     const MORE: usize = 1 << 20;
 
+    /// All connections share one pool: a thousand pools would measure the processor's cache.
     pub(crate) fn new(length: usize) -> Self {
-        let mut pool = vec![0; length + Self::MORE];
-        rand::rng().fill_bytes(&mut pool);
-        Self { pool: Bytes::from(pool), length, at: 0 }
+        static POOL: LazyLock<Bytes> = LazyLock::new(|| {
+            let mut pool = vec![0; 2 * Payloads::MORE];
+            rand::rng().fill_bytes(&mut pool);
+            pool.into()
+        });
+        Self { pool: POOL.clone(), length, at: rand::random_range(..Self::MORE) }
     }
 
     /// The next one, without a copy.
@@ -220,10 +224,10 @@ impl Payloads {
     }
 }
 
-/// What each of the connections has in flight: `in_flight` spread over `connections`, of which
-/// there are no more than that.
-pub(crate) fn shares(in_flight: usize, connections: usize) -> Vec<usize> {
-    let connections = connections.clamp(1, in_flight.max(1));
+/// The appends in flight on each connection. `connections` counts unless the load demands its own.
+pub(crate) fn shares(load: Load, connections: usize) -> Vec<usize> {
+    let Load { in_flight, is_apart, .. } = load;
+    let connections = if is_apart { in_flight } else { connections.min(in_flight) };
     (0..connections).map(|one| (in_flight + one) / connections).collect()
 }
 
@@ -255,10 +259,11 @@ mod tests {
 
     #[test]
     fn shares_add_up() {
-        assert_eq!(shares(1, 4), [1]);
-        assert_eq!(shares(64, 4), [16; 4]);
-        assert_eq!(shares(10, 4), [2, 2, 3, 3]);
-        assert_eq!(shares(10, 4).iter().sum::<usize>(), 10);
+        let load = |in_flight, is_apart| Load { payload: 1, in_flight, is_apart };
+        assert_eq!(shares(load(1, false), 4), [1]);
+        assert_eq!(shares(load(64, false), 4), [16; 4]);
+        assert_eq!(shares(load(10, false), 4), [2, 2, 3, 3]);
+        assert_eq!(shares(load(10, true), 4), [1; 10]);
     }
 
     #[test]
@@ -275,7 +280,7 @@ mod tests {
 
     #[test]
     fn only_the_window_counts() {
-        let gauge = Gauge::new(Load { payload: 1, in_flight: 1 });
+        let gauge = Gauge::new(Load { payload: 1, in_flight: 1, is_apart: false });
         let mut lane = gauge.lane();
         let sent = lane.sent();
         lane.acknowledged(sent);

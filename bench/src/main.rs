@@ -132,7 +132,7 @@ fn rounds(
 }
 
 fn told(args: &Args, run: &Run) {
-    let Run { system, load: Load { payload, in_flight }, round, figures, .. } = run;
+    let Run { system, load: Load { payload, in_flight, .. }, round, figures, .. } = run;
     let what =
         format!("round {round}/{}, {payload} B, {in_flight} in flight, {system}", args.rounds);
     match &run.error {

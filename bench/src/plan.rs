@@ -30,10 +30,12 @@ pub(crate) struct Load {
     #[serde(rename = "payload_bytes")]
     pub(crate) payload: usize,
     pub(crate) in_flight: usize,
+    /// Each append in flight has a connection of its own.
+    pub(crate) is_apart: bool,
 }
 
 /// Every system under every load, the first system being ours.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Plan {
     pub(crate) systems: Vec<System>,
     pub(crate) loads: Vec<Load>,
@@ -125,10 +127,17 @@ impl Plan {
             [Kind::LogLog, Kind::Nats, Kind::Etcd].map(|kind| System { kind, nodes: 3 }).to_vec();
         Self { systems, loads: loads(&[(100, 1), (100, 1024), (1024, 1024), (65536, 64)]) }
     }
+
+    /// The same systems with many clients, each with one append in flight.
+    pub(crate) fn with_many_clients(self) -> Self {
+        let load = |payload, in_flight| Load { payload, in_flight, is_apart: true };
+        let loads = [100, 1024].map(|payload| [64, 256, 1000].map(|count| load(payload, count)));
+        Self { loads: loads.concat(), ..self }
+    }
 }
 
 fn loads(pairs: &[(usize, usize)]) -> Vec<Load> {
-    pairs.iter().map(|&(payload, in_flight)| Load { payload, in_flight }).collect()
+    pairs.iter().map(|&(payload, in_flight)| Load { payload, in_flight, is_apart: false }).collect()
 }
 
 #[cfg(test)]

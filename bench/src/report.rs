@@ -210,7 +210,7 @@ pub(crate) mod tests {
 
     pub(crate) const OURS: System = System { kind: Kind::LogLog, nodes: 1 };
     pub(crate) const PEER: System = System { kind: Kind::Redis, nodes: 1 };
-    pub(crate) const LOAD: Load = Load { payload: 100, in_flight: 64 };
+    pub(crate) const LOAD: Load = Load { payload: 100, in_flight: 64, is_apart: false };
 
     pub(crate) fn plan() -> Plan {
         Plan { systems: vec![OURS, PEER], loads: vec![LOAD] }

@@ -32,7 +32,8 @@ pub(crate) fn table(plan: &Plan, runs: &[Run]) -> String {
             continue;
         }
         let mut cells = vec![COLUMNS.map(str::to_owned)];
-        cells[0][0] = format!("{}, {} in flight", bytes_text(load.payload), load.in_flight);
+        let unit = if load.is_apart { "connections" } else { "in flight" };
+        cells[0][0] = format!("{}, {} {unit}", bytes_text(load.payload), load.in_flight);
         cells.extend(rows.iter().map(|row| cells_of(row)));
         lay_out(&mut out, &cells);
         for one in beside.iter().filter(|one| one.load == *load) {

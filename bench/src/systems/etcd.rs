@@ -69,7 +69,7 @@ pub(super) async fn drive(
     let leader = leader(cluster).await?;
     let key = Arc::new(AtomicU64::new(0));
     let mut each = Vec::new();
-    for in_flight in shares(load.in_flight, connections) {
+    for in_flight in shares(load, connections) {
         let client = connect(cluster, leader).await?;
         each.push(one(client, in_flight, key.clone(), Payloads::new(load.payload), gauge.lane()));
     }

@@ -72,7 +72,7 @@ pub(super) async fn drive(
     gauge: &Arc<Gauge>,
 ) -> Result<(), String> {
     let mut each = Vec::new();
-    for in_flight in shares(load.in_flight, connections.loglog_connections) {
+    for in_flight in shares(load, connections.loglog_connections) {
         let client = connect(cluster, connections.busy_poll).await?;
         let payloads = Payloads::new(load.payload);
         each.push(one(client, in_flight, payloads, gauge.lane()));

@@ -98,7 +98,7 @@ pub(super) async fn drive(
 ) -> Result<(), String> {
     let leader = leader(cluster).await?;
     let mut each = Vec::new();
-    for in_flight in shares(load.in_flight, connections) {
+    for in_flight in shares(load, connections) {
         let context = connect(cluster, leader, in_flight).await?;
         each.push(one(context, in_flight, Payloads::new(load.payload), gauge.lane()));
     }

@@ -93,7 +93,7 @@ pub(super) async fn drive(
     gauge: &Arc<Gauge>,
 ) -> Result<(), String> {
     let mut each = Vec::new();
-    for in_flight in shares(load.in_flight, connections) {
+    for in_flight in shares(load, connections) {
         let socket = connect(cluster).await?;
         let awake = if in_flight == 1 { busy_poll } else { Duration::ZERO };
         each.push(one(socket, (in_flight, awake), Payloads::new(load.payload), gauge.lane()));
