@@ -68,7 +68,7 @@ pub struct Refusals(pub Vec<(Ticket, Refusal)>);
 /// Asks for the committed end, no older than now.
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
-pub struct AskEnd(pub Ticket);
+pub struct AskEnd(pub Vec<Ticket>);
 
 /// Asks for a batch that is not synced here yet. Nothing is answered where there is none.
 #[derive(Debug, Message)]

@@ -21,9 +21,6 @@ use crate::connection::admission::Held;
 use crate::runtime::handle::{Closed, Tell};
 use crate::state::NodeState;
 
-/// Room for at most so many answers is made ahead.
-const RUN_MAX: usize = 1024;
-
 /// Replies to this client.
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
@@ -127,8 +124,6 @@ impl Drop for Ticket {
 
 /// Answers many, with one message for each run of answers to one connection.
 pub(crate) fn answer_all(answers: impl IntoIterator<Item = (Ticket, Answer)>) {
-    let answers = answers.into_iter();
-    let most = answers.size_hint().0.min(RUN_MAX);
     let mut run: Option<Run> = None;
     for (mut ticket, answer) in answers {
         let appended = u64::from(matches!(answer, Answer::Appended(_)));
@@ -145,7 +140,8 @@ pub(crate) fn answer_all(answers: impl IntoIterator<Item = (Ticket, Answer)>) {
             }
             _ => {
                 run.take().into_iter().for_each(Run::send);
-                let mut responses = Vec::with_capacity(most);
+                // Each open request of that batch holds its route.
+                let mut responses = Vec::with_capacity(Arc::strong_count(&ticket.route));
                 responses.push(response);
                 run = Some(Run { route: Arc::clone(&ticket.route), appended, responses });
             }

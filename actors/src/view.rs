@@ -16,8 +16,9 @@ use loglog_proto::{Index, Offset, RaftId};
 use loglog_storage::LogReader;
 use tokio::sync::Notify;
 
-/// For how many ticks a status of consensus counts: two of the shortest election timeouts.
-const STATUS_TICKS: u32 = 20;
+/// A status of consensus expires this many ticks after the next one was due: about two election
+/// timeouts.
+const STATUS_TICKS: u32 = 19;
 
 /// How another member stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,9 +185,14 @@ impl LogView {
         *lock(&self.hold) = hold;
     }
 
-    /// Shows how consensus stands. It does so again after a `tick` at the latest.
-    pub(crate) fn publish_status(&self, status: ConsensusStatus, tick: Duration) {
-        *lock(&self.consensus) = Some((status, Instant::now() + STATUS_TICKS * tick));
+    /// Shows how consensus stands. It does so again after `interval` at the latest.
+    pub(crate) fn publish_status(
+        &self,
+        status: ConsensusStatus,
+        interval: Duration,
+        tick: Duration,
+    ) {
+        *lock(&self.consensus) = Some((status, Instant::now() + interval + STATUS_TICKS * tick));
     }
 
     pub(crate) fn publish_peers(&self, peers: Vec<PeerStatus>) {

@@ -171,6 +171,11 @@ fn stop_copy(error: CopyError) -> Stop {
         CopyError::PositionLost { .. } => Stop::failed(format!(
             "{error}. Continue with --from OFFSET (docs/years.md, \"Restore\")"
         )),
+        CopyError::SourceRestored { ref writer, last } => Stop::failed(format!(
+            "{error}. Run `loglog names release {writer}` on the target, and continue with --from \
+             {last}, or from the end of the restore if that is lower. If that other log is still \
+             in use, copy this one under another --name instead"
+        )),
         CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),
     }
 }

@@ -36,23 +36,23 @@ pub(crate) struct Args {
 }
 
 /// Ids that no old node or client knows.
-pub(crate) fn draw_identity() -> (ClusterId, Incarnation) {
+pub(crate) fn draw_identity(old: ClusterId) -> (ClusterId, Incarnation) {
     loop {
-        if let Some(ids) = ClusterId::new(rand::random()).zip(Incarnation::new(rand::random())) {
+        if let Some(ids) = old.descendant(rand::random()).zip(Incarnation::new(rand::random())) {
             return ids;
         }
     }
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {
-    let identity = draw_identity();
     let from = match &args.data_dirs[..] {
         [only] => only,
         several => newest(several, args.accept_loss)
             .map_err(|error| Stop::failed(error.to_string()))?
             .unwrap_or(&several[0]),
     };
-    let made = new_cluster(from, &args.to, identity, args.accept_loss).map_err(|error| match error {
+    let made = new_cluster(from, &args.to, draw_identity, args.accept_loss);
+    let made = made.map_err(|error| match error {
         NewClusterError::Copy(BackupError::Damaged { finding }) => Stop::new(
             Exit::Damaged,
             format!(
@@ -68,12 +68,13 @@ pub(crate) fn run(args: &Args) -> Outcome {
     let report = made.report;
     let start = report.state.as_ref().map_or(0, |state| state.start.offset.get());
     let node = report.state.as_ref().map_or(0, |state| state.node.get());
+    let cluster = report.state.as_ref().map(|state| state.cluster.to_string()).unwrap_or_default();
     let mut output = Output::new();
     if args.json {
         output.json(&json!({
             "from": from.to_string_lossy(),
             "directory": args.to.to_string_lossy(),
-            "cluster": identity.0.to_string(),
+            "cluster": cluster,
             "node": node,
             "start": start,
             "end": report.end.get(),
@@ -95,10 +96,7 @@ pub(crate) fn run(args: &Args) -> Outcome {
             grouped(report.entries),
             grouped(report.bytes)
         ))?;
-        output.line(format!(
-            "it is a new cluster, {}, whose only member is node {node}",
-            identity.0
-        ))?;
+        output.line(format!("it is a new cluster, {cluster}, whose only member is node {node}"))?;
         output.line(format!(
             "start it with data.dir = \"{to}\", and without cluster.nodes and cluster.id; \
              then take in others: loglog members add --help"

@@ -73,7 +73,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let archive = Archive::open(&args.url).await?;
     let segments = choose(&archive, &args).await?;
     let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
-    let (cluster, incarnation) = draw_identity();
+    let (cluster, incarnation) = draw_identity(archive.description().cluster);
     let dir = Restore::begin(Arc::new(OsVfs::new(true)), &args.dir).map_err(failed)?;
     let bar = progress(Some((end - start).get()), false);
     let job = Arc::new(Job { archive, dir, cluster, bar, has_failed: AtomicBool::new(false) });
@@ -188,6 +188,7 @@ impl Job {
                 learners: Vec::new(),
             },
             start: LogStart::of(&first.header),
+            trimmed: Default::default(),
             segment_bytes_max: Length::new(description.segment_bytes_max),
         };
         self.dir.finish(&state, mark).map_err(failed)?;

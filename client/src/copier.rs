@@ -12,7 +12,7 @@ use futures_util::stream::{BoxStream, StreamExt as _};
 use loglog_proto::entry::{SUFFIX, len_from_suffix};
 use loglog_proto::error::Code;
 use loglog_proto::limits::WRITER_SEQUENCES_MAX;
-use loglog_proto::{Length, Offset, crc32c};
+use loglog_proto::{ClusterId, Length, Offset, crc32c};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
@@ -74,6 +74,17 @@ pub enum CopyError {
         /// The cursor in the source.
         cursor: Offset,
     },
+    /// The source was restored under a new id, so its entries would be copied once more.
+    #[error(
+        "the source was restored, and the target holds its entries up to offset {last}, under \
+         the writer '{writer}'"
+    )]
+    SourceRestored {
+        /// The name in the target that must be released first.
+        writer: String,
+        /// How far the log was copied before its restore.
+        last: Offset,
+    },
     /// The copy would never end.
     #[error("source and target are the same log: name another one")]
     SameLog,
@@ -85,7 +96,8 @@ pub enum CopyError {
 pub struct Copier {
     source: Client,
     target: Client,
-    writer: String,
+    name: String,
+    source_id: ClusterId,
     cursor: String,
     options: CopyOptions,
     /// How far the target has the source, once that is known.
@@ -113,8 +125,12 @@ impl Copier {
         if from == to {
             return Err(CopyError::SameLog);
         }
-        let (writer, cursor) = (format!("{name}/{from}"), format!("{name}/to-{to}"));
-        Ok(Self { source, target, writer, cursor, options, copied: watch::Sender::new(None) })
+        let (cursor, copied) = (format!("{name}/to-{to}"), watch::Sender::new(None));
+        Ok(Self { source, target, name: name.to_owned(), source_id: from, cursor, options, copied })
+    }
+
+    async fn writer(&self) -> Result<NamedWriter, Error> {
+        self.target.writer(&format!("{}/{}", self.name, self.source_id)).await
     }
 
     /// Copies until the end that the options set, through outages of any length. Returns how far
@@ -156,7 +172,7 @@ impl Copier {
         let (mut failures, mut trimmed_at) = (0, None);
         loop {
             let before = *self.copied.borrow();
-            let error = match self.target.writer(&self.writer).await {
+            let error = match self.writer().await {
                 Ok(writer) => match self.copy(&writer, tell).await {
                     // Another copier is ahead, or the name must be asked for again (S42).
                     Err(CopyError::Target(Error::Refused(refusal)))
@@ -265,6 +281,18 @@ impl Copier {
     /// Where to begin if the target has nothing of this source. A cursor in the source shows that
     /// an earlier copier has begun.
     async fn beginning(&self) -> Result<Offset, CopyError> {
+        for known in self.target.names().await.map_err(CopyError::Target)? {
+            let id = known.name.strip_prefix(&self.name).and_then(|rest| rest.strip_prefix('/'));
+            let id = id.and_then(|id| id.parse().ok());
+            if let (Some(id), Some(last)) = (id, known.last)
+                && self.source_id.is_related_to(id)
+            {
+                return Err(CopyError::SourceRestored {
+                    writer: known.name,
+                    last: Offset::new(last),
+                });
+            }
+        }
         let names = match self.source.names().await {
             // An archive has none.
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => Vec::new(),
@@ -278,9 +306,12 @@ impl Copier {
             return Ok(chosen);
         }
         let start = self.source.known_ends().await.map_err(CopyError::Source)?.start;
-        let Some(cursor) = cursor.filter(|cursor| *cursor > start) else { return Ok(start) };
+        let Some(cursor) = cursor.filter(|cursor| *cursor > start) else {
+            // If entries were trimmed since, the read fails with `Trimmed`.
+            return Ok(cursor.unwrap_or(start));
+        };
         // Another copier may have begun just now. Then the target refuses what we send.
-        let writer = self.target.writer(&self.writer).await.map_err(CopyError::Target)?;
+        let writer = self.writer().await.map_err(CopyError::Target)?;
         writer.last().map(|_| start).ok_or(CopyError::PositionLost { cursor })
     }
 

@@ -101,8 +101,9 @@ impl Client {
         Ok(NamedWriter { client, name, id: named.writer.unwrap_or(id), last: named.last })
     }
 
-    /// The place that a reader has saved under this name, or the start of the log. The leader is
-    /// asked whether it can be saved there again, before the reader does anything that it could not
+    /// The place that a reader has saved under this name. A new name is saved with the start of the
+    /// log, and holds retention back: to only look, use [`Client::names`]. The leader is asked
+    /// whether a place can be saved again, before the reader does anything that it could not
     /// remember.
     ///
     /// # Errors
@@ -116,7 +117,11 @@ impl Client {
             _ => Offset::new(saved.unwrap_or(managed.start)),
         };
         let save = NameChange::Cursor { name: name.to_owned(), offset: at };
-        self.dry_run(Change::Name(save)).await?;
+        match saved {
+            Some(_) => self.dry_run(Change::Name(save)).await?,
+            // From now on retention waits for it, and a trim that passes it is noticed.
+            None => self.manage(Change::Name(save)).await?,
+        };
         Ok(Cursor { client: self.clone(), name: name.to_owned(), at })
     }
 

@@ -43,6 +43,7 @@ fn consensus(node: u32, voters: u32) -> Consensus<u64> {
         vote: None,
         membership: Membership { index: Index::new(1), level: 1, voters, learners: Vec::new() },
         start: LogStart::GENESIS,
+        trimmed: Default::default(),
         segment_bytes_max: Length::new(64 << 20),
     };
     let writers = Writers::new(WRITER_MEMORY, WRITER_SEQUENCES_MAX, Offset::ZERO);

@@ -30,7 +30,7 @@ use loglog_proto::limits::{NAMES_MAX, POSITION_MAX};
 use loglog_proto::marks;
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId};
-use loglog_storage::{LogStart, Member, Membership};
+use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
 
 use crate::names::{Named, Statement};
 
@@ -73,6 +73,8 @@ pub struct SnapshotContent {
     pub segment_bytes_max: Length,
     /// Who kept the log at that batch.
     pub membership: Membership,
+    /// The terms before `start`.
+    pub trimmed: TrimmedTerms,
 }
 
 /// Bytes that are no control entry of this version.
@@ -152,6 +154,7 @@ impl SnapshotContent {
         out.put_u64_le(self.end.get());
         out.put_u64_le(self.segment_bytes_max.get());
         put_membership(&mut out, &self.membership);
+        out.put_slice(&self.trimmed.encode());
         out.freeze()
     }
 
@@ -160,9 +163,7 @@ impl SnapshotContent {
     /// # Errors
     /// [`ControlError`] for anything else.
     pub fn decode(bytes: &[u8]) -> Result<Self, ControlError> {
-        let mut from = Fields(bytes);
-        let content = from.snapshot().filter(|_| from.0.is_empty());
-        content.ok_or(ControlError(bytes.len()))
+        Fields(bytes).snapshot().ok_or(ControlError(bytes.len()))
     }
 }
 
@@ -270,7 +271,9 @@ impl Fields<'_> {
     fn snapshot(&mut self) -> Option<SnapshotContent> {
         let (start, end) = (self.start()?, Offset::new(self.position()?));
         let segment_bytes_max = Length::new(self.position().filter(|it| *it > 0)?);
-        Some(SnapshotContent { start, end, segment_bytes_max, membership: self.membership()? })
+        let membership = self.membership()?;
+        let trimmed = TrimmedTerms::decode(self.0)?;
+        Some(SnapshotContent { start, end, segment_bytes_max, membership, trimmed })
     }
 
     fn membership(&mut self) -> Option<Membership> {
@@ -398,6 +401,7 @@ mod tests {
         let content = SnapshotContent {
             start,
             end: Offset::new(1000),
+            trimmed: Default::default(),
             segment_bytes_max: Length::new(1 << 20),
             membership: membership.clone(),
         };

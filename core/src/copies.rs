@@ -189,6 +189,7 @@ mod tests {
                 learners: Vec::new(),
             },
             start: LogStart::GENESIS,
+            trimmed: Default::default(),
             segment_bytes_max: Length::new(300),
         };
         dir.form(&state).unwrap();

@@ -18,6 +18,10 @@ const SEARCHES_PER_AGE: u32 = 100;
 /// For large ages it is repeated this often, so that trims stay small.
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(600);
 
+/// No hold ends so soon after the node's start: its limits may be new, or it was switched off for
+/// long. With a whole `keep.hold_max`, a node that restarts every night would never end a hold.
+const HOLD_AFTER_START: Duration = Duration::from_secs(3600);
+
 /// The settings `keep.*`; `None` sets no limit.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Keep {
@@ -85,6 +89,10 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub struct Retention {
     keep: Keep,
+    /// For how long the node had run when it began to lead.
+    uptime: Duration,
+    /// When the node started, since 1970.
+    started: Option<Duration>,
     aged: Search,
     unprotected: Search,
     /// Since when a segment with a cursor is beyond the limits, by its base.
@@ -109,13 +117,14 @@ impl Search {
 }
 
 impl Retention {
+    /// For a leader whose process has run for `uptime`.
     #[must_use]
-    pub fn new(keep: Keep) -> Self {
-        Self { keep, ..Self::default() }
+    pub fn new(keep: Keep, uptime: Duration) -> Self {
+        Self { keep, uptime, ..Self::default() }
     }
 
-    /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing on a disk
-    /// that `is_full`, where they cannot move either.
+    /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing while a
+    /// majority `is_full`, since they cannot move either.
     pub fn plan(
         &mut self,
         log: &CommittedLog,
@@ -123,6 +132,7 @@ impl Retention {
         names: &[Name],
         is_full: bool,
     ) -> Plan {
+        self.started = self.started.or(now.map(|now| now.saturating_sub(self.uptime)));
         let start = log.start();
         self.due_since = self.due_since.split_off(&start);
         let due = self.due(log, now);
@@ -172,7 +182,8 @@ impl Retention {
             let by_limits = by_size.into_iter().chain(keep.age_max.map(aged)).min();
             by_limits.max(keep.never_before.map(aged)).map_or(now, |since| since.min(now))
         });
-        (*since + keep.hold_max).saturating_sub(now)
+        let earliest = self.started.unwrap_or(now) + keep.hold_max.min(HOLD_AFTER_START);
+        (*since + keep.hold_max).max(earliest).saturating_sub(now)
     }
 }
 

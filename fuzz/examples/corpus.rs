@@ -337,6 +337,7 @@ fn log_content() -> Vec<(&'static str, bytes::Bytes)> {
     let snapshot = SnapshotContent {
         start,
         end: Offset::new(1000),
+        trimmed: Default::default(),
         segment_bytes_max: state.segment_bytes_max,
         membership,
     };

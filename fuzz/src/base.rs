@@ -82,6 +82,7 @@ pub fn genesis(limit: u64) -> MetaState {
             learners: vec![],
         },
         start: LogStart::GENESIS,
+        trimmed: Default::default(),
         segment_bytes_max: Length::new(limit),
     }
 }

@@ -51,3 +51,31 @@ fn who_polls_answers_as_ever_and_sleeps_when_nobody_asks() {
     println!("asleep for 200 ms after {took:?}");
     assert!(node.stop().0.success());
 }
+
+/// How often the threads of a process have gone to sleep so far.
+fn sleeps(node: &Daemon) -> u64 {
+    let threads = std::fs::read_dir(format!("/proc/{}/task", node.id())).unwrap();
+    let of_thread = |thread: std::fs::DirEntry| {
+        let status = std::fs::read_to_string(thread.path().join("status")).ok()?;
+        let mut lines = status.lines();
+        lines.find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"))?.trim().parse().ok()
+    };
+    threads.flatten().filter_map::<u64, _>(of_thread).sum()
+}
+
+#[test]
+fn an_idle_node_seldom_wakes() {
+    let dir = tempfile::tempdir().unwrap();
+    // Its next segment is soon prepared.
+    let node = daemon(&dir).set("segment.bytes_max=64 KiB").start();
+    // On a disk with little space it looks more often.
+    let free = rustix::fs::statvfs(dir.path()).map(|disk| disk.f_bavail * disk.f_frsize).unwrap();
+    let per_second = if free > 5 << 30 { 25 } else { 50 };
+    until("five quiet seconds", Duration::from_secs(60), || {
+        let before = sleeps(&node);
+        std::thread::sleep(Duration::from_secs(5));
+        let woke = sleeps(&node).saturating_sub(before);
+        println!("it woke {woke} times in 5 s");
+        woke <= 5 * per_second
+    });
+}

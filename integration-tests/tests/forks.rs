@@ -21,6 +21,8 @@ use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::Status;
 use loglog_proto::{Offset, Sequence};
 
+use crate::loglog;
+
 const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Appends so many more.
@@ -361,6 +363,42 @@ fn s40_nodes_with_different_histories_say_so_and_do_not_count_for_each_other() {
         said["ready"] == true
             && said["why"].as_str().is_some_and(|why| why.contains("the log has forked"))
     });
+}
+
+/// Found by an adversary: node 3 was elected, and its snapshot replaced the others' logs.
+#[test]
+fn s40_a_fork_is_noticed_though_one_side_has_trimmed_all_that_the_other_holds() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let copies = tempfile::tempdir().unwrap();
+    let _ = cluster.converge();
+    for id in [1, 2] {
+        cluster.stop(id);
+        copy(&cluster.data(id), &copies.path().join(id.to_string()));
+        cluster.restart(id);
+    }
+    // Each term begins a segment.
+    let all = cluster.clients().join(",");
+    for leader in ["1", "2", "3", "1", "2", "3"] {
+        loglog(&all, &["leader", "move", leader], b"");
+        loglog(&all, &["append"], "lost\n".repeat(100).as_bytes());
+    }
+    loglog(&all, &["trim", "--before", "end"], b"");
+    until("node 3 has trimmed", DEADLINE, || cluster.status(3).is_some_and(|it| it.start > 15_000));
+    cluster.ids().for_each(|id| cluster.kill(id));
+    for id in [1, 2] {
+        revert(&cluster, id, &copies.path().join(id.to_string()));
+        cluster.launch(id);
+    }
+    cluster.all_serve();
+    let majority = format!("{},{}", cluster.client(1), cluster.client(2));
+    loglog(&majority, &["append"], b"kept\n");
+    cluster.launch(3);
+    until("both sides say so", DEADLINE, || {
+        let says = |id| cluster.says(id, "the log has forked");
+        says(3) && (says(1) || says(2))
+    });
+    loglog(&majority, &["append"], b"later\n");
+    assert_eq!(loglog(&majority, &["read"], b""), "kept\nlater\n");
 }
 
 #[test]

@@ -12,11 +12,12 @@ use std::time::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use loglog_integration_tests::{Daemon, RawClient, http, raw, until};
 use loglog_proto::error::Code;
+use loglog_proto::manage::{Change, Manage};
 use loglog_proto::request::{Append, Read, Request, RequestBody};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId, WriterId};
 
-use crate::daemon;
+use crate::{daemon, slack};
 
 /// What a normal client waits at most, 99 of 100 times.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -58,8 +59,12 @@ fn frame(length: usize, sent: usize) -> Vec<u8> {
     frame
 }
 
-fn read(offset: u64, limit: u64, wait_ms: u64) -> RequestBody {
+pub(crate) fn read(offset: u64, limit: u64, wait_ms: u64) -> RequestBody {
     RequestBody::Read(Read { offset: Offset::new(offset), limit, wait_ms, min_end: None })
+}
+
+pub(crate) fn order(what: Change) -> RequestBody {
+    RequestBody::Manage(Box::new(Manage { what, dry_run: false }))
 }
 
 fn attacks() -> Vec<Attack> {
@@ -73,6 +78,12 @@ fn attacks() -> Vec<Attack> {
     vec![
         attack("nothing but a hello", 1000, Vec::new()),
         attack("4,096 times Status", 100, encoded(vec![RequestBody::Status; 4096])),
+        attack(
+            "20,000 checks",
+            20,
+            encoded(vec![RequestBody::Check { offset: Offset::ZERO }; 20_000]),
+        ),
+        attack("4,096 lists of members", 300, encoded(vec![order(Change::List); 4096])),
         attack("five bytes of 16 MiB", 1000, frame(16 << 20, 5)),
         attack("half of 16 MiB", 20, frame(16 << 20, 8 << 20)),
         attack("half of 256 KiB", 200, frame(256 << 10, 128 << 10)),
@@ -228,7 +239,9 @@ fn beside(node: &Daemon, attack: impl FnOnce()) -> (String, Vec<String>) {
         attack();
         stop.store(true, Ordering::Relaxed);
         let habits = habits.map(|habit| habit.join().unwrap());
-        let late = habits.iter().filter(|(_, p99)| *p99 > PATIENCE).map(|(words, _)| words.clone());
+        // Each attack once cost far more than three times this limit.
+        let patience = PATIENCE * slack().min(3);
+        let late = habits.iter().filter(|(_, p99)| *p99 > patience).map(|(words, _)| words.clone());
         let late = late.collect();
         (habits.map(|(words, _)| words).join(", "), late)
     })

@@ -24,6 +24,7 @@ mod full_disk;
 mod grown;
 mod health;
 mod histories;
+mod holding;
 mod hostile;
 mod integrity;
 mod leases;
@@ -71,6 +72,12 @@ const LOGLOG: &str = {
     let daemon = env!("CARGO_BIN_EXE_loglogd");
     daemon.split_at(daemon.len() - "d".len()).0
 };
+
+/// By how much a time may exceed its target. Other tests run beside this one, unless
+/// `LOGLOG_ALONE=1` says that the machine is idle.
+fn slack() -> u32 {
+    if std::env::var_os("LOGLOG_ALONE").is_some() { 1 } else { 10 }
+}
 
 /// A daemon's options with its data in a folder of its own.
 fn daemon(dir: &TempDir) -> DaemonOptions {

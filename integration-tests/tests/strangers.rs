@@ -65,6 +65,7 @@ pub(crate) fn take_over(mut port: Stranger, hello: &PeerHello) -> Option<Refusal
     let content = SnapshotContent {
         start: LogStart { offset: Offset::ZERO, index: Index::new(2), previous_term: Term::new(1) },
         end: Offset::new(60),
+        trimmed: Default::default(),
         segment_bytes_max: Length::new(1 << 20),
         membership: Membership {
             index: hello.membership,

@@ -110,6 +110,32 @@ pub struct ParseIdError {
     found: String,
 }
 
+/// Odd, so a multiplication by it can be undone. It spreads ids that people chose, which differ in
+/// few bits (Knuth, TAOCP 3, §6.4).
+const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
+const SPREAD_INVERSE: u64 = 0xf1de_83e1_9937_733d;
+const _: () = assert!(SPREAD.wrapping_mul(SPREAD_INVERSE) == 1);
+
+impl ClusterId {
+    /// The id of a new cluster that continues this one's log, as after a restore. It has 32 bits of
+    /// ancestry in common with it (S45). `None` if `random` makes it zero or this id.
+    #[must_use]
+    pub fn descendant(self, random: u32) -> Option<Self> {
+        let spread = self.ancestry() << 32 | u64::from(random);
+        Self::new(spread.wrapping_mul(SPREAD_INVERSE)).filter(|new| *new != self)
+    }
+
+    /// Whether one is a [descendant](Self::descendant) of the other, or both are of a third.
+    #[must_use]
+    pub fn is_related_to(self, other: Self) -> bool {
+        self != other && self.ancestry() == other.ancestry()
+    }
+
+    const fn ancestry(self) -> u64 {
+        self.0.wrapping_mul(SPREAD) >> 32
+    }
+}
+
 impl fmt::Display for ClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x}", self.0)
@@ -209,6 +235,18 @@ impl fmt::Display for Sequence {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn s45_descendants_are_related_and_chosen_ids_are_not() {
+        let ids: Vec<ClusterId> = (1..=5000).filter_map(ClusterId::new).collect();
+        for &id in &ids {
+            let [child, sibling] = [1 << 8, 2 << 8].map(|random| id.descendant(random).unwrap());
+            let grandchild = child.descendant(3 << 8).unwrap();
+            assert!([id, child, sibling].iter().all(|other| grandchild.is_related_to(*other)));
+            assert_eq!(ids.iter().filter(|other| child.is_related_to(**other)).count(), 1);
+            assert!(!ids.iter().any(|other| id.is_related_to(*other)));
+        }
+    }
 
     #[test]
     fn a_raft_id_holds_both_halves() {

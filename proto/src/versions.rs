@@ -20,7 +20,7 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 ///
 /// | Level | New in it |
 /// | --- | --- |
-/// | 2 | [time marks](crate::marks), names of writers and places |
+/// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 pub const LEVELS: Versions = Versions { oldest: 1, newest: TIMES_AND_NAMES };
 
 /// The level from which on leaders write times and names into the log.

@@ -17,7 +17,7 @@ use loglog_proto::{ClusterId, Incarnation, LogId, Offset, RaftId};
 use crate::backup::{self, BackupError};
 use crate::dir::{DataDir, LockError};
 use crate::error::{IoFailure, Meant};
-use crate::meta::{LogStart, Mark, Member, Membership, Meta, MetaState};
+use crate::meta::{LogStart, Mark, Member, Membership, Meta, MetaState, TrimmedTerms};
 use crate::names;
 use crate::repair::copy;
 use crate::scan::position;
@@ -101,8 +101,9 @@ fn before_damage(report: &VerifyReport, start: LogStart) -> (LogStart, Vec<&Veri
 }
 
 /// Copies the log of the stopped node's directory `from` into the directory `to`, which has no
-/// log, as the log of `cluster`. Its only member has the same node id, and `incarnation`. All
-/// complete batches count as committed.
+/// log, as the log of a new cluster. `identity` gets the old cluster's id, and returns the new one
+/// and the incarnation of its only member, which keeps its node id. All complete batches count as
+/// committed.
 ///
 /// # Errors
 /// [`NewClusterError`]. If the source is damaged, [`BackupError::Damaged`], unless `accept_loss`
@@ -110,7 +111,7 @@ fn before_damage(report: &VerifyReport, start: LogStart) -> (LogStart, Vec<&Veri
 pub fn new_cluster(
     from: &Path,
     to: &Path,
-    identity: (ClusterId, Incarnation),
+    identity: impl FnOnce(ClusterId) -> (ClusterId, Incarnation),
     accept_loss: bool,
 ) -> Result<NewCluster, NewClusterError> {
     new_cluster_on(&(Arc::new(OsVfs::default()) as Arc<dyn Vfs>), from, to, identity, accept_loss)
@@ -121,7 +122,7 @@ pub fn new_cluster_on(
     vfs: &Arc<dyn Vfs>,
     from: &Path,
     to: &Path,
-    identity: (ClusterId, Incarnation),
+    identity: impl FnOnce(ClusterId) -> (ClusterId, Incarnation),
     accept_loss: bool,
 ) -> Result<NewCluster, NewClusterError> {
     let no_log = |detail: String| BackupError::NoLog { path: from.to_owned(), detail };
@@ -155,6 +156,7 @@ pub fn new_cluster_on(
     }
     backup::begin(vfs, to)?;
 
+    let identity = identity(old.cluster);
     let (start, segments) = before_damage(&source, old.start);
     let (mut mark, mut term) = (start.mark(), old.term.max(start.previous_term));
     for segment in segments {
@@ -198,7 +200,9 @@ fn first_state(
         voters: vec![member],
         learners: Vec::new(),
     };
-    MetaState { cluster, incarnation, vote: None, membership, ..old.clone() }
+    // No node of the old cluster will be compared with this one.
+    let trimmed = TrimmedTerms::default();
+    MetaState { cluster, incarnation, vote: None, membership, trimmed, ..old.clone() }
 }
 
 /// Only the header names the cluster. The entries are copied as they are.

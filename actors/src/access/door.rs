@@ -279,12 +279,30 @@ impl Handshakes {
         if self.0.len() as u64 <= max {
             return;
         }
-        // All handshakes of an address hold its turn.
-        let most = self.0.iter().max_by_key(|it| Arc::strong_count(&it.turn)).map(|it| it.from);
+        // All handshakes of an address hold its turn. On a tie, the oldest handshake goes.
+        let most = self.0.iter().rev().max_by_key(|it| Arc::strong_count(&it.turn));
+        let most = most.map(|it| it.from);
         if let Some(at) = self.0.iter().position(|it| Some(it.from) == most)
             && let Some(oldest) = self.0.remove(at)
         {
             oldest.task.abort();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn among_addresses_with_one_handshake_each_the_newcomer_stays() {
+        let mut all = Handshakes::default();
+        for number in 1..=4 {
+            let from = IpAddr::from([127, 0, 0, number]);
+            let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
+            all.add(Handshake { from, turn: all.turn(from), task }, 3);
+        }
+        let left = all.0.iter().map(|it| it.from);
+        assert!(left.eq([2, 3, 4].map(|number| IpAddr::from([127, 0, 0, number]))));
     }
 }

@@ -18,18 +18,26 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
-use self::credits::{Budget, Credits, NodeCredits};
+use self::credits::{Budget, Credits, NodeCredits, QUESTION_COST};
 use self::share::Pool;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
 /// some 10 MB.
 const WAITING_READS_MAX: usize = 1 << 16;
 
+/// Open orders and checks of all connections, beyond one for each. Appends wait behind them in the
+/// mailbox of consensus.
+const ORDERS_MAX: usize = 512;
+/// Those of one connection, so that it leaves most of them to others.
+const CONNECTION_ORDERS_MAX: usize = 128;
+
 /// A node's budgets.
 #[derive(Debug)]
 pub struct Budgets {
     /// For requests until they are answered.
     credits: NodeCredits,
+    /// For orders and checks until they are answered.
+    pub orders: NodeCredits,
     /// For requests that are being received.
     pub buffers: Buffers,
     /// Bytes of answers that clients have not taken.
@@ -58,8 +66,11 @@ impl Budgets {
     #[must_use]
     pub fn new(bytes: usize, connection_bytes: u32) -> Self {
         let shared_bytes = bytes / 2;
+        let of_connection =
+            u32::try_from(CONNECTION_ORDERS_MAX * QUESTION_COST).expect("it is small");
         Self {
             credits: NodeCredits::new(shared_bytes, connection_bytes),
+            orders: NodeCredits::new(ORDERS_MAX * QUESTION_COST, of_connection),
             buffers: Buffers::new(bytes),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),

@@ -34,6 +34,12 @@ pub(crate) struct Held {
     pub(crate) buffer: Option<Paid>,
 }
 
+impl From<Credit> for Held {
+    fn from(credit: Credit) -> Self {
+        Self { credit: Some(credit), buffer: None }
+    }
+}
+
 /// What a connection's requests pass on their way in.
 #[derive(Debug)]
 pub(super) struct Admission {
@@ -118,10 +124,10 @@ pub(super) fn cost(request: &Request) -> usize {
         RequestBody::Upload(upload) => {
             upload.payloads.len() + size_of_val(&*upload.parts) + APPEND_COST
         }
-        RequestBody::End { linearizable: true }
-        | RequestBody::Manage(_)
-        | RequestBody::Check { .. } => QUESTION_COST,
+        RequestBody::End { linearizable: true } => QUESTION_COST,
         RequestBody::Hello { .. }
+        | RequestBody::Manage(_)
+        | RequestBody::Check { .. }
         | RequestBody::Read(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use loglog_core::Answer;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Request, RequestBody};
@@ -14,7 +15,7 @@ use crate::access::Word;
 use crate::log::upload_buffer::{Offer, Uploads};
 use crate::messages::AskEnd;
 use crate::runtime::context::Ctx;
-use crate::ticket::{Route, Ticket};
+use crate::ticket::{Route, Ticket, answer_all};
 
 impl Connection {
     pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
@@ -26,7 +27,7 @@ impl Connection {
         let route =
             Route::new(self.client, Arc::new(ctx.this()), held, Arc::clone(&self.services.state));
         // Nearly always all of one kind.
-        let (mut appends, mut uploads) = (Vec::new(), Vec::new());
+        let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {
             Some(Request { body: RequestBody::Append(_), .. }) => {
                 appends.reserve_exact(requests.len())
@@ -68,16 +69,7 @@ impl Connection {
                 RequestBody::Read(read) => self.open_read(id, read),
                 RequestBody::End { linearizable: true } => {
                     self.in_flight += 1;
-                    let ticket = Ticket::new(&route, id);
-                    match self.services.consensus.get() {
-                        // A question lost in a dying actor's mailbox is answered by its ticket.
-                        Some(consensus) => {
-                            let _ = consensus.tell(AskEnd(ticket));
-                        }
-                        None => {
-                            ticket.answer(loglog_core::Answer::Refused(services::unavailable()))
-                        }
-                    }
+                    ends.push(Ticket::new(&route, id));
                 }
                 RequestBody::End { linearizable: false } => {
                     let view = &self.services.state.view;
@@ -93,15 +85,12 @@ impl Connection {
                     self.reply(id, ResponseBody::Status(Box::new(status)));
                 }
                 RequestBody::Fault { actor, how } => self.inject(id, &actor, &how, ctx),
-                RequestBody::Manage(manage) => {
-                    self.in_flight += 1;
-                    self.manage(Ticket::new(&route, id), *manage, ctx);
-                }
-                RequestBody::Check { offset } => {
-                    self.in_flight += 1;
-                    self.check(id, offset, ctx);
-                }
+                RequestBody::Manage(manage) => self.manage(id, *manage, ctx),
+                RequestBody::Check { offset } => self.check(id, offset, ctx),
             }
+        }
+        if !ends.is_empty() {
+            self.ask_end(ends);
         }
         if !uploads.is_empty() {
             // Uploads that the buffer cannot take are answered by their tickets.
@@ -123,5 +112,14 @@ impl Connection {
         self.is_draining |= words.is_none();
         self.set_alarm(ctx);
         self.go_on(ctx);
+    }
+
+    fn ask_end(&self, tickets: Vec<Ticket>) {
+        let Some(consensus) = self.services.consensus.get() else {
+            let refused = |ticket| (ticket, Answer::Refused(services::unavailable()));
+            return answer_all(tickets.into_iter().map(refused));
+        };
+        // Questions lost in a dying actor's mailbox are answered by their tickets.
+        let _ = consensus.tell(AskEnd(tickets));
     }
 }

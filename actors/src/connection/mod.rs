@@ -85,6 +85,7 @@ pub struct Connection {
     services: Arc<Services>,
     socket: Option<ClientSocket>,
     credits: Credits,
+    order_credits: Credits,
     outbox: Option<Outbox>,
     is_flushing: bool,
     awake: Arc<Awake>,
@@ -132,6 +133,7 @@ impl Connection {
         count: Arc<AtomicU64>,
     ) -> Self {
         let credits = services.budgets.connection();
+        let order_credits = services.budgets.orders.connection();
         let caller = Caller { who: Who::Anyone, from: socket.peer() };
         let reads =
             Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
@@ -142,6 +144,7 @@ impl Connection {
             services,
             socket: Some(socket),
             credits,
+            order_credits,
             outbox: None,
             is_flushing: false,
             awake,
@@ -287,7 +290,8 @@ impl Connection {
     /// Sends bytes of a file, off this thread.
     fn send_file(&mut self, send: FileSend, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
-        let sending = workers::run(move || send.run());
+        let reader = self.services.state.view.reader();
+        let sending = workers::run(move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?));
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;
             match result.map_err(io::Error::other).flatten() {

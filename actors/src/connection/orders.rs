@@ -16,10 +16,11 @@ use loglog_proto::{Offset, RequestId};
 use super::services::unavailable;
 use super::{Connection, manage};
 use crate::access::AuditedChange;
+use crate::budget::credits::{Credit, QUESTION_COST};
 use crate::messages::Ordered;
 use crate::runtime::context::Ctx;
 use crate::runtime::faults::{Fault, How};
-use crate::ticket::Ticket;
+use crate::ticket::{Route, Ticket};
 
 impl Connection {
     pub(super) fn inject(&mut self, id: RequestId, actor: &str, how: &str, ctx: &mut Ctx<Self>) {
@@ -61,14 +62,31 @@ impl Connection {
         }
     }
 
-    /// Looks up what an order names, then hands it on.
-    pub(super) fn manage(&mut self, ticket: Ticket, mut manage: Manage, ctx: &mut Ctx<Self>) {
-        if let Change::Since { unix_ms, end } = manage.what {
-            return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
+    /// Takes the credit that an order or a check holds until it is answered, or refuses it.
+    fn open_order(&mut self, id: RequestId) -> Option<Credit> {
+        let credit = self.order_credits.try_take(QUESTION_COST);
+        if credit.is_some() {
+            self.in_flight += 1;
+        } else {
+            let message = "too many orders and checks are open: wait for answers, then try again";
+            self.refuse(id, Refusal::new(Code::Busy, message));
         }
+        credit
+    }
+
+    /// Looks up what an order names, then hands it on.
+    pub(super) fn manage(&mut self, id: RequestId, mut manage: Manage, ctx: &mut Ctx<Self>) {
         if let Change::Segment(offset) = manage.what {
             let segment = manage::segment(offset, &self.services).map(Box::new);
-            return ticket.answer(segment.map_or_else(Answer::Refused, Answer::Managed));
+            return self
+                .reply(id, segment.map_or_else(ResponseBody::Refused, ResponseBody::Managed));
+        }
+        let Some(credit) = self.open_order(id) else { return };
+        let state = Arc::clone(&self.services.state);
+        let route = Route::new(self.client, Arc::new(ctx.this()), credit.into(), state);
+        let ticket = Ticket::new(&route, id);
+        if let Change::Since { unix_ms, end } = manage.what {
+            return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
         }
         self.keep_to_own_writers(&mut manage.what);
         let ticket = ticket.audited(self.audit(&manage));
@@ -88,9 +106,11 @@ impl Connection {
     }
 
     /// Has the bytes around `offset` looked at, off this thread.
-    pub(super) fn check(&self, id: RequestId, offset: Offset, ctx: &mut Ctx<Self>) {
+    pub(super) fn check(&mut self, id: RequestId, offset: Offset, ctx: &mut Ctx<Self>) {
+        let Some(credit) = self.open_order(id) else { return };
         let checking = Arc::clone(&self.services.damage_check).check(offset);
         ctx.spawn(wrap_future::<_, Self>(checking).map(move |checked, connection, ctx| {
+            drop(credit);
             connection.in_flight -= 1;
             match checked {
                 Ok(checked) => connection.reply(id, ResponseBody::Checked(Box::new(checked))),

@@ -19,8 +19,8 @@ use std::time::Duration;
 use bytes::{Buf, Bytes, BytesMut};
 use loglog_platform::SendHalf;
 use loglog_proto::response::{Response, ResponseBody, data_head};
-use loglog_proto::{Offset, RequestId};
-use loglog_storage::Located;
+use loglog_proto::{Length, Offset, RequestId};
+use loglog_storage::LogReader;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
@@ -53,6 +53,8 @@ pub(crate) struct SocketOutbox {
     waiting: usize,
     /// Behind the pieces.
     open: BytesMut,
+    /// The size of the memory in which `open` lies. Its capacity leaves out what was sent.
+    open_allocation: usize,
     /// Bytes of an answer that another thread is reading.
     reserved: usize,
     /// Pays for these, and for what the socket did not take.
@@ -66,7 +68,15 @@ enum Piece {
         /// All of it stays in memory until its last byte is sent.
         whole: usize,
     },
-    File(Located),
+    File(LogPart),
+}
+
+/// Bytes of one segment. Its file is opened for each send: a client that reads slowly must hold
+/// neither a descriptor nor the space of a trimmed segment.
+#[derive(Clone, Copy)]
+struct LogPart {
+    offset: Offset,
+    len: usize,
 }
 
 /// What a flush came to.
@@ -82,7 +92,7 @@ pub(crate) enum Flushed {
 /// A part of a file to be sent by a thread that may wait for the disk.
 pub(crate) struct FileSend {
     socket: Arc<SendHalf>,
-    part: Located,
+    part: LogPart,
 }
 
 impl Outbox {
@@ -94,6 +104,7 @@ impl Outbox {
             pieces,
             waiting: 0,
             open,
+            open_allocation: 0,
             reserved: 0,
             share,
             is_choked,
@@ -147,18 +158,13 @@ impl Outbox {
         matches!(self, Self::Socket(_))
     }
 
-    /// Adds the reply to a read: the bytes from `offset` on, of which `end` are committed, lie in
-    /// `part` of a file.
-    pub(crate) fn push_file(
-        &mut self,
-        id: RequestId,
-        (offset, end): (Offset, Offset),
-        part: Located,
-    ) {
+    /// Adds the reply to a read: `len` bytes of one segment from `offset` on, in a log that is
+    /// committed up to `end`.
+    pub(crate) fn push_file(&mut self, id: RequestId, (offset, end): (Offset, Offset), len: usize) {
         if let Self::Socket(outbox) = self {
-            data_head(&mut outbox.open, id, (offset, end), part.len);
+            data_head(&mut outbox.open, id, (offset, end), len);
             outbox.seal();
-            outbox.pieces.push_back(Piece::File(part));
+            outbox.pieces.push_back(Piece::File(LogPart { offset, len }));
         }
     }
 
@@ -167,7 +173,7 @@ impl Outbox {
         if let Self::Socket(outbox) = self
             && let Some(Piece::File(part)) = outbox.pieces.front_mut()
         {
-            part.position += bytes as u64;
+            part.offset += Length::of(bytes);
             part.len -= bytes;
             if part.len == 0 {
                 outbox.pieces.pop_front();
@@ -239,6 +245,7 @@ impl SocketOutbox {
             }
             _ => response.encode(&mut self.open),
         }
+        self.open_allocation = self.open_allocation.max(self.open.capacity());
     }
 
     fn is_choked(&self) -> bool {
@@ -283,8 +290,8 @@ impl SocketOutbox {
 
     /// Lets go of a buffer that is empty and larger than `bytes`.
     fn keep(&mut self, bytes: usize) {
-        if self.open.is_empty() && self.open.capacity() > bytes {
-            self.open = BytesMut::new();
+        if self.open.is_empty() && self.open_allocation > bytes {
+            (self.open, self.open_allocation) = (BytesMut::new(), 0);
         }
     }
 
@@ -300,7 +307,7 @@ impl SocketOutbox {
                 }
                 Some(Piece::Bytes { .. }) => self.send_pieces(),
                 Some(Piece::File(part)) => {
-                    let (socket, part) = (Arc::clone(&self.socket), part.clone());
+                    let (socket, part) = (Arc::clone(&self.socket), *part);
                     // Asked again: the thread that sent the file's bytes so far may have filled the
                     // socket unseen.
                     return Ok(if self.socket.is_writable()? {
@@ -350,13 +357,17 @@ impl FileSend {
     /// Sends bytes of the file until all are sent or the client takes no more; says how many.
     ///
     /// # Errors
-    /// Of the socket or the disk, or the file ends: what was to follow the answer's head is lost,
-    /// and the connection with it.
-    pub(crate) fn run(&self) -> io::Result<usize> {
-        let file = self.part.file.os_file().ok_or(io::ErrorKind::Unsupported)?;
-        let (mut position, mut sent) = (self.part.position, 0);
-        while sent < self.part.len {
-            match self.socket.try_send_file(file, &mut position, self.part.len - sent) {
+    /// Of the socket or the disk, or the bytes were trimmed: what was to follow the answer's head
+    /// is lost, and the connection with it.
+    pub(crate) fn run(&self, reader: &LogReader) -> io::Result<usize> {
+        let LogPart { offset, len } = self.part;
+        let found =
+            reader.locate(offset, len, offset + Length::of(len)).map_err(io::Error::other)?;
+        let found = found.ok_or(io::ErrorKind::UnexpectedEof)?;
+        let file = found.file.os_file().ok_or(io::ErrorKind::Unsupported)?;
+        let (mut position, mut sent) = (found.position, 0);
+        while sent < found.len {
+            match self.socket.try_send_file(file, &mut position, found.len - sent) {
                 Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
                 Ok(more) => sent += more,
                 Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),

@@ -38,7 +38,9 @@ const HELLO_BYTES_MAX: usize = OWN_BYTES;
 /// answer is long.
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;
-const ANSWERS_AT_ONCE: usize = 256;
+const ANSWERS_AT_ONCE: usize = 64;
+/// An order or a check counts as so many answers, since it passes through other actors.
+const ORDER_WEIGHT: usize = 4;
 
 /// A frame that has begun, and of which nothing comes for so long, is given up with its connection.
 const SILENCE: Duration = Duration::from_secs(30);
@@ -303,6 +305,10 @@ impl RequestReader {
                     Ok(Request {
                         body: RequestBody::Hello { .. } | RequestBody::Status, ..
                     }) => ANSWERS_AT_ONCE,
+                    Ok(Request {
+                        body: RequestBody::Manage(_) | RequestBody::Check { .. },
+                        ..
+                    }) => ORDER_WEIGHT,
                     _ => 1,
                 };
                 batch.bytes_beside += if self.buffer.is_none() { frame.len() } else { 0 };

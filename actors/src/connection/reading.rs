@@ -34,7 +34,8 @@ const FILE_BYTES: usize = 64 << 10;
 /// Bytes of the log.
 enum Found {
     Bytes(Bytes),
-    File(Located),
+    /// The number of bytes to send from the segment file.
+    File(usize),
 }
 
 impl Connection {
@@ -153,7 +154,7 @@ impl Connection {
                     |part: &Located| part.len >= least && part.file.os_file().is_some();
                 if let Some(part) = reader.locate(offset, limit, committed)?.filter(is_worth_a_file)
                 {
-                    return Ok(Found::File(part));
+                    return Ok(Found::File(part.len));
                 }
             }
             reader.read(offset, room.max(OWN_BYTES).min(limit), committed).map(Found::Bytes)
@@ -167,11 +168,11 @@ impl Connection {
                 Ok(Ok(Found::Bytes(bytes))) => {
                     connection.give(id, Data { offset, end: committed, bytes });
                 }
-                Ok(Ok(Found::File(part))) => {
-                    connection.services.state.measures.read(part.len);
-                    connection.usage.bytes_read += part.len as u64;
+                Ok(Ok(Found::File(len))) => {
+                    connection.services.state.measures.read(len);
+                    connection.usage.bytes_read += len as u64;
                     if let Some(outbox) = &mut connection.outbox {
-                        outbox.push_file(id, (offset, committed), part);
+                        outbox.push_file(id, (offset, committed), len);
                     }
                 }
                 Ok(Err(error)) => connection.refuse(id, not_read(offset, error, ctx)),

@@ -213,6 +213,12 @@ impl Reads {
         self.waiting.fetch_sub(usize::from(closed.waits_for.is_some()), Relaxed);
         // It only shrinks.
         let _ = self.share.resize(self.open.len());
+        // No budget covers unused capacity, so it is freed.
+        let kept = 2 * self.open.len().max(OWN_READS);
+        if self.open.capacity() > 2 * kept {
+            self.open.shrink_to(kept);
+            self.ready.shrink_to(kept);
+        }
         Some(closed)
     }
 

@@ -33,8 +33,11 @@ use crate::view::LogView;
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "segment-writer";
 
-/// How often a writer without space looks for some, and how often free space is looked at anyway.
+/// How often free space is looked at while there is little, or while groups wait for it.
 const SPACE_INTERVAL: Duration = Duration::from_millis(200);
+/// The same while more than [`PLENTY_BYTES`] are free: an idle node should seldom wake.
+const PLENTY_INTERVAL: Duration = Duration::from_secs(1);
+const PLENTY_BYTES: u64 = 4 << 30;
 
 /// The file system is asked how much it has left after so many bytes or so long,
 /// whichever comes first.
@@ -266,6 +269,13 @@ impl SegmentWriter {
     pub const fn new(writer: SharedWriter) -> Self {
         Self(writer)
     }
+
+    fn look(&mut self, ctx: &mut Ctx<Self>) {
+        let mut state = self.0.lock();
+        state.look_at_space(ctx.log());
+        let is_plenty = state.held.is_empty() && state.free > PLENTY_BYTES;
+        ctx.run_later(if is_plenty { PLENTY_INTERVAL } else { SPACE_INTERVAL }, Self::look);
+    }
 }
 
 impl Actor for SegmentWriter {
@@ -274,7 +284,7 @@ impl Actor for SegmentWriter {
     fn started(&mut self, ctx: &mut Self::Context) {
         self.0.lock().parts.faults.on_start(NAME);
         ctx.show(|writer| writer.0.lock().observe());
-        ctx.run_interval(SPACE_INTERVAL, |writer, ctx| writer.0.lock().look_at_space(ctx.log()));
+        ctx.run_later(SPACE_INTERVAL, Self::look);
     }
 }
 

@@ -67,6 +67,7 @@ pub(crate) fn formed(
         vote: None,
         membership,
         start: LogStart::GENESIS,
+        trimmed: Default::default(),
         segment_bytes_max: settings.segment.bytes_max,
     }
 }

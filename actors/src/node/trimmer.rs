@@ -1,7 +1,7 @@
 //! The actor that proposes the trims which `keep.*` asks for, while its node leads (S43).
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler};
@@ -73,8 +73,11 @@ impl Handler<Fault> for Trimmer {
 
 async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
     let (mut retention, view) = (None, &services.state.view);
+    let started = Instant::now();
     loop {
-        match trim(&mut retention, keep, &services, &log).await {
+        match trim(&mut retention, || Retention::new(keep, started.elapsed()), &services, &log)
+            .await
+        {
             Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),
             Ok(None) => sleep(INTERVAL).await,
             Err(refusal) => {
@@ -91,7 +94,7 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
 /// Trims what is due, and returns [`Plan::full_at`].
 async fn trim(
     remembered: &mut Option<Retention>,
-    keep: Keep,
+    new_retention: impl FnOnce() -> Retention,
     services: &Services,
     log: &Logger,
 ) -> Result<Option<Offset>, Refusal> {
@@ -100,8 +103,8 @@ async fn trim(
     let end = view.committed();
     let known = services.order(Order::Cursors).await?;
     let now = known.clock_ms.map(Duration::from_millis);
-    let is_full = view.consensus().is_some_and(|it| it.disk_full);
-    let mut retention = remembered.take().unwrap_or_else(|| Retention::new(keep));
+    let is_full = view.consensus().is_some_and(|it| it.is_majority_full);
+    let mut retention = remembered.take().unwrap_or_else(new_retention);
     let names = known.names.clone();
     let planning = move |log| (retention.plan(&log, now, &names, is_full), retention);
     let (Plan { trim, hold, full_at }, retention) = services.with_log(end, planning).await?;

@@ -168,6 +168,7 @@ async fn copy(
     let Receive { install: Install { last, content }, state, generation, leader } = receive;
     let state = MetaState {
         start: content.start,
+        trimmed: content.trimmed.clone(),
         membership: content.membership.clone(),
         segment_bytes_max: content.segment_bytes_max,
         ..state

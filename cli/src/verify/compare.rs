@@ -64,6 +64,10 @@ pub(super) fn compare(
         differ(None, "they belong to different clusters", true);
         return Ok(found);
     }
+    let start = |report: &VerifyReport| report.segments.first().map(|it| it.header.base_offset);
+    if start(one.1).max(start(other.1)) > Some(one.1.end.min(other.1.end)) {
+        differ(None, "one ends before the other begins, so nothing can be compared", false);
+    }
     // Up to here, both nodes know that the log is committed.
     let mark = |report: &VerifyReport| report.mark.map_or(Offset::ZERO, |mark| mark.offset);
     let certain = mark(one.1).min(mark(other.1));

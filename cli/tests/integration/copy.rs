@@ -165,10 +165,17 @@ fn s45_a_target_without_a_position_neither_skips_nor_doubles() {
         run!(0, "copy {from} {to} --once --from end");
         end
     });
+    let old_id = block_on(edge.cluster()).unwrap();
     run!(0, "archive {url} --endpoints {from}");
     run!(0, "restore {url} {}", dir.path("restored"));
     let (source, edge) = dir.node("restored", &[]);
     append(&edge, 6..9);
+    let old = format!("copy/{old_id}");
+    for from in ["start", "end", &ends[0].to_string()] {
+        let said = run!(1, "copy {} {to} --once --from {from}", source.address());
+        assert!(said.contains(&format!("release {old}`")), "{said}");
+    }
+    run!(0, "names release {old} --endpoints {to}");
     assert!(run!(1, "copy {} {to} --once", source.address()).contains("a log was restored"));
     run!(0, "copy {} {to} --once --from {}", source.address(), ends[1]);
     assert!(numbers(&core).into_iter().eq(3..9));

@@ -58,6 +58,7 @@ impl Node {
             vote: None,
             membership,
             start,
+            trimmed: Default::default(),
             segment_bytes_max: Length::new(1 << 20),
         };
         let mark = start.mark();

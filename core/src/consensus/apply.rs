@@ -41,6 +41,7 @@ impl<T> Consensus<T> {
         }
         self.meta.start = start;
         self.raw.mut_store().trim(start);
+        self.meta.trimmed.clone_from(&self.raw.store().trimmed);
         self.writers.trim(start.offset);
         turn.trim = Some(Box::new(self.meta.clone()));
     }

@@ -49,6 +49,10 @@ impl Disk {
         self.is_sync_due |= (mark - self.mark_synced).get() > UNSYNCED_MARK_BYTES_MAX;
     }
 
+    pub(super) fn is_mark_synced(&self) -> bool {
+        self.mark_synced == self.mark_saved
+    }
+
     /// Whether the mark is synced in this turn.
     pub(super) fn syncs_mark(&mut self) -> bool {
         let is_due = std::mem::take(&mut self.is_sync_due);

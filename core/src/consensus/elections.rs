@@ -53,13 +53,14 @@ impl<T> Consensus<T> {
         // anything above it.
         let is_leaders = matches!(message.kind, RaftKind::Append | RaftKind::Snapshot)
             && message.term.get() >= self.raw.raft.term;
-        // A snapshot may end far behind our log, and begin within it.
+        // A snapshot may end after our log, and begin within it or after it.
         let snapshot = (message.kind == RaftKind::Snapshot)
             .then(|| SnapshotContent::decode(&message.context).ok())
             .flatten();
-        let trimmed = snapshot.map(|SnapshotContent { start, .. }| LogId {
-            term: start.previous_term,
-            index: start.index.previous(),
+        let trimmed = snapshot.and_then(|SnapshotContent { start, trimmed, .. }| {
+            let index = start.index.previous().min(self.committed.index);
+            let known = (index.next() == start.index).then_some(start.previous_term);
+            Some(LogId { term: known.or_else(|| trimmed.term_of(index))?, index })
         });
         let before = LogId { term: message.log_term, index: message.index };
         let entries = message.entries.iter().map(|entry| entry.log_id);
@@ -87,9 +88,9 @@ impl<T> Consensus<T> {
 
     fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {
         let is_comparable = theirs.term > Term::ZERO && theirs.index <= self.committed.index;
-        let ours = self.raw.store().term_of(theirs.index).filter(|_| is_comparable)?;
-        let fork =
-            Fork { peer, ours: LogId { term: ours, index: theirs.index }, theirs: theirs.term };
+        let (log, index) = (self.raw.store(), Some(theirs.index).filter(|_| is_comparable)?);
+        let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index))?;
+        let fork = Fork { peer, ours: LogId { term: ours, index }, theirs: theirs.term };
         (ours != theirs.term).then_some(fork)
     }
 

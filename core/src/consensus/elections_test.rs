@@ -4,7 +4,7 @@ use bytes::Bytes;
 use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Incarnation, NodeId, Offset};
-use loglog_storage::{LogStart, Mark, Member, MetaState};
+use loglog_storage::{LogStart, Mark, Member, MetaState, TrimmedTerms};
 
 use super::super::tests::{Shell, meta};
 use super::super::{Flow, Settings};
@@ -332,7 +332,11 @@ fn s40_a_leader_with_another_committed_batch_gets_no_acknowledgement_and_is_told
 fn s40_a_snapshot_of_another_history_is_neither_acknowledged_nor_installed() {
     let genesis = LogStart::GENESIS;
     let later = LogStart { index: Index::new(4), previous_term: Term::new(6), ..genesis };
-    for (last, start, differs) in [(3, genesis, 3), (2, genesis, 2), (9, later, 3)] {
+    let behind = LogStart { index: Index::new(8), ..later };
+    let mut trimmed = TrimmedTerms::default();
+    trimmed.note(Term::new(6), Index::new(2), Index::new(7));
+    for (last, start, differs) in [(3, genesis, 3), (2, genesis, 2), (9, later, 3), (9, behind, 3)]
+    {
         let mut shell = follower();
         let noop = |index| {
             let content = Content::Noop(Bytes::from(vec![0; 8])).encode();
@@ -346,6 +350,7 @@ fn s40_a_snapshot_of_another_history_is_neither_acknowledged_nor_installed() {
         let content = SnapshotContent {
             start,
             end: Offset::new(100),
+            trimmed: trimmed.clone(),
             segment_bytes_max: state.segment_bytes_max,
             membership: state.membership.clone(),
         };

@@ -20,8 +20,9 @@ use crate::batch::{Content, control_payload};
 use crate::control::{Control, SnapshotContent};
 use crate::payloads::gate::Held;
 use bytes::Bytes;
+use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::{Index, Length, LogId, Offset, RaftId, Term};
-use loglog_storage::{LogStart, Membership, MetaState};
+use loglog_storage::{LogStart, Membership, MetaState, TrimmedTerms};
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot, SnapshotMetadata};
 use raft::{GetEntriesContext, RaftState, StorageError};
 
@@ -41,6 +42,7 @@ pub(crate) struct LogStore {
     old: RefCell<OldBatches>,
     /// For snapshots: where the log begins, and who keeps it.
     start: LogStart,
+    pub(super) trimmed: TrimmedTerms,
     segment_bytes_max: Length,
     membership: Membership,
     message_batches_max: usize,
@@ -105,6 +107,7 @@ impl LogStore {
             batches: VecDeque::new(),
             old: RefCell::default(),
             start: meta.start,
+            trimmed: meta.trimmed.clone(),
             segment_bytes_max: meta.segment_bytes_max,
             membership: meta.membership.clone(),
             message_batches_max,
@@ -122,10 +125,25 @@ impl LogStore {
     /// If it is not.
     pub(crate) fn trim(&mut self, start: LogStart) {
         assert!(start.index <= self.last().index.next(), "what is trimmed is held");
+        if self.membership.level >= TIMES_AND_NAMES {
+            self.note_trimmed(start.index);
+        }
         self.start = start;
         self.before_first = LogId { term: start.previous_term, index: start.index.previous() };
         let run = self.terms.partition_point(|(first, _)| *first <= start.index);
         self.terms.drain(..run.saturating_sub(1));
+    }
+
+    /// Remembers the terms of the batches before `end`.
+    fn note_trimmed(&mut self, end: Index) {
+        let oldest = (self.before_first.index, self.before_first.term);
+        let runs = || std::iter::once(oldest).chain(self.terms.iter().copied());
+        let ends = runs().skip(1).map(|(first, _)| first).chain([end]);
+        for ((first, term), next) in runs().zip(ends).filter(|((first, _), _)| *first < end) {
+            if first < next {
+                self.trimmed.note(term, first, next.min(end).previous());
+            }
+        }
     }
 
     pub(crate) fn last(&self) -> LogId {
@@ -352,7 +370,8 @@ impl raft::Storage for LogStore {
             ..SnapshotMetadata::default()
         };
         let segment_bytes_max = self.segment_bytes_max;
-        let data = SnapshotContent { start, end, segment_bytes_max, membership }.encode();
+        let trimmed = self.trimmed.clone();
+        let data = SnapshotContent { start, end, segment_bytes_max, membership, trimmed }.encode();
         Ok(Snapshot { data, metadata: Some(metadata).into(), ..Snapshot::default() })
     }
 }
@@ -399,6 +418,7 @@ mod tests {
                 index: Index::new(5),
                 previous_term: Term::new(2),
             },
+            trimmed: Default::default(),
             segment_bytes_max: Length::new(1 << 20),
         };
         let applied = LogId { term: Term::new(3), index: Index::new(7) };

@@ -78,6 +78,17 @@ impl<T> Consensus<T> {
         self.read_index.tick(&mut self.refused);
     }
 
+    /// Whether ticks may come seldom, because nothing waits for one: this node is the only member,
+    /// leads, and has synced everything.
+    #[must_use]
+    pub fn is_at_rest(&self) -> bool {
+        let has_work = self.queue.len() + self.orders.len() + self.ordered.len() > 0
+            || self.trial.is_some()
+            || !self.read_index.is_empty();
+        let is_synced = self.write.is_idle() && self.disk.is_mark_synced();
+        self.role == Role::Leader && !self.has_others() && is_synced && !has_work
+    }
+
     /// The members say that this node is none any more, or is one after all.
     fn set_removed(&mut self, is_removed: bool) {
         if is_removed && !self.is_removed {

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use loglog_proto::entry::Kind;
 use loglog_proto::error::Refusal;
 use loglog_proto::manage::{Managed, NameChange};
-use loglog_proto::{Index, LogId, NodeId, Offset, RaftId};
+use loglog_proto::{Index, Length, LogId, NodeId, Offset, RaftId};
 use loglog_storage::{LogReader, LogStart, SegmentInfo};
 
 use crate::control::Control;
 use crate::membership::MemberChange;
 
-/// So many of the cluster's own entries may follow the last client's before a trim drops them with
-/// it. Readers that save their places for ever must not fill the disk.
-const OWN_ENTRIES_MAX: usize = 10_000;
+/// So many bytes of the cluster's own entries may follow the last client's before a trim drops them
+/// with it: several lists of all names. Readers that save their places must not fill the disk.
+const OWN_BYTES_MAX: Length = Length::new(2 << 20);
 
 /// What an operator asks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,44 +49,34 @@ impl Order {
     ///
     /// The end of the last client's entry before that place stays, with its segment if others
     /// follow it there. A reader that has missed nothing goes on from there, and must not be told
-    /// that it is trimmed. Reads the ends of these segments.
+    /// that it is trimmed. Reads backwards to that entry.
     #[must_use]
     pub fn trim(reader: &LogReader, before: Offset, committed: Offset) -> Self {
         let segments = reader.segments();
         // One that begins where the committed end is may hold nothing that stays.
         let is_before =
             |it: &SegmentInfo| it.header.base_offset <= before && it.header.base_offset < committed;
-        let mut first = segments.iter().rposition(is_before);
-        while let Some(before) = first.and_then(|first| segments.get(first.checked_sub(1)?)) {
-            let end = last_clients_end(reader, before);
-            if end == before.end {
-                break;
-            }
-            first = first.map(|first| first - 1);
-            if end > before.header.base_offset {
-                break;
-            }
-        }
+        let asked = segments.iter().rposition(is_before).map(|at| segments[at].header.base_offset);
+        let kept = asked.map(|base| last_clients_end(reader, base).unwrap_or(base));
+        let first =
+            kept.and_then(|kept| segments.iter().rposition(|it| it.header.base_offset <= kept));
         let to = first.map_or(LogStart::GENESIS, |first| LogStart::of(&segments[first].header));
         Self::Trim { asked: before, to }
     }
 }
 
-/// Where the last client's entry of a segment ends: at its base if there is none, and at its end if
-/// that cannot be read or [`OWN_ENTRIES_MAX`] others follow.
-fn last_clients_end(reader: &LogReader, segment: &SegmentInfo) -> Offset {
-    let mut end = segment.end;
-    for _ in 0..OWN_ENTRIES_MAX {
-        if end == segment.header.base_offset {
-            return end;
+/// Where the last client's entry before `before` ends, or the log begins if there is none. `None`
+/// if that cannot be read, or lies more than [`OWN_BYTES_MAX`] back.
+fn last_clients_end(reader: &LogReader, before: Offset) -> Option<Offset> {
+    let (start, mut end) = (reader.start(), before);
+    while end > start {
+        let (at, prefix) = reader.entry_before(end).filter(|_| before - end <= OWN_BYTES_MAX)?;
+        if prefix.kind == Kind::Data {
+            break;
         }
-        match reader.entry_before(end) {
-            Some((_, prefix)) if prefix.kind == Kind::Data => return end,
-            Some((at, _)) => end = at,
-            None => break,
-        }
+        end = at;
     }
-    segment.end
+    Some(end)
 }
 
 /// Why nothing is certain yet.
@@ -181,5 +171,14 @@ mod tests {
             let Order::Trim { to, .. } = Order::trim(&reader, end, end) else { panic!() };
             assert_eq!(to.offset, Offset::new(start), "{entries}");
         }
+    }
+
+    /// Found by an adversary: a reader that only saved its place filled the disk for good.
+    #[test]
+    fn s36_the_clusters_own_entries_are_trimmed_however_small_their_segments_are() {
+        let (_dir, log) = log(&format!("dc {}c", format!("{} ", "c".repeat(1000)).repeat(22)));
+        let end = log.reader.end();
+        let Order::Trim { to, .. } = Order::trim(&log.reader, end, end) else { panic!() };
+        assert_eq!(to.offset, Offset::new(2_200_200));
     }
 }

@@ -80,6 +80,10 @@ impl<T> ReadIndexQueue<T> {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// Time passes; a round that got lost is begun again, and what never becomes certain is
     /// given up (S20).
     pub(crate) fn tick(&mut self, answers: &mut Vec<(T, Answer)>) {

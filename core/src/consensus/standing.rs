@@ -198,21 +198,24 @@ impl<T> Consensus<T> {
         self.available >= self.settings.free_min.saturating_add(wanted)
     }
 
-    /// Whether this node has too little room, or so many others have too little, or do not answer,
-    /// that no quorum has enough (S37).
+    /// Whether this node or a majority lacks the space for so many bytes (S37).
     pub(super) fn disk_full(&self, wanted: u64) -> bool {
-        if !self.has_room(wanted) {
-            return true;
-        }
+        !self.has_room(wanted) || self.is_majority_full(wanted)
+    }
+
+    /// Whether so many voters lack space, or do not answer, that no majority has enough.
+    pub(super) fn is_majority_full(&self, wanted: u64) -> bool {
+        let has_room = self.has_room(wanted);
         let (own, voters) = (own_id(&self.meta), &self.meta.membership.voters);
         let others = || voters.iter().map(|it| it.id).filter(|id| *id != own);
         // Those that do not answer stop the log by themselves; that counts as full only where what
         // is left would have to take it.
-        if !others().any(|id| self.is_low(id)) {
+        if has_room && !others().any(|id| self.is_low(id)) {
             return false;
         }
         let active = self.active();
-        let roomy = 1 + others().filter(|id| !self.is_low(*id) && active.contains(id)).count();
+        let roomy = usize::from(has_room)
+            + others().filter(|id| !self.is_low(*id) && active.contains(id)).count();
         roomy < voters.len() / 2 + 1
     }
 

@@ -16,6 +16,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
 use super::kit::*;
+use crate::slack;
 
 /// The begin of a TLS record that says that 512 bytes follow.
 const HALF_A_HELLO: [u8; 6] = [0x16, 3, 1, 2, 0, 1];

@@ -29,12 +29,6 @@ use tempfile::TempDir;
 pub(super) const DEADLINE: Duration = Duration::from_secs(40);
 pub(super) const DAY: Duration = Duration::from_secs(86_400);
 
-/// By how much a time may exceed its target. Other tests run beside this one, unless
-/// `LOGLOG_ALONE=1` says that the machine is idle.
-pub(super) fn slack() -> u32 {
-    if std::env::var_os("LOGLOG_ALONE").is_some() { 1 } else { 10 }
-}
-
 /// Whether tests may use root's powers.
 pub(super) fn is_root() -> bool {
     std::env::var("LOGLOG_ROOT_TESTS").as_deref() == Ok("1")

@@ -16,6 +16,7 @@ use loglog_proto::{Incarnation, Index, NodeId, RaftId};
 
 use super::kit::*;
 use super::wire::Impostor;
+use crate::slack;
 use crate::stranger::Stranger;
 use crate::strangers::take_over;
 

@@ -14,6 +14,7 @@ use loglog_proto::response::ResponseBody;
 use loglog_proto::{NodeId, Offset, Sequence, WriterId};
 
 use super::kit::*;
+use crate::slack;
 
 const READ: RequestBody =
     RequestBody::Read(Read { offset: Offset::ZERO, limit: 10, wait_ms: 0, min_end: None });

@@ -19,6 +19,7 @@ use tokio::task::JoinHandle;
 
 use super::admin::https;
 use super::kit::*;
+use crate::slack;
 
 /// A client that appends growing numbers, one after the other. No append may fail.
 struct Counter {

@@ -49,6 +49,7 @@ impl Log {
                 learners: Vec::new(),
             },
             start: LogStart::GENESIS,
+            trimmed: Default::default(),
             segment_bytes_max: SEGMENT,
         };
         dir.form(&state).expect("formed");

@@ -18,7 +18,7 @@ use std::cmp::Ordering;
 use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, Offset, RaftId, Term};
 
-use super::{LogStart, Mark, Member, Membership, MetaState};
+use super::{LogStart, Mark, Member, Membership, MetaState, TrimmedTerms};
 
 /// The unit that a disk is assumed to write without harming its neighbours.
 pub(super) const PAGE: usize = 4096;
@@ -85,6 +85,7 @@ impl Slot {
         put_members(&mut out, &state.membership.voters)?;
         put_members(&mut out, &state.membership.learners)?;
         put_u64(&mut out, self.birth);
+        out.extend(state.trimmed.encode());
         if out.len() > SLOT {
             return None;
         }
@@ -150,6 +151,7 @@ fn decode_body(number: u64, mut body: Fields<'_>) -> Option<Slot> {
     let voters = body.members()?;
     let learners = body.members()?;
     let birth = body.u64()?;
+    let trimmed = TrimmedTerms::decode(body.0)?;
     let membership = Membership { index, level, voters, learners };
     let positions = [
         start.offset.get(),
@@ -165,8 +167,17 @@ fn decode_body(number: u64, mut body: Fields<'_>) -> Option<Slot> {
     if start.index == Index::ZERO || (installing && !start.admits(install)) {
         return None;
     }
-    let state =
-        MetaState { cluster, node, incarnation, term, vote, membership, start, segment_bytes_max };
+    let state = MetaState {
+        cluster,
+        node,
+        incarnation,
+        term,
+        vote,
+        membership,
+        start,
+        trimmed,
+        segment_bytes_max,
+    };
     Some(Slot { number, state, install: installing.then_some(install), birth })
 }
 
@@ -306,6 +317,7 @@ pub(super) mod tests {
                 index: Index::new(2),
                 previous_term: Term::new(1),
             },
+            trimmed: TrimmedTerms::default(),
             segment_bytes_max: Length::new(64 << 20),
         }
     }
@@ -324,7 +336,8 @@ pub(super) mod tests {
     #[test]
     fn s06_a_slot_comes_back() {
         for install in [None, Some(Mark { index: Index::new(7), offset: Offset::new(70) })] {
-            let slot = Slot { number: 5, state: example(), install, birth: 6 };
+            let mut slot = Slot { number: 5, state: example(), install, birth: 6 };
+            slot.state.trimmed.note(Term::new(1), Index::new(1), Index::new(1));
             let bytes = slot.encode().unwrap();
             assert_eq!(bytes.len() % PAGE, 0);
             assert_eq!(Slot::decode(&bytes), Ok(slot));

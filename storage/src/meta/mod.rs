@@ -11,6 +11,7 @@
 mod contents;
 mod format;
 pub(crate) mod state;
+mod trimmed_terms;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use self::contents::Contents;
 pub(crate) use self::contents::{MetaFindings, MetaOpenError};
 use self::format::{MARKS_AT, META_BYTES, MarkPage, PAGE, SLOT, Slot};
 pub use self::state::{LogStart, Mark, Member, Membership, MetaState};
+pub use self::trimmed_terms::TrimmedTerms;
 use crate::error::{IoFailure, Meant};
 use crate::names;
 use crate::shared::Shared;

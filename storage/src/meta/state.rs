@@ -5,6 +5,8 @@ use std::cmp::Ordering;
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, Offset, RaftId, Term};
 
+use super::trimmed_terms::TrimmedTerms;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     pub id: RaftId,
@@ -100,6 +102,8 @@ pub struct MetaState {
     /// The last membership applied.
     pub membership: Membership,
     pub start: LogStart,
+    /// The terms of the batches before `start`.
+    pub trimmed: TrimmedTerms,
     /// A segment is full after the batch with which its entries reach this size. The log may hold
     /// later changes: see [`crate::Recovered::controls`].
     pub segment_bytes_max: Length,

@@ -43,6 +43,7 @@ pub(super) fn genesis(limit: u64) -> MetaState {
             learners: vec![],
         },
         start: LogStart::GENESIS,
+        trimmed: Default::default(),
         segment_bytes_max: Length::new(limit),
     }
 }

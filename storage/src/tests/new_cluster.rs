@@ -37,7 +37,7 @@ fn log() -> (SimVfs, Arc<dyn Vfs>) {
 fn a_new_cluster_has_all_that_the_old_directory_held() {
     let (_, vfs) = log();
     let before = verify_on(&*vfs, Path::new(FROM)).unwrap();
-    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), false).unwrap();
+    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), false).unwrap();
     assert_eq!((made.report.entries, made.report.end), (before.entries, before.end));
     assert!(
         made.damage.is_none() && before.mark.unwrap().offset < before.end,
@@ -66,9 +66,9 @@ fn what_lies_before_damage_is_had_by_whoever_accepts_the_loss() {
     let broken = &whole.segments[1];
     lose(&sim, &broken.path, 300..310);
     let refused =
-        new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), false).unwrap_err();
+        new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), false).unwrap_err();
     assert!(matches!(refused, NewClusterError::Copy(BackupError::Damaged { .. })), "{refused}");
-    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), true).unwrap();
+    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), true).unwrap();
     assert!(made.damage.is_some());
     assert!(made.report.end > broken.header.base_offset && made.report.end < broken.end);
     open(&vfs, Path::new(TO), 700);
@@ -80,8 +80,8 @@ fn the_log_may_begin_after_missing_segments() {
     let (_, vfs) = log();
     let whole = verify_on(&*vfs, Path::new(FROM)).unwrap();
     vfs.remove(&whole.segments[0].path).unwrap();
-    assert!(new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), false).is_err());
-    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), true).unwrap();
+    assert!(new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), false).is_err());
+    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), true).unwrap();
     assert_eq!(
         (made.report.end, made.report.segments.len()),
         (whole.end, whole.segments.len() - 1)
@@ -95,7 +95,7 @@ fn an_empty_log_and_a_trimmed_one_are_recovered_too() {
     let sim = SimVfs::new();
     let vfs: Arc<dyn Vfs> = Arc::new(sim);
     drop(open(&vfs, Path::new(FROM), 700));
-    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), false).unwrap();
+    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), false).unwrap();
     assert_eq!(made.report.entries, 0);
     let (_owner, log) = open(&vfs, Path::new(TO), 700);
     assert_eq!(log.last.index, genesis(700).start.index.previous());
@@ -106,7 +106,7 @@ fn nothing_is_made_of_a_running_node_or_into_a_used_directory() {
     let (_, vfs) = log();
     let owner = crate::DataDir::lock(Arc::clone(&vfs), Path::new(FROM)).unwrap();
     let make = |from: &str, to: &str| {
-        new_cluster_on(&vfs, Path::new(from), Path::new(to), identity(), false).unwrap_err()
+        new_cluster_on(&vfs, Path::new(from), Path::new(to), |_| identity(), false).unwrap_err()
     };
     assert!(matches!(make(FROM, TO), NewClusterError::Running { .. }));
     drop(owner);
@@ -136,7 +136,7 @@ fn the_newest_log_is_that_of_the_last_term_and_not_the_longest() {
     }
     let dirs = dirs.map(|(dir, _)| PathBuf::from(dir));
     assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[1]));
-    new_cluster_on(&vfs, &dirs[1], Path::new(TO), identity(), false).unwrap();
+    new_cluster_on(&vfs, &dirs[1], Path::new(TO), |_| identity(), false).unwrap();
     let refusal = newest_on(&*vfs, &[dirs[0].clone(), TO.into()], false).unwrap_err();
     assert!(refusal.to_string().contains("another cluster"), "{refusal}");
 }
@@ -171,7 +171,7 @@ fn s14_the_term_is_never_behind_the_logs() {
     found.writer.write(&[batch]).unwrap();
     drop((found, owner));
 
-    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), identity(), false).unwrap();
+    let made = new_cluster_on(&vfs, Path::new(FROM), Path::new(TO), |_| identity(), false).unwrap();
     assert_eq!(made.report.state.unwrap().term, Term::new(old.get() + 2));
     let (_owner, found) = open(&vfs, Path::new(FROM), 700);
     assert_eq!(

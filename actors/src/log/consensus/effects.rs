@@ -179,7 +179,7 @@ impl Consensus {
                 "leader" => status.leader.map(|leader| leader.node().get()));
         }
         self.parts.peers.pace.lift(status.is_held_up);
-        self.parts.view.publish_status(status, self.parts.tick);
+        self.parts.view.publish_status(status, self.tick_interval(), self.parts.tick);
     }
 }
 

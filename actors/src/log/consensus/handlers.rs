@@ -37,8 +37,8 @@ impl Handler<Refusals> for Consensus {
 impl Handler<AskEnd> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, AskEnd(ticket): AskEnd, ctx: &mut Self::Context) {
-        self.core.end(ticket);
+    fn handle(&mut self, AskEnd(tickets): AskEnd, ctx: &mut Self::Context) {
+        tickets.into_iter().for_each(|ticket| self.core.end(ticket));
         self.turn_soon(ctx);
     }
 }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use actix::{Actor, AsyncContext, Handler, Message};
+use actix::{Actor, AsyncContext, Handler, Message, SpawnHandle};
 use loglog_core::{Consensus as Core, Effect, Moment, Role, old_batches};
 use loglog_proto::{RaftId, Term};
 use loglog_storage::{LogReader, Meta};
@@ -47,6 +47,9 @@ pub const NAME: &str = "consensus";
 /// that does not upload at all is not waited for (see the upload buffer).
 const MISSING_INTERVAL: Duration = Duration::from_millis(8);
 
+/// A node at rest ticks this many times less often, and saves the wake-ups.
+const REST_TICKS: u32 = 10;
+
 pub struct Consensus {
     core: Core<Ticket>,
     meta: Meta,
@@ -59,6 +62,8 @@ pub struct Consensus {
     standing: Option<(Role, Term, Option<RaftId>)>,
     /// Whether an alarm is set to fetch payloads that are missing.
     is_looking: bool,
+    /// The timer of the next tick, if that comes late because the node is at rest.
+    rest_tick: Option<SpawnHandle>,
     /// Where old batches lie that were asked for last.
     places: Arc<old_batches::BatchOffsets>,
 }
@@ -124,6 +129,7 @@ impl Consensus {
             is_turn_due: false,
             standing: None,
             is_looking: false,
+            rest_tick: None,
             places: Arc::default(),
         }
     }
@@ -148,6 +154,10 @@ impl Consensus {
             self.carry_out(effect, ctx);
         }
         self.look_for_missing(ctx);
+        if let Some(late) = self.rest_tick.take_if(|_| !self.core.is_at_rest()) {
+            ctx.cancel_future(late);
+            self.tick_later(ctx);
+        }
     }
 
     /// While payloads are missing, looks again and again, and fetches what clients do not bring.
@@ -203,15 +213,21 @@ impl Consensus {
         }
     }
 
-    fn tick_later(&self, ctx: &mut Ctx<Self>) {
+    fn tick_interval(&self) -> Duration {
+        self.parts.tick * if self.core.is_at_rest() { REST_TICKS } else { 1 }
+    }
+
+    fn tick_later(&mut self, ctx: &mut Ctx<Self>) {
         // Armed anew after each tick: time lost to a stall is not made up for in a burst (S18).
-        ctx.run_later(self.parts.tick, |consensus, ctx| {
+        let timer = ctx.run_later(self.tick_interval(), |consensus, ctx| {
+            consensus.rest_tick = None;
             consensus.core.heed(&consensus.parts.peers.links.admission());
             consensus.core.tick();
             consensus.turn(ctx);
             consensus.publish_peers();
             consensus.tick_later(ctx);
         });
+        self.rest_tick = self.core.is_at_rest().then_some(timer);
     }
 }
 

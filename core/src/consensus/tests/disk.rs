@@ -161,3 +161,16 @@ fn a_snapshot_without_space_is_asked_for_again_after_a_while() {
     });
     assert!(ticks.is_some_and(|ticks| ticks > 100), "{ticks:?}");
 }
+
+#[test]
+fn a_lone_node_rests_only_once_its_mark_is_synced() {
+    let mut shell = Shell::new();
+    shell.append(1, 7, None, 1);
+    shell.settle();
+    for _ in 0..2 {
+        assert!(!shell.consensus.is_at_rest());
+        shell.consensus.tick();
+        shell.settle();
+    }
+    assert!(shell.consensus.is_at_rest() && shell.synced_mark == shell.mark);
+}

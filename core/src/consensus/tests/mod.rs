@@ -51,6 +51,7 @@ pub(crate) fn meta() -> MetaState {
             learners: Vec::new(),
         },
         start: LogStart { offset: Offset::ZERO, index: Index::new(2), previous_term: Term::new(1) },
+        trimmed: Default::default(),
         segment_bytes_max: Length::new(1 << 20),
     }
 }
