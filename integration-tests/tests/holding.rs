@@ -34,8 +34,14 @@ fn orders_beyond_a_connections_share_are_refused_and_others_are_taken() {
     let mut greedy: Vec<RawClient> = (0..5).map(|_| RawClient::connect(node.address())).collect();
     let mut modest = RawClient::connect(node.address());
     append(&mut modest, 1, 10);
-    let (actor, how) = ("segment-writer".to_owned(), "stall:3000".to_owned());
+    let (actor, how) = ("segment-writer".to_owned(), "stall:5000".to_owned());
     assert_eq!(modest.ask(RequestBody::Fault { actor, how }), ResponseBody::Injected);
+    until("the writer hangs", DEADLINE, || {
+        let mut probe = RawClient::connect(node.address());
+        probe.send(save("probe".to_owned())).unwrap();
+        probe.socket().set_read_timeout(Some(Duration::from_millis(300))).unwrap();
+        probe.socket().peek(&mut [0]).is_err()
+    });
     for client in &mut greedy {
         client.send_together((0..200).map(|_| save("greedy".to_owned()))).unwrap();
         let first = client.receive().unwrap().body;
