@@ -49,3 +49,15 @@ fn searches_of_a_client_that_has_hung_up_are_dropped() {
     socket.read_to_end(&mut answers).unwrap();
     assert!(String::from_utf8_lossy(&answers).matches("the connection is ending").count() > 10);
 }
+
+/// Found by an adversary: a reader that failed at its first entry had no cursor, and later skipped
+/// what was trimmed meanwhile.
+#[test]
+fn s43_a_reader_holds_the_log_before_it_has_saved_an_entry() {
+    let dir = Scratch::new();
+    let (_node, log) = dir.node("data", &["keep.bytes_max=128 KiB"]);
+    loglog::block_on(log.cursor("mailer")).unwrap();
+    append(&log, 0..400);
+    until("it holds", DEADLINE, || loglog::block_on(log.status()).unwrap().hold.is_some());
+    assert_eq!(start(&log), 0);
+}
