@@ -36,12 +36,20 @@ pub struct Admission {
     /// The secret of the process that was confirmed last for each member.
     confirmed: BTreeMap<RaftId, u64>,
     is_removed: bool,
-    /// Index of the newest members that a speaker named whom nobody here knows.
-    claimed: Index,
+    claim: Claim,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
     configured: BTreeMap<NodeId, String>,
     predecessor: Option<Predecessor>,
+}
+
+/// A speaker goes by members that no known node has heard of: a reason to doubt, and no more (S39).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Claim {
+    /// Index of those members.
+    pub(crate) members: Index,
+    /// Counts the claims. A real member repeats its claim twice a second.
+    pub(crate) number: u64,
 }
 
 /// A cluster that calls this node by an incarnation which it is not: that directory was lost or is
@@ -85,7 +93,7 @@ impl Admission {
             told: None,
             confirmed: BTreeMap::new(),
             is_removed: false,
-            claimed: Index::ZERO,
+            claim: Claim { members: Index::ZERO, number: 0 },
             configured: BTreeMap::new(),
             predecessor: None,
         }
@@ -122,11 +130,9 @@ impl Admission {
         self.is_removed
     }
 
-    /// Index of the newest members that a speaker claimed to go by, though no node that this one
-    /// knows has heard of it: a reason to doubt, and no more (S39).
-    #[must_use]
-    pub const fn claimed(&self) -> Index {
-        self.claimed
+    /// The last claim of a speaker that nobody here knows.
+    pub(crate) const fn claim(&self) -> Claim {
+        self.claim
     }
 
     /// Whose place this node has taken, if somebody has called it by that. Anybody can, so this
@@ -210,7 +216,7 @@ impl Admission {
                      living member's peer address in cluster.nodes here and restart",
                     hello.from, members.index
                 );
-                self.claimed = self.claimed.max(hello.membership);
+                self.claim = Claim { members: hello.membership, number: self.claim.number + 1 };
                 Err(Refusal::new(Code::Forbidden, message))
             }
             _ => {

@@ -178,7 +178,7 @@ fn s22_a_member_is_believed_about_newer_members() {
         Some(9),
         "whether this node is one is for most of them to say"
     );
-    assert_eq!(three.claimed(), Index::ZERO);
+    assert_eq!(three.claim().members, Index::ZERO);
 }
 
 #[test]

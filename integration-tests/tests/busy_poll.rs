@@ -70,7 +70,7 @@ fn an_idle_node_seldom_wakes() {
     let node = daemon(&dir).set("segment.bytes_max=64 KiB").start();
     // On a disk with little space it looks more often.
     let free = rustix::fs::statvfs(dir.path()).map(|disk| disk.f_bavail * disk.f_frsize).unwrap();
-    let per_second = if free > 5 << 30 { 25 } else { 50 };
+    let per_second = if free > 5 << 30 { 10 } else { 30 };
     until("five quiet seconds", Duration::from_secs(60), || {
         let before = sleeps(&node);
         std::thread::sleep(Duration::from_secs(5));

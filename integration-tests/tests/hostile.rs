@@ -79,6 +79,11 @@ fn attacks() -> Vec<Attack> {
         attack("nothing but a hello", 1000, Vec::new()),
         attack("4,096 times Status", 100, encoded(vec![RequestBody::Status; 4096])),
         attack(
+            "8,192 times End",
+            300,
+            encoded(vec![RequestBody::End { linearizable: false }; 8192]),
+        ),
+        attack(
             "20,000 checks",
             20,
             encoded(vec![RequestBody::Check { offset: Offset::ZERO }; 20_000]),
@@ -158,7 +163,9 @@ fn repeat(
     while !stop.load(Ordering::Relaxed) {
         let began = Instant::now();
         act();
-        took.push(began.elapsed());
+        // Those that were due during a stall would have waited for the rest of it.
+        let due = |waited: &Duration| waited.checked_sub(every);
+        took.extend(std::iter::successors(Some(began.elapsed()), due));
         std::thread::sleep(every.saturating_sub(began.elapsed()));
     }
     took.sort_unstable();

@@ -176,6 +176,32 @@ fn a_line_that_is_full_of_small_entries_costs_no_leader_its_place() {
     cluster.assert_identical_files(end);
 }
 
+/// Their payloads travel in the leader's messages, and one message with all of them needs longer
+/// than a connection lives.
+#[test]
+fn many_small_entries_get_through_a_line_that_breaks_all_the_time() {
+    let Some(netns) = Netns::new(3) else { return };
+    let mut cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    cluster.kill(cluster.follower());
+    let mut client = RawClient::connect(cluster.client(cluster.leader().0));
+    let (count, kbit_per_second) = (1500, 1000);
+    netns.narrow(kbit_per_second);
+    let needed = line_time(count * 524, kbit_per_second);
+    client.socket().set_read_timeout(Some(10 * needed)).unwrap();
+    let appends = (1..=count as u64).map(|it| raw::append(it, Some(payload(500))));
+    let took = while_reset(&netns, || {
+        let began = Instant::now();
+        client.send_together(appends.map(RequestBody::Append)).unwrap();
+        for _ in 0..count {
+            let answer = client.receive().unwrap().body;
+            assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
+        }
+        began.elapsed()
+    });
+    println!("{count} entries at {kbit_per_second} kbit/s: {took:?}, {needed:?} for one copy");
+    assert!(took < 2 * needed + 2 * RESET_EVERY, "the bytes need {needed:?}");
+}
+
 #[test]
 fn a_node_joins_over_a_line_that_breaks_all_the_time() {
     let Some(netns) = Netns::new(3) else { return };

@@ -1,6 +1,6 @@
 //! Copies a data directory whose node may be running.
 //!
-//! What is committed never changes. So `meta` is read first, then the segments as far as it says.
+//! What is committed never changes. So `meta` is read first, then the segments to their end.
 //! The copy's `meta` is written last, so that no node mistakes an interrupted copy for a log.
 
 use std::collections::BTreeMap;
@@ -8,15 +8,17 @@ use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use loglog_proto::Offset;
+use loglog_proto::entry::SUFFIX;
+use loglog_proto::{Length, Offset};
 
 use crate::error::{IoFailure, Meant};
-use crate::meta::{Meta, MetaError, MetaImage, MetaOpenError};
+use crate::meta::{Mark, Meta, MetaError, MetaImage, MetaOpenError};
 use crate::names::{self, Name};
 use crate::recovery::segment::SegmentFile;
+use crate::recovery::torn::{SegmentEnd, Verdict};
 use crate::recovery::walk::Walker;
 use crate::repair::copy;
-use crate::scan::position;
+use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
 use crate::{Finding, OsVfs, VerifyReport, verify_on};
 
@@ -119,37 +121,40 @@ impl Copier<'_> {
             }
             let copied =
                 self.end(&image).and_then(|end| self.segments(image.state.start.offset, end));
-            match copied {
-                // It was trimmed meanwhile, which `meta` shows next time.
-                Err(failure)
-                    if failure.source.kind() == ErrorKind::NotFound
-                        && start.replace(image.state.start) != Some(image.state.start) => {}
-                copied => return copied.map(|()| image).map_err(Into::into),
+            let lacks_a_file = match &copied {
+                Ok(()) => !self.done.contains_key(&image.state.start.offset),
+                Err(failure) => failure.source.kind() == ErrorKind::NotFound,
+            };
+            // If it was trimmed meanwhile, `meta` shows another start next time.
+            if !lacks_a_file || start.replace(image.state.start) == Some(image.state.start) {
+                return copied.map(|()| image).map_err(Into::into);
             }
         }
     }
 
-    /// The copy ends at the mark, or at the last change of members. That is committed, too, but
-    /// `meta` may hold it before the mark reaches it (S12).
+    /// The copy ends with the last valid batch. The mark may be far behind what was acknowledged,
+    /// since it is not synced under load (S6). Damage is copied, too, so that the check finds it.
     fn end(&self, image: &MetaImage) -> Result<Offset, IoFailure> {
-        let (mark, applied) = (image.mark, image.state.membership.index);
-        if applied <= mark.index {
-            return Ok(mark.offset);
-        }
-        let bases = self.bases()?;
-        let first = bases.partition_point(|base| *base <= mark.offset).saturating_sub(1);
-        for base in &bases[first..] {
-            let path = self.from.join(names::segment(*base));
-            let file = SegmentFile::read(self.vfs, *base, path)?;
-            let Some(segment) = file.segment(&image.state) else { break };
-            let mut walker = Walker::new(mark, segment.header.base_index);
-            let file = self.vfs.open(&segment.path, OpenMode::Read).meant("open", &segment.path)?;
-            walker.walk(&*file, &segment)?;
-            if let Some(batch) = walker.tail.iter().find(|batch| batch.log_id.index == applied) {
-                return Ok(batch.end);
+        let (bases, mut end) = (self.bases()?, image.mark.offset);
+        let first = bases.partition_point(|base| *base <= end).saturating_sub(1);
+        for (at, &base) in bases.iter().enumerate().skip(first) {
+            let file = SegmentFile::read(self.vfs, base, self.from.join(names::segment(base)))?;
+            let Some(segment) = file.segment(&image.state) else { continue };
+            let (path, header) = (&segment.path, segment.header);
+            let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
+            let mut walker = Walker::new(Mark::NEVER, header.base_index);
+            let stop = walker.walk(&*file, &segment)?;
+            end = end.max(walker.end);
+            if let Some(stop) = stop.filter(|_| at + 1 == bases.len()) {
+                let cut = position(base, walker.end);
+                let used = used_end(&*file, path, cut, segment.len)?;
+                let tail = SegmentEnd { file: &*file, path, base, term: header.term.tag(), used };
+                if used > cut && matches!(tail.judge(&stop, None)?, Verdict::Damaged(_)) {
+                    end = end.max(walker.end + Length::new(used - cut) + Length::of(SUFFIX));
+                }
             }
         }
-        Ok(mark.offset)
+        Ok(end)
     }
 
     fn bases(&self) -> Result<Vec<Offset>, IoFailure> {

@@ -88,9 +88,7 @@ impl LogReader {
             return Ok(damaged(header.base_index, header.base_offset, detail));
         }
         let file = self.vfs().open(path, OpenMode::Read).meant("open", path)?;
-        // This mark is never reached, so the walker collects nothing.
-        let nowhere = Mark { index: Index::new(u64::MAX), offset: Offset::new(u64::MAX) };
-        let mut walker = Walker::new(nowhere, header.base_index);
+        let mut walker = Walker::new(Mark::NEVER, header.base_index);
         let stop = walker.walk(&*file, &Found { path: path.clone(), header: *header, len, end })?;
         if stop.is_some() {
             // The next reading comes from the disk.

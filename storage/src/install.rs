@@ -74,10 +74,10 @@ impl DataDir {
     ///
     /// # Errors
     /// Those of removing.
-    pub fn discard_install(&self) -> Result<(), IoFailure> {
-        for (_, path) in files(&**self.vfs(), self.path(), |name| matches!(name, Name::Install(_)))?
-        {
-            remove_if_there(&**self.vfs(), &path)?;
+    pub fn discard_install(&self) -> Result<(), InstallError> {
+        let is_part = |name: &Name| matches!(name, Name::Install(_));
+        for (_, path) in files(&**self.vfs(), self.path(), is_part).map_err(receiving)? {
+            remove_if_there(&**self.vfs(), &path).map_err(receiving)?;
         }
         Ok(())
     }

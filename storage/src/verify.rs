@@ -278,10 +278,8 @@ impl Check<'_> {
         let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
         let end = base + Length::new(len.saturating_sub(HEADER as u64));
         let mut found = Found { path: path.to_owned(), header, len, end };
-        // This mark is never reached, so the walker collects nothing.
-        let nowhere = Mark { index: Index::new(u64::MAX), offset: Offset::new(u64::MAX) };
         let mark = self.report.mark.filter(|mark| mark.offset > base && mark.offset <= end);
-        let mut walker = Walker::new(mark.unwrap_or(nowhere), header.base_index);
+        let mut walker = Walker::new(mark.unwrap_or(Mark::NEVER), header.base_index);
         let stop = walker.walk(&*file, &found)?;
         if let Some(stop) = &stop {
             self.judge(&*file, &found, walker.end, stop, is_last)?;
@@ -338,7 +336,7 @@ impl Check<'_> {
                         format!("an unfinished write of {bytes} bytes; the next start cuts it");
                     (false, format!("{what} ({})", stop.detail))
                 }
-                Verdict::Doubtful => {
+                Verdict::Doubtful | Verdict::LacksOneBit => {
                     let what = "an unfinished write, or damage to what was acknowledged; the next \
                         start cuts it";
                     (false, format!("{what} ({})", stop.detail))

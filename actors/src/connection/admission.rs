@@ -24,6 +24,8 @@ pub(crate) struct Batch {
     pub(crate) held: Held,
     /// Bytes that lie in memory beside the payloads for as long as these do.
     pub(crate) bytes_beside: usize,
+    /// Other connections are served before the next batch.
+    pub(crate) is_full: bool,
 }
 
 /// Memory that requests hold; it returns when the last of them is answered.
@@ -88,7 +90,7 @@ impl Admission {
         let held = Held { credit: None, buffer: batch.held.buffer.as_ref().map(Arc::clone) };
         let (last, bytes_beside) = (batch.last.take(), batch.bytes_beside);
         self.waiting =
-            Some(Batch { requests: appends, refused: Vec::new(), last, held, bytes_beside });
+            Some(Batch { requests: appends, last, held, bytes_beside, ..Batch::default() });
         batch.bytes_beside = 0;
         batch.held.credit = self.credits.try_take(batch.cost());
         if batch.held.credit.is_none() {

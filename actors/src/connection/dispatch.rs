@@ -19,13 +19,15 @@ use crate::ticket::{Route, Ticket, answer_all};
 
 impl Connection {
     pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
-        let Batch { requests, refused, last, held, .. } = batch;
+        let Batch { requests, refused, last, held, is_full, .. } = batch;
+        if is_full {
+            ctx.give_way();
+        }
         self.place.heard();
         for (id, refusal) in refused {
             self.refuse(id, refusal);
         }
-        let route =
-            Route::new(self.client, Arc::new(ctx.this()), held, Arc::clone(&self.services.state));
+        let route = Route::new(self.client, self.this(ctx), held, Arc::clone(&self.services.state));
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {
@@ -48,7 +50,7 @@ impl Connection {
             }
             match body {
                 RequestBody::Hello { versions, cluster, credentials } => {
-                    match self.greet(versions, cluster, credentials.as_ref()) {
+                    match self.greet(versions, cluster, credentials.as_ref(), ctx) {
                         Ok(welcome) => self.reply(id, ResponseBody::Welcome(Box::new(welcome))),
                         Err(refusal) => self.refuse(id, refusal),
                     }

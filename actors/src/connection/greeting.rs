@@ -12,6 +12,7 @@ use loglog_proto::response::Welcome;
 use loglog_proto::versions::{PROTOCOL, Versions};
 
 use super::Connection;
+use super::places::Holder;
 use crate::access::{Who, Words, writer_prefix};
 use crate::runtime::context::Ctx;
 
@@ -43,6 +44,7 @@ impl Connection {
         versions: Versions,
         cluster: Option<ClusterId>,
         token: Option<&Token>,
+        ctx: &mut Ctx<Self>,
     ) -> Result<Welcome, Refusal> {
         let access = &self.services.state.access;
         let who = access.identify(&self.caller, token);
@@ -52,7 +54,7 @@ impl Connection {
         let may = name.as_ref().and(access.words(&self.caller.who)).map(Words::names);
         // Also if the hello is refused below: the connection goes on, and may hold memory.
         if let Some(name) = name.as_ref().filter(|_| self.writer_prefix.is_none()) {
-            self.count_for(name);
+            self.count_for(name, ctx);
         }
         let ours = self.services.identity.cluster;
         let version = PROTOCOL.agree(versions, "protocol version")?;
@@ -60,16 +62,19 @@ impl Connection {
             let message = format!("this is a node of cluster {ours}, not of {other}");
             return Err(Refusal::new(Code::WrongCluster, message));
         }
-        self.is_greeted = true;
+        if !std::mem::replace(&mut self.is_greeted, true) {
+            ctx.cancel_future(self.hello_timer);
+        }
         self.place.greeted();
         let writer_prefix = self.writer_prefix;
         Ok(Welcome { name, may, writer_prefix, ..self.services.welcome(version) })
     }
 
     /// Counts what this connection holds for the client's name.
-    fn count_for(&mut self, name: &str) {
+    fn count_for(&mut self, name: &str, ctx: &mut Ctx<Self>) {
         let budgets = self.services.budgets.join(name, &self.credits);
         self.place.greeted_as(budgets.number);
+        ctx.take_turns(self.services.turns.share(Holder::Name(budgets.number).owner()));
         self.reads.limit_by(&budgets.waiting_reads);
         if let Some(outbox) = &mut self.outbox {
             outbox.limit_by(&budgets.answers);

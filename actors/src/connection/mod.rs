@@ -37,7 +37,7 @@ use std::time::{Duration, Instant};
 
 use actix::ActorFutureExt;
 use actix::fut::wrap_future;
-use actix::{Actor, ActorContext, AsyncContext, Handler, Message, StreamHandler};
+use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
 use loglog_proto::error::{Code, Refusal};
@@ -46,14 +46,13 @@ use loglog_proto::{RequestId, WriterId};
 use serde_json::{Value, json};
 use slog::{debug, warn};
 use tokio::sync::{Mutex, watch};
-use tokio::task::yield_now;
 use tokio_util::sync::CancellationToken;
 
 use self::admission::Batch;
 use self::awake::Awake;
 use self::local::LocalReader;
 use self::outbox::{FileSend, Flushed, Outbox};
-use self::places::ClientPlace;
+use self::places::{ClientPlace, Holder};
 use self::reader::RequestReader;
 use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
@@ -62,8 +61,10 @@ use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
 use crate::runtime::context::Ctx;
+use crate::runtime::fair::SHORT_TURN_US;
 use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::workers;
+use crate::runtime::handle::Handle;
+use crate::runtime::{portions, workers};
 use crate::ticket::Replies;
 
 /// Silent sockets hold a place that others may want.
@@ -74,8 +75,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// place for ever.
 const GONE_AFTER: Duration = Duration::from_secs(90);
 
-/// After so long others on the thread have their turn.
-const TURN: Duration = Duration::from_micros(500);
+const TURN: Duration = Duration::from_micros(SHORT_TURN_US);
 
 /// How soon a change of state is shown.
 const SHOWN_WITHIN: Duration = Duration::from_secs(1);
@@ -94,6 +94,9 @@ pub struct Connection {
     /// Others have their turn before it goes on.
     is_yielding: bool,
     is_greeted: bool,
+    hello_timer: SpawnHandle,
+    /// Kept, since a new address takes three allocations.
+    this: Option<Arc<Handle<Self>>>,
     caller: Caller,
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
@@ -152,6 +155,8 @@ impl Connection {
             is_reading: false,
             is_yielding: false,
             is_greeted: false,
+            hello_timer: SpawnHandle::default(),
+            this: None,
             caller,
             writer_prefix: None,
             named_writers: BTreeMap::new(),
@@ -168,6 +173,7 @@ impl Connection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
+        ctx.take_turns(self.services.turns.share(Holder::Address(socket.source()).owner()));
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);
@@ -179,19 +185,30 @@ impl Connection {
                 let memory = (self.credits.clone(), budgets.buffers.clone());
                 let reader =
                     RequestReader::new(receive, memory, is_choked, Arc::clone(&self.awake));
-                ctx.add_stream(unfold(reader, |mut reader| async move {
-                    reader.next().await.map(|batch| (batch, reader))
-                }));
+                portions::add_stream(
+                    ctx,
+                    unfold(reader, |mut reader| async move {
+                        reader.next().await.map(|batch| (batch, reader))
+                    }),
+                );
             }
             ClientSocket::Local(LocalSocket { requests, responses }) => {
                 let reader = LocalReader::new(requests, responses.clone(), self.credits.clone());
                 self.outbox = Some(Outbox::Local(responses, Vec::new()));
-                ctx.add_stream(unfold(reader, |mut reader| async move {
-                    reader.next().await.map(|batch| (Ok(batch), reader))
-                }));
+                portions::add_stream(
+                    ctx,
+                    unfold(reader, |mut reader| async move {
+                        reader.next().await.map(|batch| (Ok(batch), reader))
+                    }),
+                );
             }
         }
         Ok(())
+    }
+
+    /// Where others send their answers.
+    fn this(&mut self, ctx: &Ctx<Self>) -> Arc<Handle<Self>> {
+        Arc::clone(self.this.get_or_insert_with(|| Arc::new(ctx.this())))
     }
 
     fn observe(&self) -> Value {
@@ -255,7 +272,8 @@ impl Connection {
     /// Goes on when the thread's other tasks have had their turn.
     fn yield_turn(&mut self, ctx: &mut Ctx<Self>) {
         self.is_yielding = true;
-        ctx.spawn(wrap_future::<_, Self>(yield_now()).map(|(), connection, ctx| {
+        ctx.give_way();
+        ctx.spawn(portions::next_turn(ctx).map(|(), connection: &mut Self, ctx| {
             connection.is_yielding = false;
             connection.go_on(ctx);
         }));
@@ -339,11 +357,9 @@ impl Actor for Connection {
             debug!(ctx.log(), "a connection was gone before it began"; "error" => %error);
             ctx.stop();
         }
-        ctx.run_later(HELLO_TIMEOUT, |connection, ctx| {
-            if !connection.is_greeted {
-                debug!(ctx.log(), "the client did not say hello in time");
-                ctx.stop();
-            }
+        self.hello_timer = ctx.run_later(HELLO_TIMEOUT, |_, ctx| {
+            debug!(ctx.log(), "the client did not say hello in time");
+            ctx.stop();
         });
     }
 }

@@ -60,6 +60,8 @@ pub(crate) struct SocketOutbox {
     /// Pays for these, and for what the socket did not take.
     share: Share,
     is_choked: watch::Sender<bool>,
+    /// What was sent there last. To ask the channel would take its lock.
+    was_choked: bool,
 }
 
 enum Piece {
@@ -108,6 +110,7 @@ impl Outbox {
             reserved: 0,
             share,
             is_choked,
+            was_choked: false,
         })
     }
 
@@ -284,7 +287,9 @@ impl SocketOutbox {
             ));
         }
         let is_choked = self.is_choked();
-        self.is_choked.send_if_modified(|choked| set(choked, is_choked));
+        if std::mem::replace(&mut self.was_choked, is_choked) != is_choked {
+            self.is_choked.send_replace(is_choked);
+        }
         Ok(())
     }
 
@@ -377,8 +382,4 @@ impl FileSend {
         }
         Ok(sent)
     }
-}
-
-fn set(flag: &mut bool, to: bool) -> bool {
-    std::mem::replace(flag, to) != to
 }

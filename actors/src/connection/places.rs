@@ -1,5 +1,6 @@
 //! Places: how many clients may be connected, and who keeps its place.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,6 +15,15 @@ pub(super) enum Holder {
     Address(IpAddr),
     /// The number of a client's name.
     Name(usize),
+}
+
+impl Holder {
+    /// Its number as an owner of connections that take turns.
+    pub(super) fn owner(self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.hash(&mut hasher);
+        hasher.finish()
+    }
 }
 
 /// Places of clients that came through the port, and of those that came through the Unix socket.

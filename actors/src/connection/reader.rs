@@ -22,7 +22,6 @@ use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tokio::sync::watch;
-use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::admission::{Admission, Batch, is_append};
@@ -66,8 +65,6 @@ pub(crate) struct RequestReader {
     is_stream: bool,
     /// Bytes still to come of a request that was given up.
     to_skip: usize,
-    /// Others are to be served before the next batch.
-    is_to_yield: bool,
     is_done: bool,
 }
 
@@ -91,7 +88,6 @@ impl RequestReader {
             is_filled: false,
             is_stream: false,
             to_skip: 0,
-            is_to_yield: false,
             is_done: false,
         }
     }
@@ -104,9 +100,6 @@ impl RequestReader {
             }
             if self.is_done {
                 return None;
-            }
-            if std::mem::take(&mut self.is_to_yield) {
-                yield_now().await;
             }
             if *self.is_choked.borrow() {
                 let rest = self.rest();
@@ -330,7 +323,7 @@ impl RequestReader {
             return None;
         }
         batch.held.buffer = self.buffer.as_ref().map(Buffer::paid);
-        self.is_to_yield = answers >= ANSWERS_AT_ONCE || batch.requests.len() >= BATCH_REQUESTS;
+        batch.is_full = answers >= ANSWERS_AT_ONCE || batch.requests.len() >= BATCH_REQUESTS;
         if let Some(buffer) = &self.buffer {
             self.known.has_seen(buffer);
             buffer.begin();

@@ -4,7 +4,6 @@
 //! Keeps:  an answer takes no more memory than there is for answers: then it is shorter, or sent
 //!         from its file.
 
-use std::sync::Arc;
 use std::time::Instant;
 
 use actix::ActorFutureExt;
@@ -81,7 +80,7 @@ impl Connection {
     pub(super) fn set_alarm(&mut self, ctx: &Ctx<Self>) {
         let Some(Alarm { end, deadline }) = self.reads.alarm() else { return };
         let timeout = deadline.saturating_duration_since(Instant::now());
-        let wait = Wait { client: self.client, connection: Arc::new(ctx.this()), end, timeout };
+        let wait = Wait { client: self.client, connection: self.this(ctx), end, timeout };
         if self.services.waiters.tell(wait).is_err() {
             for id in self.reads.close_waiting() {
                 self.refuse(id, unavailable());

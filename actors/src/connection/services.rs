@@ -28,6 +28,7 @@ use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
 use crate::peer::SharedIdentity;
 use crate::repair::check::DamageCheck;
+use crate::runtime::fair::FairQueue;
 use crate::runtime::handle::Handle;
 use crate::runtime::seldom::Seldom;
 use crate::runtime::workers;
@@ -93,6 +94,8 @@ pub struct Services {
     pub surveys: Surveys,
     /// What clients may hold of the node's memory.
     pub budgets: Budgets,
+    /// Where connections wait while more of them have work than the thread can do.
+    pub(crate) turns: Arc<FairQueue>,
     /// One connection's byte budget.
     pub connection_bytes_max: u32,
     /// Who looks where a client says that bytes do not hold.

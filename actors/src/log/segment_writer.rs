@@ -36,7 +36,7 @@ pub const NAME: &str = "segment-writer";
 /// How often free space is looked at while there is little, or while groups wait for it.
 const SPACE_INTERVAL: Duration = Duration::from_millis(200);
 /// The same while more than [`PLENTY_BYTES`] are free: an idle node should seldom wake.
-const PLENTY_INTERVAL: Duration = Duration::from_secs(1);
+const PLENTY_INTERVAL: Duration = Duration::from_secs(3);
 const PLENTY_BYTES: u64 = 4 << 30;
 
 /// The file system is asked how much it has left after so many bytes or so long,

@@ -40,6 +40,7 @@ pub struct UploadBuffer {
     faults: Faults,
     bytes: Arc<AtomicUsize>,
     began: Instant,
+    is_expiry_due: bool,
 }
 
 /// The gate misses these payloads; those that clients bring go to consensus batch by batch.
@@ -99,6 +100,7 @@ impl UploadBuffer {
             faults,
             bytes,
             began: Instant::now(),
+            is_expiry_due: false,
         }
     }
 
@@ -123,6 +125,7 @@ impl UploadBuffer {
             let (may_seek, now_ms) = (buffer.may_seek(), buffer.now_ms());
             let joined = buffer.payloads.sought(appender, found.ok(), may_seek, now_ms);
             buffer.pass_on(joined, ctx);
+            buffer.expire_later(ctx);
             buffer.show_bytes();
         }));
     }
@@ -154,6 +157,17 @@ impl UploadBuffer {
         }
     }
 
+    fn expire_later(&mut self, ctx: &mut Ctx<Self>) {
+        if self.payloads.may_expire() && !std::mem::replace(&mut self.is_expiry_due, true) {
+            ctx.run_later(EXPIRY_INTERVAL, |buffer, ctx| {
+                buffer.is_expiry_due = false;
+                buffer.payloads.expire(buffer.now_ms());
+                buffer.show_bytes();
+                buffer.expire_later(ctx);
+            });
+        }
+    }
+
     fn show_bytes(&self) {
         self.bytes.store(self.payloads.uploads().bytes(), Ordering::Relaxed);
     }
@@ -172,10 +186,6 @@ impl Actor for UploadBuffer {
                 "payloads": uploads.payloads(),
                 "wanted": it.payloads.waiting_batches(),
             })
-        });
-        ctx.run_interval(EXPIRY_INTERVAL, |buffer, _| {
-            buffer.payloads.expire(buffer.now_ms());
-            buffer.show_bytes();
         });
     }
 }
@@ -203,7 +213,7 @@ impl Handler<Lend> for UploadBuffer {
 impl Handler<Uploads> for UploadBuffer {
     type Result = ();
 
-    fn handle(&mut self, Uploads { client, uploads }: Uploads, _ctx: &mut Self::Context) {
+    fn handle(&mut self, Uploads { client, uploads }: Uploads, ctx: &mut Self::Context) {
         let now = self.now_ms();
         let mut answers = Vec::with_capacity(uploads.len());
         for (ticket, upload) in uploads {
@@ -217,6 +227,7 @@ impl Handler<Uploads> for UploadBuffer {
             answers.push((ticket, answer));
         }
         answer_all(answers);
+        self.expire_later(ctx);
         self.show_bytes();
     }
 }

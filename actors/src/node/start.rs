@@ -342,6 +342,7 @@ impl Node {
             consensus: slot,
             surveys: Surveys::default(),
             budgets: Budgets::new(upload_bytes_max, connection_bytes_max),
+            turns: Arc::default(),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
             damage_check,
@@ -351,6 +352,7 @@ impl Node {
             never_before: settings.keep.never_before,
             data_dir: settings.data.dir.clone(),
         });
+        net.handle().spawn(Arc::clone(&services.turns).run());
         let connections = Connections::new(supervisor.clone(), net.handle(), connections_max);
         let listener = {
             let (services, connections, sockets) =

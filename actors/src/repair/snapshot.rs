@@ -154,7 +154,7 @@ async fn receive(
     let dir = Arc::clone(&parts.dir);
     let received = copy(parts, receive, log).await;
     if received.is_err() {
-        blocking(move || dir.discard_install()).await?.map_err(InstallError::from)?;
+        blocking(move || dir.discard_install()).await??;
     }
     received
 }

@@ -33,6 +33,7 @@ use slog::Logger;
 use tokio::sync::oneshot;
 
 use crate::runtime::clock::now_us;
+use crate::runtime::fair::{FairShare, SHORT_TURN_US, SLICE_US};
 use crate::runtime::handle::{self, Handle, Shared};
 use crate::runtime::stats::MessageStats;
 
@@ -40,9 +41,10 @@ use crate::runtime::stats::MessageStats;
 ///
 /// tokio's own budget does not help: actix's mailbox knows nothing of it. It does help streams of
 /// tokio's (`ctx.add_stream`), which this budget does not see.
-pub const MESSAGES_PER_TURN: u32 = 256;
-/// The same in time, since a message may hold thousands of requests.
-const TURN_US: u64 = 1000;
+pub const MESSAGES_PER_TURN: u32 = 2048;
+/// The same in time, since a message may hold thousands of requests. It is enough for all that
+/// connections bring in one slice, so that no mailbox grows.
+pub(crate) const TURN_US: u64 = 2 * SLICE_US;
 
 /// How soon a change of an actor's own state is shown.
 pub const SHOWN_WITHIN: Duration = Duration::from_millis(250);
@@ -64,8 +66,11 @@ pub struct Ctx<A: Actor<Context = Self>> {
     drains: bool,
     /// Messages left in this turn.
     budget: u32,
-    /// When the turn is over.
-    turn_ends: u64,
+    /// Counts the actor's turns.
+    turn: u64,
+    turn_began: u64,
+    gives_way: bool,
+    share: Option<FairShare>,
     /// Whether times are taken.
     is_timed: bool,
     /// The last look at the clock.
@@ -110,7 +115,10 @@ impl<A: Actor<Context = Self>> Ctx<A> {
             is_fed: false,
             drains: false,
             budget: 0,
-            turn_ends: 0,
+            turn: 0,
+            turn_began: 0,
+            gives_way: false,
+            share: None,
             is_timed: shared.stats.is_timed(),
             clock: 0,
             is_clock_fresh: false,
@@ -129,6 +137,38 @@ impl<A: Actor<Context = Self>> Ctx<A> {
     /// The actor's logger.
     pub fn log(&self) -> &Logger {
         &self.log
+    }
+
+    /// The actor waits for its turns in a fair queue from now on.
+    pub(crate) fn take_turns(&mut self, share: FairShare) {
+        self.share = Some(share);
+    }
+
+    /// Ready if the actor may have a turn.
+    pub(super) fn poll_turn(&mut self, task: &TaskContext<'_>) -> Poll<()> {
+        self.share.as_mut().map_or(Poll::Ready(()), |share| share.poll_turn(task))
+    }
+
+    pub(super) const fn turn(&self) -> u64 {
+        self.turn
+    }
+
+    /// The actor has done enough for this turn, whatever the clock says.
+    pub(crate) const fn give_way(&mut self) {
+        self.gives_way = true;
+    }
+
+    /// To be asked right after something was handled.
+    pub(super) fn is_turn_over(&self) -> bool {
+        let now = if self.is_timed { self.clock } else { now_us() };
+        let turn_us = if self.share.is_some() { SHORT_TURN_US } else { TURN_US };
+        self.gives_way || now >= self.turn_began + turn_us
+    }
+
+    pub(super) fn end_turn(&mut self) {
+        if let Some(share) = &mut self.share {
+            share.used(now_us().saturating_sub(self.turn_began), self.gives_way);
+        }
     }
 
     /// Has the actor show its own state, through `observe`, now and soon after each change. To be
@@ -208,7 +248,9 @@ pub(crate) fn begin_turn<A: Actor<Context = Ctx<A>>>(
     ctx.drains = drains;
     let is_fed = std::mem::replace(&mut ctx.is_fed, true);
     let now = now_us();
-    ctx.turn_ends = now + TURN_US;
+    ctx.turn += 1;
+    ctx.gives_way = false;
+    ctx.turn_began = now;
     if ctx.is_timed {
         ctx.clock = now;
         // In the first turn `started` runs before the first message.
@@ -301,13 +343,18 @@ where
 }
 
 /// Moves messages from the mailbox into the handlers, as one of the actor's futures. Being polled
-/// in each of the actor's turns, it also has the actor show its state: once at first, and a while
-/// after the first of each row of turns.
+/// in each of the actor's turns, it also has the actor show its state: after a turn, but not more
+/// often than the actor has asked for.
 #[derive(Default)]
 struct Feed {
-    is_shown: bool,
-    /// When the state is shown next, and what wakes the actor then.
-    due: Option<(u64, Pin<Box<Sleep>>)>,
+    /// When the state was shown last; 0 for never.
+    shown: u64,
+    /// When the state is shown next.
+    due: Option<u64>,
+    /// Wakes the actor then.
+    timer: Option<Pin<Box<Sleep>>>,
+    /// The turn of the last poll. actix may poll several times in one turn.
+    turn: u64,
 }
 
 impl Feed {
@@ -320,25 +367,30 @@ impl Feed {
         task: &mut TaskContext<'_>,
     ) {
         let Some(Show { observe, within }) = ctx.show else { return };
-        let is_due = self.due.as_ref().is_some_and(|(due, _)| ctx.clock >= *due);
-        if is_due || !self.is_shown {
+        let is_new_turn = std::mem::replace(&mut self.turn, ctx.turn) != ctx.turn;
+        let is_due = is_new_turn && self.due.is_some_and(|due| ctx.clock >= due);
+        if is_due || self.shown == 0 {
             ctx.shared.stats.show(observe(act));
+            self.shown = ctx.clock;
         }
         if is_due {
-            // This turn is that of the timer, which changes nothing.
-            self.due = None;
+            // This turn was asked for here, and changes nothing.
+            (self.due, self.timer) = (None, None);
         } else if self.due.is_none() {
             self.show_later(within, ctx.clock, task);
         }
-        self.is_shown = true;
     }
 
     fn show_later(&mut self, within: Duration, now: u64, task: &mut TaskContext<'_>) {
-        let mut wake = Box::pin(actix_rt::time::sleep(within));
+        let within_us = u64::try_from(within.as_micros()).unwrap_or(u64::MAX);
+        if now.saturating_sub(self.shown) >= within_us {
+            // No timer, which would wake an idle thread once more.
+            self.due = Some(now);
+            return task.waker().wake_by_ref();
+        }
+        self.due = Some(now.saturating_add(within_us));
         // Asks to be woken; it is not over yet.
-        let _ = wake.as_mut().poll(task);
-        let within = u64::try_from(within.as_micros()).unwrap_or(u64::MAX);
-        self.due = Some((now.saturating_add(within), wake));
+        let _ = self.timer.insert(Box::pin(actix_rt::time::sleep(within))).as_mut().poll(task);
     }
 }
 
@@ -366,6 +418,14 @@ impl<A: Actor<Context = Ctx<A>>> ActorFuture<A> for Feed {
     }
 }
 
+/// Asks for another turn.
+pub(super) fn come_back(task: &mut TaskContext<'_>) -> Poll<()> {
+    // Not `wake_by_ref`: tokio runs 61 tasks so woken before it looks for I/O again. This wakes
+    // the actor after it has looked.
+    let _ = pin!(tokio::task::yield_now()).poll(task);
+    Poll::Pending
+}
+
 fn feed<A: Actor<Context = Ctx<A>>>(
     act: &mut A,
     ctx: &mut Ctx<A>,
@@ -374,18 +434,14 @@ fn feed<A: Actor<Context = Ctx<A>>>(
     // A handler that calls `ctx.wait` or stops holds back the messages behind it.
     while !ctx.waiting() {
         if ctx.budget == 0 {
-            // Not `wake_by_ref`: tokio runs 61 tasks so woken before it looks for I/O again. This
-            // wakes us after it has looked, and needs no second poll.
-            let _ = pin!(tokio::task::yield_now()).poll(task);
-            return Poll::Pending;
+            return come_back(task);
         }
         let Some(inbox) = ctx.inbox.as_mut() else { return Poll::Ready(()) };
         if let Poll::Ready(Some(mut envelope)) = inbox.poll_next_unpin(task) {
             ctx.budget -= 1;
             ctx.shared.stats.count_handled();
             envelope.handle(act, ctx);
-            let now = if ctx.is_timed { ctx.clock } else { now_us() };
-            if now >= ctx.turn_ends {
+            if ctx.is_turn_over() {
                 ctx.budget = 0;
             }
         } else if std::mem::take(&mut ctx.drains) {

@@ -31,7 +31,7 @@
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{Context as TaskContext, Poll, Waker};
+use std::task::{Context as TaskContext, Poll, Waker, ready};
 use std::time::{Duration, Instant};
 
 use actix::dev::channel::{AddressReceiver, channel};
@@ -117,8 +117,11 @@ fn turn<A: Actor<Context = Ctx<A>>>(
     if stop.is_kill() {
         return Poll::Ready(());
     }
+    ready!(fut.ctx().poll_turn(task));
     begin_turn(fut, asked);
-    Pin::new(fut).poll(task)
+    let polled = Pin::new(&mut *fut).poll(task);
+    fut.ctx().end_turn();
+    polled
 }
 
 // --- All lives

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use crate::runtime::backoff::Restart;
 use crate::runtime::clock::now_us;
 use crate::runtime::report::{ActorDetail, ActorReport};
-use crate::runtime::stats::{ActorStats, Legacy, Stall, lock};
+use crate::runtime::stats::{ActorStats, Legacy, MessageKinds, Stall, lock};
 
 /// All supervised actors of a node, by name.
 #[derive(Debug, Clone)]
@@ -21,6 +21,8 @@ pub struct Registry {
     restarts: Arc<AtomicU64>,
     /// What those of each kind came to that were forgotten.
     gone: Arc<Mutex<BTreeMap<&'static str, Gone>>>,
+    /// Connections come by the thousand, so all of a kind share their histograms.
+    together: Arc<Mutex<BTreeMap<&'static str, Arc<MessageKinds>>>>,
     /// Whether actors take times.
     is_timed: bool,
 }
@@ -35,7 +37,13 @@ struct Gone {
 impl Registry {
     /// An empty registry; where `is_timed` is false its actors count, but take no times.
     pub fn new(is_timed: bool) -> Self {
-        Self { actors: Arc::default(), restarts: Arc::default(), gone: Arc::default(), is_timed }
+        Self {
+            actors: Arc::default(),
+            restarts: Arc::default(),
+            gone: Arc::default(),
+            together: Arc::default(),
+            is_timed,
+        }
     }
 
     /// Every registered actor, in the order of the tree.
@@ -140,7 +148,10 @@ impl Registry {
             drop(actors);
             panic!("an actor named {name} is alive already");
         }
-        let legacy = before.map_or_else(Legacy::default, |before| before.legacy());
+        let mut legacy = before.map_or_else(Legacy::default, |before| before.legacy());
+        if restart == Restart::Never {
+            legacy.messages = Arc::clone(lock(&self.together).entry(kind).or_default());
+        }
         let stats =
             ActorStats::new(Arc::clone(&name), kind, parent, restart, self.is_timed, legacy);
         let stats = Arc::new(stats);

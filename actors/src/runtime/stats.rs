@@ -63,6 +63,9 @@ pub(crate) struct MessageStats {
     pub(crate) handling: Histogram,
 }
 
+/// The types of messages that were handled so far. A type keeps its place.
+pub(crate) type MessageKinds = Mutex<Vec<Arc<MessageStats>>>;
+
 /// The counters of one actor; shared by the actor's guard, its handles and the registry.
 #[derive(Debug)]
 pub struct ActorStats {
@@ -84,7 +87,7 @@ pub struct ActorStats {
     current: AtomicUsize,
     /// When the actor was polled to the end last, or through a message; 0 for never.
     progress: AtomicU64,
-    messages: Mutex<Vec<Arc<MessageStats>>>,
+    messages: Arc<MessageKinds>,
     stalls: AtomicU64,
     is_stalled: AtomicBool,
     last_panic: Mutex<Option<Panic>>,
@@ -98,6 +101,8 @@ pub(crate) struct Legacy {
     pub(crate) panics: u64,
     pub(crate) stalls: u64,
     pub(crate) last_panic: Option<Panic>,
+    /// Empty, unless the actors of a kind count together.
+    pub(crate) messages: Arc<MessageKinds>,
 }
 
 /// A stall that nobody was told of yet.
@@ -136,7 +141,7 @@ impl ActorStats {
             busy_since: AtomicU64::new(0),
             current: AtomicUsize::new(0),
             progress: AtomicU64::new(0),
-            messages: Mutex::default(),
+            messages: legacy.messages,
             stalls: AtomicU64::new(legacy.stalls),
             is_stalled: AtomicBool::new(false),
             last_panic: Mutex::new(legacy.last_panic),
@@ -246,7 +251,7 @@ impl ActorStats {
     /// What is handed down to the next of this name.
     pub(crate) fn legacy(&self) -> Legacy {
         let (restarts, panics, stalls) = (self.restarts(), self.panics(), self.stalls());
-        Legacy { restarts, panics, stalls, last_panic: self.last_panic() }
+        Legacy { restarts, panics, stalls, last_panic: self.last_panic(), messages: Arc::default() }
     }
 
     /// Every type of message that it handled.

@@ -69,14 +69,14 @@ impl Handler<TakeLong> for Flooded {
     type Result = ();
 
     fn handle(&mut self, _: TakeLong, _: &mut Ctx<Self>) {
-        std::thread::sleep(Duration::from_millis(1));
+        std::thread::sleep(Duration::from_micros(crate::runtime::context::TURN_US));
         self.left.fetch_sub(1, SeqCst);
     }
 }
 
 #[actix::test]
 async fn a_neighbour_waits_for_one_long_message_and_not_for_all_of_them() {
-    let (stage, messages) = (Stage::new(), 50);
+    let (stage, messages) = (Stage::new(), 10);
     let (flooded, left) = flooded(&stage, messages);
     (0..messages).for_each(|_| flooded.tell(TakeLong).unwrap());
     let mut turns = 0;

@@ -23,6 +23,9 @@ pub(super) struct Line {
     held: u64,
     /// How much of a batch each follower had when it asked for more the last time.
     received: BTreeMap<RaftId, u64>,
+    /// Followers whose link breaks before a large message is through, and the tick until which they
+    /// get small ones.
+    pub(super) flaky_until: BTreeMap<RaftId, u64>,
 }
 
 impl Line {

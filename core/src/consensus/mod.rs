@@ -25,6 +25,7 @@ mod messages;
 mod names;
 mod order;
 mod peers;
+mod pieces;
 mod promises;
 mod propose;
 mod queue;

@@ -12,7 +12,7 @@ use loglog_proto::{Index, Length, LogId, RaftId, Term};
 use raft::{ProgressState, SnapshotStatus, StateRole};
 
 use super::messages::{self, entry};
-use super::{Consensus, Flow, Role, Turn, own_id};
+use super::{Consensus, Flow, Role, Turn, own_id, pieces};
 use crate::batch::{Content, is_content};
 use crate::control::Control;
 use crate::old_batches::OldBatch;
@@ -30,6 +30,12 @@ const ROUNDS_MAX: u64 = 1 << 31;
 const WAITING_BYTES_MAX: Length = Length::new(64 << 20);
 /// The most bytes of small payloads in one message: those of a few batches.
 const INLINE_OF_MESSAGE_MAX: usize = 4 * BATCH_BYTES;
+
+/// A link counts as flaky for so many election timeouts after it broke. Meanwhile large batches
+/// take a round trip more.
+const BROKEN_ONCE_TIMEOUTS: u64 = 5;
+/// The same if it broke again in that time, or had brought the peer nothing.
+const FLAKY_TIMEOUTS: u64 = 60;
 
 /// What a peer said that no node of ours would say, or not to us.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -59,6 +65,7 @@ impl<T> Consensus<T> {
     /// snapshot, this is how it stands now (S25). True: it holds less than it had acknowledged
     /// to this leader.
     pub fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted) -> bool {
+        self.note_flaky_link(peer, accepted);
         self.promises.accepted(peer, accepted);
         let last = accepted.last.index.get();
         if self.role != Role::Leader {
@@ -93,6 +100,35 @@ impl<T> Consensus<T> {
             self.raw.raft.send_append(peer.get());
             has_forgotten
         }
+    }
+
+    /// Notices a link that broke while the peer lacked batches, though its storage stayed up.
+    fn note_flaky_link(&mut self, peer: RaftId, accepted: PeerAccepted) {
+        let now = self.ticks;
+        self.line.flaky_until.retain(|_, until| now < *until);
+        let before = self.promises.held.get(&peer).filter(|before| before.life == accepted.life);
+        let Some(before) = before.filter(|_| accepted.last < self.raw.store().last()) else {
+            return;
+        };
+        let is_again = before.last == accepted.last || self.is_flaky(peer);
+        let timeouts = if is_again { FLAKY_TIMEOUTS } else { BROKEN_ONCE_TIMEOUTS };
+        self.line.flaky_until.insert(peer, now + timeouts * self.settings.election_ticks as u64);
+    }
+
+    fn is_flaky(&self, peer: RaftId) -> bool {
+        self.line.flaky_until.get(&peer).is_some_and(|until| self.ticks < *until)
+    }
+
+    /// Adds a message to those of the turn; in pieces, if the peer's link is flaky.
+    pub(super) fn send(&self, message: RaftMessage, turn: &mut Turn<T>) {
+        if message.entries.is_empty() || !self.is_flaky(message.to) {
+            return turn.messages.push(message);
+        }
+        // After a probe, raft-rs sends again all that follows the first answer.
+        let progress = self.raw.raft.prs().get(message.to.get());
+        let is_probe = progress.is_some_and(|it| it.state == ProgressState::Probe);
+        let most = if is_probe { 1 } else { usize::MAX };
+        turn.messages.extend(pieces::cut(message).into_iter().take(most));
     }
 
     /// What is said or asked for beside raft-rs' own messages.

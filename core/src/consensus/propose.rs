@@ -7,7 +7,7 @@
 
 use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::limits::{BATCH_BYTES, BATCH_ENTRIES_MAX, INLINE_BYTES_MAX};
+use loglog_proto::limits::{BATCH_BYTES, INLINE_BYTES_MAX};
 use loglog_proto::response::Appended;
 use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::{Length, LogId, RaftId, Term};
@@ -20,6 +20,9 @@ use crate::control::Control;
 use crate::effects::Answer;
 use crate::payloads::fingerprint::{Fingerprint, Key};
 use crate::writers::Decision;
+
+/// A batch's references travel in one frame, which must get through a flaky line: 48 KiB.
+const ENTRIES_PROPOSED_MAX: usize = 2048;
 
 impl<T> Consensus<T> {
     /// Clients that wait for entries of ours learn that the outcome is open; sent
@@ -83,7 +86,7 @@ impl<T> Consensus<T> {
         while let Some(next) = self.queue.next() {
             let length = next.entry_len();
             let full = (end - begin + length).get() > BATCH_BYTES as u64
-                || references.len() == BATCH_ENTRIES_MAX;
+                || references.len() == ENTRIES_PROPOSED_MAX;
             if full && !references.is_empty() {
                 break;
             }

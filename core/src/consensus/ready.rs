@@ -43,7 +43,9 @@ impl<T> Consensus<T> {
             let (at_once, held): (Vec<_>, Vec<_>) =
                 ready.take_persisted_messages().into_iter().partition(is_at_once);
             for message in ready.take_messages().into_iter().chain(at_once) {
-                turn.messages.extend(self.outgoing(message));
+                if let Some(message) = self.outgoing(message) {
+                    self.send(message, turn);
+                }
             }
             if !held.is_empty() {
                 let held = held.into_iter().filter_map(|message| self.outgoing(message)).collect();

@@ -102,6 +102,12 @@ impl<T> Join<T> {
         self.batches.uploaders.retain(|_, at| now_ms < *at + UPLOADER_MS);
     }
 
+    /// Whether anything is held that [`Self::expire`] would let go of one day.
+    #[must_use]
+    pub fn may_expire(&self) -> bool {
+        self.uploads.payloads() > 0 || !self.batches.uploaders.is_empty()
+    }
+
     /// Batches that wait.
     #[must_use]
     pub fn waiting_batches(&self) -> usize {

@@ -117,3 +117,9 @@ pub struct Mark {
     /// The batch's end; 0 at genesis.
     pub offset: Offset,
 }
+
+impl Mark {
+    /// No log reaches it, so a walk collects no batches above it.
+    pub(crate) const NEVER: Self =
+        Self { index: Index::new(u64::MAX), offset: Offset::new(u64::MAX) };
+}

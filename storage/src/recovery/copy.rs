@@ -4,8 +4,6 @@
 //! of members may lie beyond the end of the copied log. In a node's own directory that would
 //! be damage (S9).
 
-use loglog_proto::{Index, Offset};
-
 use super::context::Recovery;
 use super::error::OpenError;
 use super::survey::Chain;
@@ -26,9 +24,7 @@ pub(super) fn accept_its_end(
     let Some(last) = chain.kept.last().filter(|_| chain.broken.is_none()) else { return Ok(()) };
     let base = last.header.base_offset;
     let file = recovery.vfs.open(&last.path, OpenMode::Read).meant("open", &last.path)?;
-    // This mark is never reached, so the walker collects nothing.
-    let nowhere = Mark { index: Index::new(u64::MAX), offset: Offset::new(u64::MAX) };
-    let mut walker = Walker::new(nowhere, last.header.base_index);
+    let mut walker = Walker::new(Mark::NEVER, last.header.base_index);
     let stop = walker.walk(&*file, last)?;
     let is_whole = walker.end >= recovery.mark.offset && walker.next > recovery.applied;
     if is_whole || walker.end == state.start.offset {

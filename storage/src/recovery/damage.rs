@@ -101,7 +101,7 @@ impl Recovery<'_> {
         file: &dyn VfsFile,
         segment: &Found,
         next: Index,
-        meta: &Meta,
+        meta: &mut Meta,
         stop: &Stop,
     ) -> Result<Option<String>, OpenError> {
         if let Some(known) = self.options.known.filter(|known| segment.end < known.durable) {
@@ -123,6 +123,12 @@ impl Recovery<'_> {
         match tail.judge(stop, group)? {
             Verdict::Damaged(detail) => return Ok(Some(detail)),
             Verdict::Doubtful => self.report.may_have_been_acknowledged = true,
+            Verdict::LacksOneBit => {
+                self.report.may_have_been_acknowledged = true;
+                if !meta.state().membership.is_alone() {
+                    meta.distrust()?;
+                }
+            }
             Verdict::Unfinished => {}
         }
         let aside = cut::copy_aside(self, file, segment, next, used)?;

@@ -20,6 +20,7 @@ mod gap;
 pub(crate) mod installed;
 mod late;
 mod loss;
+mod one_bit;
 mod options;
 mod report;
 pub(crate) mod segment;

@@ -2,8 +2,9 @@
 //!
 //! At most one write group is unsynced (S3), and it is written where only zeros were. So an entry
 //! that a power cut interrupted still has zeros: whole sectors, or the end or begin of a page. An
-//! invalid entry without such zeros was written in full and has changed since. The content of
-//! payloads never proves damage, since clients choose it.
+//! invalid entry without such zeros was written in full and has changed since. Clients choose
+//! the content of payloads. So entries in there never prove damage, and zeros in there do not hide
+//! a flipped bit.
 
 use std::path::Path;
 
@@ -12,6 +13,7 @@ use loglog_proto::header::HEADER;
 use loglog_proto::limits::ENTRY_BYTES_MAX;
 use loglog_proto::{Length, Offset, TermTag};
 
+use super::one_bit::{FIRST_WORD, flipped_byte};
 use super::walk::Stop;
 use crate::blocks::{BLOCK, blocks_to};
 use crate::error::{IoFailure, Meant, to_usize};
@@ -29,6 +31,8 @@ pub(crate) enum Verdict {
     Unfinished,
     /// A power cut can have left this, but damage is more likely. It may have been acknowledged.
     Doubtful,
+    /// The entry lacks one bit, among zeros. It may have flipped, or never have been written.
+    LacksOneBit,
     /// No power cut leaves this, for this reason.
     Damaged(String),
 }
@@ -75,10 +79,34 @@ impl SegmentEnd<'_> {
             );
             return Ok(Verdict::Damaged(detail));
         }
+        match self.flipped_byte(&remains)? {
+            Some(byte) if remains.may_lack(byte) => return Ok(Verdict::LacksOneBit),
+            Some(byte) => {
+                let at = stop.at + Length::of(byte);
+                let detail = format!("{}; one bit has flipped, at offset {at}", stop.detail);
+                return Ok(Verdict::Damaged(detail));
+            }
+            None => {}
+        }
         Ok(match lack {
             Lack::Sector if !remains.is_whole_but_for_its_length() => Verdict::Unfinished,
             Lack::Sector | Lack::Part => Verdict::Doubtful,
         })
+    }
+
+    /// The byte of an invalid entry in which one flipped bit explains all.
+    fn flipped_byte(&self, remains: &Remains) -> Result<Option<usize>, IoFailure> {
+        let Remains { offset, len, bytes, .. } = remains;
+        for bit in 0..8 * FIRST_WORD {
+            let mut head = bytes[..PREFIX].to_vec();
+            head[bit / 8] ^= 1 << (bit % 8);
+            if let Ok(prefix) = Prefix::decode(*offset, &head)
+                && self.is_entry(*offset, &prefix)?
+            {
+                return Ok(Some(bit / 8));
+            }
+        }
+        Ok(flipped_byte(*offset, &bytes[..*len]))
     }
 
     /// The bytes of the entry at `offset` and of its last page. Beyond the end of the file
@@ -131,6 +159,7 @@ impl SegmentEnd<'_> {
         }
         let mut bytes = vec![0; len.as_usize()];
         let found = read_full_at(self.file, &mut bytes, pos).meant("read", self.path)?;
+        bytes[..PREFIX].copy_from_slice(&prefix.encode());
         Ok(EntryRef::decode(offset, &bytes[..found]).is_ok())
     }
 }
@@ -168,6 +197,15 @@ impl Remains {
             is_end_missing || (begin > 0 && page[0] == 0)
         };
         (self.lacks_its_begin() || self.parts(BLOCK).any(lacks_bytes)).then_some(Lack::Part)
+    }
+
+    /// Whether only zeros lie between this byte and an edge of its sector, or the entry's begin.
+    fn may_lack(&self, byte: usize) -> bool {
+        let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
+        let sector = self.parts(SECTOR).take_while(|(begin, _)| *begin <= byte).last();
+        sector.is_some_and(|(begin, sector)| {
+            is_zero(&sector[..=byte - begin]) || is_zero(&sector[byte - begin..])
+        })
     }
 
     /// Whether its first bytes may be missing: it may be the first entry of its group and begin

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use loglog_proto::Offset;
 
 use super::kit::{Chain, open};
+use crate::scan::position;
 use crate::vfs::{DirLockGuard, OpenMode, SimVfs, Survival, VfsFile};
 use crate::{
     BackupError, DataDir, LogStart, Mark, OpenOptions, Recovered, Vfs, backup_on, verify_on,
@@ -99,11 +100,6 @@ fn a_copy_of_a_log_that_goes_on_is_whole() {
         );
         let report = report.unwrap();
         assert!(report.end >= committed && report.is_sound(), "{report:?}");
-        assert_eq!(
-            report.mark.map(|mark| mark.offset),
-            Some(report.end),
-            "what was committed, and nothing else"
-        );
         drop(owner);
         sim.power_cut(Survival::None, &mut rand::rng());
         let copy = DataDir::lock(Arc::new(sim), Path::new("/to")).unwrap();
@@ -256,26 +252,29 @@ fn s39_a_copy_without_the_last_change_of_members_takes_nothing_behind_its_mark_f
     }
 }
 
-/// Found by an adversary: `meta` had a change of members before the mark reached it, and a sound
-/// node was reported as damaged.
+/// After a power cut the mark lies before entries that were acknowledged, and before the last
+/// change of members.
 #[test]
-fn s12_a_copy_reaches_to_the_last_change_of_members() {
+fn s12_a_copy_reaches_beyond_the_mark_and_damage_there_is_refused() {
     for limit in [700, 1 << 20] {
         let sim = SimVfs::new();
         let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
-        let (owner, mut log) = open(&vfs, Path::new("/from"), limit);
+        let (_owner, mut log) = open(&vfs, Path::new("/from"), limit);
         let mut chain = Chain::new();
         (1..20).for_each(|round| go_on(&mut log, &mut chain, round, 7));
         let batches: Vec<_> = (0..20).map(|_| chain.next(1, &[68])).collect();
         log.writer.write(&batches).unwrap();
-        for (at, changed) in batches.iter().enumerate() {
-            let mut state = log.meta.state().clone();
-            state.membership.index = changed.log_id.index;
-            log.meta.save(state).unwrap();
-            let to = Path::new("/to").join(at.to_string());
-            let report = backup_on(&sim, Path::new("/from"), &to).unwrap();
-            assert_eq!(report.last.map(|last| last.index), Some(changed.log_id.index), "{limit}");
+        let mut state = log.meta.state().clone();
+        state.membership.index = batches[10].log_id.index;
+        log.meta.save(state).unwrap();
+        let report = backup_on(&sim, Path::new("/from"), Path::new("/to")).unwrap();
+        assert_eq!(report.end, log.writer.end(), "{limit}");
+        for batch in &batches {
+            let (sim, base) = (sim.fork(), log.reader.segment_base_at_or_before(batch.offset));
+            let path = Path::new("/from").join(crate::names::segment(base.unwrap()));
+            sim.corrupt(&path, position(base.unwrap(), batch.offset) + 30, 1).unwrap();
+            let error = backup_on(&sim, Path::new("/from"), Path::new("/other")).unwrap_err();
+            assert!(matches!(error, BackupError::Damaged { .. }), "{error}");
         }
-        drop((owner, log));
     }
 }

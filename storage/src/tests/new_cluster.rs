@@ -149,6 +149,10 @@ fn a_whole_log_is_taken_before_a_damaged_one() {
     for copy in &dirs[1..] {
         crate::backup::backup_on(&*vfs, &dirs[0], copy).unwrap();
     }
+    let (owner, mut log) = open(&vfs, &dirs[0], 700);
+    let mut chain = Chain { index: log.last.index.get() + 1, offset: log.end.get() };
+    log.writer.write(&[chain.next(1, &[68])]).unwrap();
+    drop((owner, log));
     for damaged in &dirs[..2] {
         let found = verify_on(&*vfs, damaged).unwrap();
         lose(&sim, &found.segments[1].path, 300..310);

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use loglog_proto::Offset;
 use loglog_proto::header::{HEADER, SegmentHeader};
+use loglog_proto::{NodeId, Offset, RaftId};
 
 use super::kit::{Chain, D, G, corrupt, framed, log, lose, open, reopen, segment};
 use crate::vfs::{OpenMode, SimVfs};
@@ -36,39 +36,60 @@ fn s09_an_unfinished_write_is_kept_aside_and_cut() {
     assert_eq!(again.report.torn_bytes, 0);
 }
 
-/// At any place. Some flips look like a torn page; then recovery reports that it is in doubt.
+/// At any place, whatever zeros the payloads have. If the bit is all that a torn sector would lack,
+/// recovery reports that it is in doubt.
 #[test]
 fn s09_a_flipped_bit_is_damage_or_reported_as_in_doubt() {
     let sim = SimVfs::new();
     let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
     let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
     let mut chain = Chain::new();
-    let batches = [68, 0, 256, 700, 20, 1].map(|size| chain.next(1, &[size]));
+    let mut batches = [68, 0, 256, 1200, 20, 1].map(|size| chain.next(1, &[size]));
+    let mut sparse = vec![0; 1200];
+    sparse[1] = 1;
+    batches[3].entries[0].payload_crc = crc32c::crc32c(&sparse);
+    batches[3].entries[0].payload = sparse.into();
     log.writer.write(&batches).unwrap();
     drop((dir, log));
-    let (mut refused, mut doubtful) = (0, 0);
+    let mut doubtful = 0;
     for position in 64..64 + usize::try_from(chain.offset).unwrap() {
         for bit in 0..8 {
             let sim = sim.fork();
             sim.corrupt(&segment(0), position as u64, 1 << bit).unwrap();
             match reopen(&sim, false) {
-                Err(OpenError::Corrupt { gap, .. }) => {
-                    assert!(!gap.is_below_mark());
-                    refused += 1;
-                }
+                Err(OpenError::Corrupt { gap, .. }) => assert!(!gap.is_below_mark()),
                 Err(error) => panic!("{error}"),
                 Ok(found) => {
-                    assert!(
-                        found.report.may_have_been_acknowledged,
-                        "position {position}, bit {bit}"
-                    );
+                    let is_told = found.report.may_have_been_acknowledged;
+                    assert!(is_told, "position {position}, bit {bit}");
                     doubtful += 1;
                 }
             }
         }
     }
-    println!("{refused} flips are damage, {doubtful} in doubt");
-    assert!(doubtful * 20 < refused, "{doubtful} of {refused}");
+    assert!(doubtful <= 3, "{doubtful} flips are taken for an unfinished write");
+}
+
+#[test]
+fn s39_a_member_that_cuts_an_entry_for_one_missing_bit_is_in_doubt() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    let mut state = log.meta.state().clone();
+    let mut other = state.membership.voters[0].clone();
+    other.id = RaftId::new(NodeId::new(2).unwrap(), other.id.incarnation());
+    state.membership.voters.push(other);
+    log.meta.save(state).unwrap();
+    let mut batch = Chain::new().next(1, &[2000]);
+    let mut sparse = vec![0; 2000];
+    sparse[1000] = 1;
+    batch.entries[0].payload_crc = crc32c::crc32c(&sparse);
+    batch.entries[0].payload = sparse.into();
+    log.writer.write(&[batch]).unwrap();
+    drop((dir, log));
+    sim.corrupt(&segment(0), 64 + 24 + 1000, 1).unwrap();
+    let found = reopen(&sim, false).unwrap();
+    assert!(found.end == Offset::ZERO && found.meta.is_in_doubt());
 }
 
 #[test]
