@@ -79,8 +79,7 @@ impl Storm {
     /// A node that is no member is stopped, and its directory deleted: it may be taken in again.
     async fn switch_off(&mut self, at: usize) {
         self.tell(&format!("node {} is switched off", at + 1));
-        self.cluster.nodes[at].kill().await;
-        self.cluster.nodes[at].wipe();
+        self.erase(at).await;
         self.cluster.spares.insert(at);
         // What it had lost is not waited for.
         if self.harmed.is_some_and(|harmed| harmed.node == at) {
@@ -202,9 +201,15 @@ impl Storm {
     /// Deletes a member's directory: an empty node is to take its place.
     async fn delete(&mut self, at: usize) {
         self.tell(&format!("the directory of node {} is deleted", at + 1));
-        self.cluster.nodes[at].kill().await;
-        self.cluster.nodes[at].wipe();
+        self.erase(at).await;
         self.harm(at, None);
         self.operator.wiped.push(at);
+    }
+
+    /// A copy of the directory goes, too: it is no copy of the node's successor (seed 202494).
+    async fn erase(&mut self, at: usize) {
+        self.cluster.nodes[at].kill().await;
+        self.cluster.nodes[at].wipe();
+        self.copies.remove(&at);
     }
 }

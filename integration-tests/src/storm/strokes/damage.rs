@@ -139,6 +139,8 @@ impl Storm {
         if self.cluster.in_service().len() < 3
             || !self.cluster.nodes[at].is_running()
             || self.copies.contains_key(&at)
+            // Its damage would come back unnoticed by the operator (seed 201174).
+            || self.harmed.is_some_and(|harmed| harmed.node == at)
         {
             return;
         }
