@@ -5,11 +5,12 @@
 //!
 //! Keeps:  every request is answered exactly once while its connection lives.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
 use actix::Message;
 use loglog_core::Answer;
+use loglog_core::payloads::Payer;
 use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
@@ -17,8 +18,10 @@ use loglog_proto::response::{Response, ResponseBody};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
+use crate::budget::credits::Credit;
 use crate::connection::admission::Held;
 use crate::runtime::handle::{Closed, Tell};
+use crate::runtime::stats::lock;
 use crate::state::NodeState;
 
 /// Replies to this client.
@@ -37,7 +40,9 @@ impl Tell<Replies> for UnboundedSender<Replies> {
 pub struct Route {
     client: ClientId,
     connection: Arc<dyn Tell<Replies>>,
-    _held: Held,
+    held: Held,
+    /// For payloads that its appends got from uploads.
+    paid: Mutex<Vec<Credit>>,
     /// When the batch was decoded; 0 where no times are taken.
     since: u64,
     state: Arc<NodeState>,
@@ -60,7 +65,8 @@ impl Route {
         held: Held,
         state: Arc<NodeState>,
     ) -> Arc<Self> {
-        Arc::new(Self { client, connection, _held: held, since: state.measures.now(), state })
+        let since = state.measures.now();
+        Arc::new(Self { client, connection, held, paid: Mutex::default(), since, state })
     }
 }
 
@@ -107,6 +113,13 @@ impl Ticket {
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),
         };
         Response { id: self.id, body }
+    }
+}
+
+impl Payer for Ticket {
+    fn pay(&self, bytes: usize) -> bool {
+        let credit = self.route.held.credits.as_ref().and_then(|it| it.try_take_more(bytes));
+        credit.map(|credit| lock(&self.route.paid).push(credit)).is_some()
     }
 }
 

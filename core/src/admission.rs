@@ -36,20 +36,14 @@ pub struct Admission {
     /// The secret of the process that was confirmed last for each member.
     confirmed: BTreeMap<RaftId, u64>,
     is_removed: bool,
-    claim: Claim,
+    /// Whether `meta` had a term at the start.
+    had_term: bool,
+    /// Index of the newest members that a speaker named whom nobody here knows.
+    claimed: Index,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
     configured: BTreeMap<NodeId, String>,
     predecessor: Option<Predecessor>,
-}
-
-/// A speaker goes by members that no known node has heard of: a reason to doubt, and no more (S39).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Claim {
-    /// Index of those members.
-    pub(crate) members: Index,
-    /// Counts the claims. A real member repeats its claim twice a second.
-    pub(crate) number: u64,
 }
 
 /// A cluster that calls this node by an incarnation which it is not: that directory was lost or is
@@ -93,7 +87,8 @@ impl Admission {
             told: None,
             confirmed: BTreeMap::new(),
             is_removed: false,
-            claim: Claim { members: Index::ZERO, number: 0 },
+            had_term: false,
+            claimed: Index::ZERO,
             configured: BTreeMap::new(),
             predecessor: None,
         }
@@ -124,15 +119,29 @@ impl Admission {
         self.logged.as_ref().is_some_and(|it| it.index > Index::ZERO)
     }
 
+    /// `meta` had a term at the start, so this node has followed a leader.
+    pub const fn note_term(&mut self) {
+        self.had_term = true;
+    }
+
+    /// Whether this node belongs to a cluster, or has believed one. While it waits to be taken in
+    /// it must believe anybody, so no cluster may take it in after a stranger has spoken to it.
+    #[must_use]
+    pub fn is_taken(&self) -> bool {
+        self.is_formed() || self.told.is_some() || self.had_term
+    }
+
     /// Whether the members say that this node is none any more. Its log may never hear of that.
     #[must_use]
     pub const fn is_removed(&self) -> bool {
         self.is_removed
     }
 
-    /// The last claim of a speaker that nobody here knows.
-    pub(crate) const fn claim(&self) -> Claim {
-        self.claim
+    /// Index of the newest members that a speaker claimed to go by, though no node that this one
+    /// knows has heard of it: a reason to doubt, and no more (S39).
+    #[must_use]
+    pub const fn claimed(&self) -> Index {
+        self.claimed
     }
 
     /// Whose place this node has taken, if somebody has called it by that. Anybody can, so this
@@ -216,7 +225,7 @@ impl Admission {
                      living member's peer address in cluster.nodes here and restart",
                     hello.from, members.index
                 );
-                self.claim = Claim { members: hello.membership, number: self.claim.number + 1 };
+                self.claimed = self.claimed.max(hello.membership);
                 Err(Refusal::new(Code::Forbidden, message))
             }
             _ => {

@@ -178,7 +178,7 @@ fn s22_a_member_is_believed_about_newer_members() {
         Some(9),
         "whether this node is one is for most of them to say"
     );
-    assert_eq!(three.claim().members, Index::ZERO);
+    assert_eq!(three.claimed(), Index::ZERO);
 }
 
 #[test]
@@ -208,8 +208,10 @@ fn s22_who_waits_to_be_taken_in_believes_who_names_it_a_member() {
         assert_eq!(code(waits.confirm(&leader, yes(Some(members(5, nodes))))), Code::Forbidden);
     }
     assert_eq!(code(waits.confirm(&leader, yes(None))), Code::Forbidden);
+    assert!(!waits.is_taken());
     assert_eq!(waits.confirm(&leader, yes(Some(members(5, &[1, 2, 3])))), Ok(()));
     assert!(!waits.is_formed(), "its log knows nobody yet");
+    assert!(waits.is_taken(), "no other cluster may take it in");
     assert_eq!(
         code(waits.judge(&hello(4, 5, 9), false)),
         Code::NotMember,

@@ -1,6 +1,7 @@
 //! Copies a data directory whose node may be running.
 //!
-//! What is committed never changes. So `meta` is read first, then the segments to their end.
+//! `meta` is read first, then the segments to their end. What lies before the mark never changes.
+//! A new leader may replace the rest meanwhile: then that is copied again.
 //! The copy's `meta` is written last, so that no node mistakes an interrupted copy for a log.
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use loglog_proto::entry::SUFFIX;
+use loglog_proto::limits::WRITE_GROUP_BYTES_MAX;
 use loglog_proto::{Length, Offset};
 
 use crate::error::{IoFailure, Meant};
@@ -21,6 +23,9 @@ use crate::repair::copy;
 use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
 use crate::{Finding, OsVfs, VerifyReport, verify_on};
+
+/// How often the end of the log is copied before a fault there counts as damage.
+const TRIES: u32 = 3;
 
 /// Why there is no complete copy.
 #[derive(Debug, thiserror::Error)]
@@ -85,18 +90,22 @@ pub(crate) fn begin(vfs: &dyn Vfs, to: &Path) -> Result<(), BackupError> {
 /// [`backup`] on any file system.
 pub fn backup_on(vfs: &dyn Vfs, from: &Path, to: &Path) -> Result<VerifyReport, BackupError> {
     begin(vfs, to)?;
-    let image = Copier { vfs, from, to, done: BTreeMap::new() }.log()?;
-    Meta::form_copy(vfs, to, &image.state, image.mark)
-        .map_err(|error| BackupError::of_meta(from, error))?;
-    let report = verify_on(vfs, to)?;
-    // A copy must reach its mark, which for a directory is only a note.
-    match report.findings.iter().find(|finding| finding.damage || finding.offset.is_some()) {
-        Some(finding) => {
-            let path = to.join(names::META);
-            vfs.remove(&path).meant("remove", &path)?;
-            Err(BackupError::Damaged { finding: finding.clone() })
+    let mut copier = Copier { vfs, from, to, done: BTreeMap::new(), mark: Offset::ZERO };
+    let mut tries = 1;
+    loop {
+        let image = copier.log()?;
+        Meta::form_copy(vfs, to, &image.state, image.mark)
+            .map_err(|error| BackupError::of_meta(from, error))?;
+        let report = verify_on(vfs, to)?;
+        // A copy must reach its mark, which for a directory is only a note.
+        let is_fault = |finding: &&Finding| finding.damage || finding.offset.is_some();
+        let Some(finding) = report.findings.iter().find(is_fault) else { return Ok(report) };
+        let path = to.join(names::META);
+        vfs.remove(&path).meant("remove", &path)?;
+        if tries == TRIES || finding.offset < Some(image.mark.offset) {
+            return Err(BackupError::Damaged { finding: finding.clone() });
         }
-        None => Ok(report),
+        tries += 1;
     }
 }
 
@@ -106,6 +115,8 @@ struct Copier<'a> {
     to: &'a Path,
     /// The copied length of each segment file.
     done: BTreeMap<Offset, u64>,
+    /// The mark when these were copied.
+    mark: Offset,
 }
 
 impl Copier<'_> {
@@ -121,6 +132,7 @@ impl Copier<'_> {
             }
             let copied =
                 self.end(&image).and_then(|end| self.segments(image.state.start.offset, end));
+            self.mark = image.mark.offset;
             let lacks_a_file = match &copied {
                 Ok(()) => !self.done.contains_key(&image.state.start.offset),
                 Err(failure) => failure.source.kind() == ErrorKind::NotFound,
@@ -139,7 +151,11 @@ impl Copier<'_> {
         let first = bases.partition_point(|base| *base <= end).saturating_sub(1);
         for (at, &base) in bases.iter().enumerate().skip(first) {
             let file = SegmentFile::read(self.vfs, base, self.from.join(names::segment(base)))?;
-            let Some(segment) = file.segment(&image.state) else { continue };
+            let Some(segment) = file.segment(&image.state) else {
+                // If it continues the log, its header is damaged.
+                end += Length::new(if base == end { file.len } else { 0 });
+                continue;
+            };
             let (path, header) = (&segment.path, segment.header);
             let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
             let mut walker = Walker::new(Mark::NEVER, header.base_index);
@@ -149,7 +165,8 @@ impl Copier<'_> {
                 let cut = position(base, walker.end);
                 let used = used_end(&*file, path, cut, segment.len)?;
                 let tail = SegmentEnd { file: &*file, path, base, term: header.term.tag(), used };
-                if used > cut && matches!(tail.judge(&stop, None)?, Verdict::Damaged(_)) {
+                let group = Some(WRITE_GROUP_BYTES_MAX);
+                if used > cut && matches!(tail.judge(&stop, group)?, Verdict::Damaged(_)) {
                     end = end.max(walker.end + Length::new(used - cut) + Length::of(SUFFIX));
                 }
             }
@@ -172,30 +189,29 @@ impl Copier<'_> {
         let mut segments = self.bases()?;
         // The first remaining segment begins at the start.
         segments.retain(|base| (start..end).contains(base));
-        let kept = self.done.split_off(&start);
-        for trimmed in std::mem::replace(&mut self.done, kept).into_keys() {
-            let path = self.to.join(names::segment(trimmed));
+        let mark = self.mark;
+        let is_outdated = |&base: &Offset, len: &mut u64| {
+            base < start || base > mark || *len >= position(base, mark)
+        };
+        for (base, _) in self.done.extract_if(.., is_outdated) {
+            let path = self.to.join(names::segment(base));
             self.vfs.remove(&path).meant("remove", &path)?;
         }
+        segments.retain(|base| !self.done.contains_key(base));
         for base in segments {
             self.segment(base, end)?;
         }
         self.vfs.sync_dir(self.to).meant("sync", self.to)
     }
 
-    /// Copies a segment up to `end`, or what the last attempt has left of it.
+    /// Copies a segment up to `end`.
     fn segment(&mut self, base: Offset, end: Offset) -> Result<(), IoFailure> {
         let name = names::segment(base);
         let (from, to) = (self.from.join(&name), self.to.join(&name));
         let source = self.vfs.open(&from, OpenMode::Read).meant("open", &from)?;
         let len = source.len().meant("ask the length of", &from)?.min(position(base, end));
-        let done = self.done.get(&base).copied();
-        if done == Some(len) {
-            return Ok(());
-        }
-        let mode = if done.is_some() { OpenMode::ReadWrite } else { OpenMode::CreateNew };
-        let target = self.vfs.open(&to, mode).meant("create", &to)?;
-        copy(&*source, &*target, done.unwrap_or(0)..len, &to)?;
+        let target = self.vfs.open(&to, OpenMode::CreateNew).meant("create", &to)?;
+        copy(&*source, &*target, 0..len, &to)?;
         target.sync_all().meant("sync", &to)?;
         self.done.insert(base, len);
         Ok(())

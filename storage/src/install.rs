@@ -106,7 +106,7 @@ impl DataDir {
         }
         let (mut meta, _) =
             Meta::open(&**self.vfs(), self.path(), false).map_err(|error| match error {
-                MetaOpenError::Io(failure) => InstallError::Failed(failure),
+                MetaOpenError::Io(failure) => receiving(failure),
                 other => invalid(other.to_string()),
             })?;
         let state = meta.state();
@@ -219,7 +219,8 @@ impl Installer {
                     format!("it begins with batch {}", walker.next),
                 );
             }
-            let file = self.vfs.open(&segment.path, OpenMode::Read).meant("open", &segment.path)?;
+            let file = self.vfs.open(&segment.path, OpenMode::Read);
+            let file = file.meant("open", &segment.path).map_err(receiving)?;
             if let Some(stop) = walker.walk(&*file, segment)? {
                 return refused(stop.at, stop.detail);
             }

@@ -68,8 +68,8 @@ pub struct VerifyReport {
     /// Whether a snapshot is being installed. The next start completes this, and only then does the
     /// log match `meta`.
     pub is_installing: bool,
-    /// Whether the directory is a copy that no node has used yet. If it was copied while its node
-    /// ran, it may end before the mark.
+    /// Whether the directory is another tool's copy that no node has used yet. If it was copied
+    /// while its node ran, it may end before the mark.
     pub is_fresh_copy: bool,
     pub findings: Vec<Finding>,
 }

@@ -104,6 +104,11 @@ impl Credits {
         self.connection.max as usize - self.connection.bytes.available_permits()
     }
 
+    /// Takes `bytes` for the payload of a request that holds credit already, if they are there.
+    pub(crate) fn try_take_more(&self, bytes: usize) -> Option<Credit> {
+        self.try_take(bytes.min(self.connection.max as usize / 2))
+    }
+
     /// Takes `bytes`, if they are there.
     #[must_use]
     pub fn try_take(&self, bytes: usize) -> Option<Credit> {

@@ -34,11 +34,13 @@ pub(crate) struct Held {
     credit: Option<Credit>,
     /// Where their payloads lie, if that is more than the connection's own.
     pub(crate) buffer: Option<Paid>,
+    /// Pays for payloads that its appends get from uploads.
+    pub(crate) credits: Option<Arc<Credits>>,
 }
 
 impl From<Credit> for Held {
     fn from(credit: Credit) -> Self {
-        Self { credit: Some(credit), buffer: None }
+        Self { credit: Some(credit), ..Self::default() }
     }
 }
 
@@ -87,7 +89,7 @@ impl Admission {
             return Some(batch);
         }
         let appends = batch.requests.extract_if(.., |request| is_append(&request.body)).collect();
-        let held = Held { credit: None, buffer: batch.held.buffer.as_ref().map(Arc::clone) };
+        let held = Held { buffer: batch.held.buffer.as_ref().map(Arc::clone), ..Held::default() };
         let (last, bytes_beside) = (batch.last.take(), batch.bytes_beside);
         self.waiting =
             Some(Batch { requests: appends, last, held, bytes_beside, ..Batch::default() });

@@ -19,7 +19,7 @@ use crate::ticket::{Route, Ticket, answer_all};
 
 impl Connection {
     pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
-        let Batch { requests, refused, last, held, is_full, .. } = batch;
+        let Batch { requests, refused, last, mut held, is_full, .. } = batch;
         if is_full {
             ctx.give_way();
         }
@@ -27,6 +27,7 @@ impl Connection {
         for (id, refusal) in refused {
             self.refuse(id, refusal);
         }
+        held.credits = Some(Arc::clone(&self.credits));
         let route = Route::new(self.client, self.this(ctx), held, Arc::clone(&self.services.state));
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());

@@ -199,8 +199,8 @@ async fn find(
             }
             if theirs.is_formed && identity.member(id).is_none() {
                 return bad(format!(
-                    "node {node} at {peer_address} has a log already: it must begin in an empty \
-                     directory"
+                    "node {node} at {peer_address} has a log already, or has believed another \
+                     cluster: it must begin in an empty directory"
                 ));
             }
             Ok(Member { id, peer_address, client_address })

@@ -13,6 +13,7 @@
 pub(crate) mod admission;
 mod awake;
 pub(crate) mod client_socket;
+mod disk_turns;
 mod dispatch;
 mod greeting;
 pub mod listener;
@@ -64,15 +65,14 @@ use crate::runtime::context::Ctx;
 use crate::runtime::fair::SHORT_TURN_US;
 use crate::runtime::faults::{Fault, fail_as_told};
 use crate::runtime::handle::Handle;
-use crate::runtime::{portions, workers};
+use crate::runtime::portions;
 use crate::ticket::Replies;
 
 /// Silent sockets hold a place that others may want.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A client counts as gone that acknowledges nothing for so long, or leaves so long unread
-/// what it was sent: its machine may have lost its power or its way here, and would keep its
-/// place for ever.
+/// A connection is closed if its client acknowledges nothing or reads nothing for so long. A
+/// machine that has lost its power or its network would otherwise keep its place for ever.
 const GONE_AFTER: Duration = Duration::from_secs(90);
 
 const TURN: Duration = Duration::from_micros(SHORT_TURN_US);
@@ -84,7 +84,7 @@ pub struct Connection {
     client: ClientId,
     services: Arc<Services>,
     socket: Option<ClientSocket>,
-    credits: Credits,
+    credits: Arc<Credits>,
     order_credits: Credits,
     outbox: Option<Outbox>,
     is_flushing: bool,
@@ -98,6 +98,8 @@ pub struct Connection {
     /// Kept, since a new address takes three allocations.
     this: Option<Arc<Handle<Self>>>,
     caller: Caller,
+    /// For whom it takes turns: its name, or else its address.
+    owner: u64,
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     /// Its named writers that have another prefix.
@@ -135,9 +137,10 @@ impl Connection {
         services: Arc<Services>,
         count: Arc<AtomicU64>,
     ) -> Self {
-        let credits = services.budgets.connection();
+        let credits = Arc::new(services.budgets.connection());
         let order_credits = services.budgets.orders.connection();
         let caller = Caller { who: Who::Anyone, from: socket.peer() };
+        let owner = Holder::Address(socket.source()).owner();
         let reads =
             Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
@@ -158,6 +161,7 @@ impl Connection {
             hello_timer: SpawnHandle::default(),
             this: None,
             caller,
+            owner,
             writer_prefix: None,
             named_writers: BTreeMap::new(),
             usage: Usage::default(),
@@ -173,7 +177,7 @@ impl Connection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        ctx.take_turns(self.services.turns.share(Holder::Address(socket.source()).owner()));
+        ctx.take_turns(self.services.turns.share(self.owner));
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);
@@ -182,7 +186,7 @@ impl Connection {
                 let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
                 self.outbox = Some(Outbox::new(send, &budgets.answers, choke));
-                let memory = (self.credits.clone(), budgets.buffers.clone());
+                let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
                 let reader =
                     RequestReader::new(receive, memory, is_choked, Arc::clone(&self.awake));
                 portions::add_stream(
@@ -193,7 +197,8 @@ impl Connection {
                 );
             }
             ClientSocket::Local(LocalSocket { requests, responses }) => {
-                let reader = LocalReader::new(requests, responses.clone(), self.credits.clone());
+                let reader =
+                    LocalReader::new(requests, responses.clone(), Credits::clone(&self.credits));
                 self.outbox = Some(Outbox::Local(responses, Vec::new()));
                 portions::add_stream(
                     ctx,
@@ -309,7 +314,8 @@ impl Connection {
     fn send_file(&mut self, send: FileSend, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
         let reader = self.services.state.view.reader();
-        let sending = workers::run(move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?));
+        let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?);
+        let sending = self.services.disk_turns.run(self.owner, work);
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;
             match result.map_err(io::Error::other).flatten() {

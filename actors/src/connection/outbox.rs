@@ -131,7 +131,7 @@ impl Outbox {
         }
     }
 
-    /// Keeps room for the answer that another thread reads; 0 when it is here.
+    /// Reserves memory for the answer that another thread reads; 0 once it has arrived.
     pub(crate) fn reserve(&mut self, bytes: usize) {
         if let Self::Socket(outbox) = self {
             outbox.reserved = bytes;

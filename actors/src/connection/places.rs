@@ -1,4 +1,4 @@
-//! Places: how many clients may be connected, and who keeps its place.
+//! Limits the number of client connections, and chooses which one is evicted.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;

@@ -38,6 +38,8 @@ const HELLO_BYTES_MAX: usize = OWN_BYTES;
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;
 const ANSWERS_AT_ONCE: usize = 64;
+/// From so many of these on, a batch ends its connection's turn.
+const ANSWERS_OF_TURN: usize = 16;
 /// An order or a check counts as so many answers, since it passes through other actors.
 const ORDER_WEIGHT: usize = 4;
 
@@ -217,8 +219,8 @@ impl RequestReader {
         more.transpose().map(|more| more.is_some())
     }
 
-    /// Sees to it that there is room for some of what comes next. False: what has begun is in the
-    /// way of others.
+    /// Reserves memory for the next bytes. False: the partly received frame is evicted, since
+    /// other connections need its memory.
     async fn make_room(&mut self) -> bool {
         let (has, frame) = (self.received.len(), self.frame_bytes());
         let room = self.received.capacity() - has;
@@ -323,7 +325,7 @@ impl RequestReader {
             return None;
         }
         batch.held.buffer = self.buffer.as_ref().map(Buffer::paid);
-        batch.is_full = answers >= ANSWERS_AT_ONCE || batch.requests.len() >= BATCH_REQUESTS;
+        batch.is_full = answers >= ANSWERS_OF_TURN || batch.requests.len() >= BATCH_REQUESTS;
         if let Some(buffer) = &self.buffer {
             self.known.has_seen(buffer);
             buffer.begin();

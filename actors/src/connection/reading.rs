@@ -23,7 +23,6 @@ use super::services::unavailable;
 use crate::budget::OWN_BYTES;
 use crate::log::read_waiters::Wait;
 use crate::runtime::context::Ctx;
-use crate::runtime::workers;
 
 /// Bytes of the log's end that are copied on this thread at most.
 const COPIED_BYTES: usize = 64 << 10;
@@ -140,7 +139,7 @@ impl Connection {
         self.is_reading = true;
         let (takes_files, room) = (outbox.takes_files(), outbox.room().min(limit));
         outbox.reserve(room);
-        let read = workers::run(move || {
+        let read = self.services.disk_turns.run(self.owner, move || {
             if takes_files {
                 if room >= limit.min(FILE_BYTES)
                     && let Some(bytes) =

@@ -21,6 +21,7 @@ use loglog_proto::response::{
 };
 use loglog_storage::Member;
 
+use super::disk_turns::DiskTurns;
 use crate::admin::health::{self, Health};
 use crate::budget::Budgets;
 use crate::log::read_waiters::ReadWaiters;
@@ -96,6 +97,7 @@ pub struct Services {
     pub budgets: Budgets,
     /// Where connections wait while more of them have work than the thread can do.
     pub(crate) turns: Arc<FairQueue>,
+    pub(crate) disk_turns: Arc<DiskTurns>,
     /// One connection's byte budget.
     pub connection_bytes_max: u32,
     /// Who looks where a client says that bytes do not hold.

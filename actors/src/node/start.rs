@@ -265,6 +265,7 @@ impl Node {
             port(known.cluster, known.incarnation, known.segment_bytes_max)
         });
         peers.know(&known.membership);
+        peers.identity().note_term(known.term);
         // Set once, here.
         let _ = state.identity.set(Arc::clone(peers.identity()));
         let is_alone = !known.membership.voters.is_empty() && known.membership.is_alone();
@@ -343,6 +344,7 @@ impl Node {
             surveys: Surveys::default(),
             budgets: Budgets::new(upload_bytes_max, connection_bytes_max),
             turns: Arc::default(),
+            disk_turns: Arc::default(),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
             damage_check,

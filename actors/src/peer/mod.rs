@@ -39,7 +39,7 @@ use loglog_core::control::encode_membership;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
 use loglog_proto::versions::Versions;
-use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId};
+use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
 use loglog_storage::{Member, Membership};
 
 use crate::access::{Access, SharedAccess};
@@ -121,6 +121,13 @@ impl PeerIdentity {
         self.admission().levels()
     }
 
+    /// `meta` has this term at the start.
+    pub(crate) fn note_term(&self, term: Term) {
+        if term != Term::ZERO {
+            self.admission_mut().note_term();
+        }
+    }
+
     /// What we say of ourselves.
     #[must_use]
     pub fn announcement(&self) -> Announcement {
@@ -129,7 +136,7 @@ impl PeerIdentity {
             cluster: self.cluster,
             node: self.node,
             incarnation: self.incarnation,
-            is_formed: self.admission().is_formed(),
+            is_formed: self.admission().is_taken(),
             segment_bytes_max: self.segment_bytes_max,
         }
     }

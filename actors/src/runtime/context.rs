@@ -1,7 +1,8 @@
 //! Context: what a supervised actor is given, and how messages come to it from its mailbox.
 //!
 //! ```text
-//!   tell: number, time ─► mailbox ─► Feed ─► handler              wait = before - told     handling = after - before
+//!   tell: number, time ─► mailbox ─► Feed ─► handler
+//!   wait = before - told     handling = after - before
 //! ```
 //!
 //! The clock is read once when a message is told, once before the first message of a turn and once
@@ -38,9 +39,7 @@ use crate::runtime::handle::{self, Handle, Shared};
 use crate::runtime::stats::MessageStats;
 
 /// Messages an actor handles before its neighbours on the thread get a turn.
-///
-/// tokio's own budget does not help: actix's mailbox knows nothing of it. It does help streams of
-/// tokio's (`ctx.add_stream`), which this budget does not see.
+/// tokio's own budget does not help: actix's mailbox knows nothing of it.
 pub const MESSAGES_PER_TURN: u32 = 2048;
 /// The same in time, since a message may hold thousands of requests. It is enough for all that
 /// connections bring in one slice, so that no mailbox grows.
@@ -358,8 +357,8 @@ struct Feed {
 }
 
 impl Feed {
-    /// Shows what the turns before have made of the actor, if that is due; whatever this turn makes
-    /// of it, soon.
+    /// Shows the actor's state if that is due. Otherwise it schedules that, since this turn may
+    /// change the state.
     fn show<A: Actor<Context = Ctx<A>>>(
         &mut self,
         act: &A,

@@ -50,10 +50,10 @@ use crate::runtime::handle::{ChildEvent, ChildEventKind, Shared, Stop};
 use crate::runtime::registry::Registry;
 use crate::runtime::stats::State;
 
-// --- One life
+// --- One incarnation
 // ------------------------------------------------------------------------------------------------
 
-/// One life of an actor, from the factory to its first panic or its peaceful end.
+/// One incarnation of an actor, from the factory to its first panic or its graceful stop.
 struct ActorRun<A: Actor<Context = Ctx<A>>> {
     /// Emptied by the destructor only.
     fut: Option<ContextFut<A, Ctx<A>>>,
@@ -65,7 +65,7 @@ impl<A: Actor<Context = Ctx<A>>> ActorRun<A> {
         Self { fut: Some(ContextFut::new(ctx, actor, Mailbox::default())) }
     }
 
-    /// Runs the actor for one turn; ready when this life has ended.
+    /// Runs the actor for one turn; ready when this incarnation has ended.
     fn poll(&mut self, stop: &Stop, task: &mut TaskContext<'_>) -> Poll<Result<(), Panic>> {
         let Some(fut) = self.fut.as_mut() else { return Poll::Ready(Ok(())) };
         match catch(|| turn(fut, stop, task)) {
@@ -124,7 +124,7 @@ fn turn<A: Actor<Context = Ctx<A>>>(
     polled
 }
 
-// --- All lives
+// --- All incarnations
 // -----------------------------------------------------------------------------------------------
 
 /// How a guard gets a new actor: in the actor's thread, once per incarnation.
@@ -215,8 +215,7 @@ impl<A: Actor<Context = Ctx<A>>> Guard<A> {
         }
         // The first panic is the cause, and what is reported.
         lived.and(discarded)?;
-        // Nobody can speak any more to one whose addresses are all gone: that is an end like one
-        // that was asked for.
+        // An actor without addresses can get no message, so its end counts as a graceful stop.
         let is_reachable = self.inbox.as_ref().is_some_and(AddressReceiver::connected);
         if self.restart.must_live() && is_reachable && !stop.is_asked() {
             let text = "ended by itself, though it should have gone on".to_owned();
@@ -288,7 +287,7 @@ impl<A: Actor<Context = Ctx<A>>> Drop for Guard<A> {
         if panic.is_none() {
             debug!(self.log, "actor stopped");
         }
-        // Told first: who waits for the end finds the event already there.
+        // The event goes first, so that a task that waits for the end finds it.
         self.tell(self.ending.clone());
         let _ = self.shared.ended.set(panic);
     }

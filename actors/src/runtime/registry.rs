@@ -19,7 +19,7 @@ use crate::runtime::stats::{ActorStats, Legacy, MessageKinds, Stall, lock};
 pub struct Registry {
     actors: Arc<Mutex<BTreeMap<Arc<str>, Arc<ActorStats>>>>,
     restarts: Arc<AtomicU64>,
-    /// What those of each kind came to that were forgotten.
+    /// The counts of forgotten actors, summed by kind.
     gone: Arc<Mutex<BTreeMap<&'static str, Gone>>>,
     /// Connections come by the thousand, so all of a kind share their histograms.
     together: Arc<Mutex<BTreeMap<&'static str, Arc<MessageKinds>>>>,

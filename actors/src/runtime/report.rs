@@ -51,7 +51,8 @@ pub struct ActorReport {
 pub struct ActorDetail {
     #[serde(flatten)]
     pub summary: ActorReport,
-    /// Each type of message that it has handled, in the order of names.
+    /// Each type of message that it has handled, in the order of names. Connections of one
+    /// kind count together.
     pub messages: Vec<MessageReport>,
     /// Its own state, as it told last.
     pub observed: Option<Value>,

@@ -3,8 +3,8 @@
 //! Owns:   the counters and times of each actor, and the last that it told of its own state.
 //! Keeps:  `handled <= enqueued` for an actor to which everybody speaks through its handle. What is
 //!         written once a message is written without a lock.
-//! Never:  decides anything from a counter; asks an actor: who looks sees also what a stuck actor
-//!         told before it got stuck.
+//! Never:  decides anything from a counter; asks an actor. So the last state that a stuck actor
+//!         showed can still be read.
 
 use std::any::TypeId;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -38,7 +38,7 @@ pub enum State {
     Backoff,
     /// Ended by a panic.
     Failed,
-    /// Ended in peace.
+    /// Stopped gracefully.
     Stopped,
 }
 
@@ -52,7 +52,7 @@ impl State {
     }
 }
 
-/// Messages of one type, as one actor handled them.
+/// Times of one type of message. Actors that never restart share them with their kind.
 #[derive(Debug)]
 pub(crate) struct MessageStats {
     pub(crate) id: TypeId,

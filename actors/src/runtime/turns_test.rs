@@ -86,3 +86,39 @@ async fn a_neighbour_waits_for_one_long_message_and_not_for_all_of_them() {
     }
     assert!(turns >= messages, "{turns} turns for the neighbour");
 }
+
+impl actix::StreamHandler<Again> for Flooded {
+    fn handle(&mut self, _: Again, ctx: &mut Ctx<Self>) {
+        // So actix polls the stream again within this turn.
+        ctx.spawn(async {}.into_actor(self));
+        ctx.give_way();
+        self.left.fetch_sub(1, SeqCst);
+    }
+}
+
+/// Starts a stream that always has so many items more.
+#[derive(Message)]
+#[rtype(result = "()")]
+struct Flood(u64);
+
+impl Handler<Flood> for Flooded {
+    type Result = ();
+
+    fn handle(&mut self, Flood(items): Flood, ctx: &mut Ctx<Self>) {
+        let items = futures_util::stream::iter((0..items).map(|_| Again));
+        crate::runtime::portions::add_stream(ctx, items);
+    }
+}
+
+#[actix::test]
+async fn an_actor_that_gives_way_takes_one_item_of_a_stream_in_each_turn() {
+    let (stage, items) = (Stage::new(), 50);
+    let (flooded, left) = flooded(&stage, items);
+    flooded.tell(Flood(items)).unwrap();
+    let mut turns = 0;
+    while left.load(SeqCst) > 0 {
+        turns += 1;
+        tokio::task::yield_now().await;
+    }
+    assert!(turns >= items, "{turns} turns for the neighbour");
+}

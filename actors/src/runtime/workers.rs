@@ -23,7 +23,7 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The work panicked.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("it panicked: {0}")]
-pub(crate) struct Panicked(String);
+pub(crate) struct Panicked(pub(crate) String);
 
 impl From<Panicked> for io::Error {
     fn from(error: Panicked) -> Self {

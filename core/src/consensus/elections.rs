@@ -36,10 +36,6 @@ const DOUBT_TIMEOUTS: u64 = 3;
 /// start one machine after the other need that long.
 const ABSENT_TIMEOUTS: u64 = 30;
 
-/// A claim of newer members that is not repeated counts for so many election timeouts. Anybody can
-/// make one.
-const CLAIM_TIMEOUTS: u64 = 10;
-
 /// So many election timeouts after it heard the last of a leader, a learner knows none. A voter
 /// would campaign after two at the latest.
 const LEADERLESS_TIMEOUTS: usize = 2;
@@ -143,11 +139,8 @@ impl<T> Consensus<T> {
     /// peer is heard.
     pub fn heed(&mut self, admission: &Admission) {
         self.set_removed(admission.is_removed());
-        if std::mem::replace(&mut self.promises.claim, admission.claim()) != admission.claim() {
-            let lasts = CLAIM_TIMEOUTS * self.settings.election_ticks as u64;
-            self.promises.claim_lapses = self.ticks + lasts;
-        }
         if self.promises.is_in_doubt() || self.is_sole_voter() {
+            self.promises.claimed = admission.claimed();
             let told = admission.members();
             if told.map(|it| it.index) != self.promises.told.as_ref().map(|it| it.index) {
                 self.promises.told = told.cloned();
@@ -166,9 +159,7 @@ impl<T> Consensus<T> {
         let (promises, logged) = (&self.promises, &self.meta.membership);
         let newest =
             promises.told.as_ref().filter(|told| told.index > logged.index).unwrap_or(logged);
-        let is_outdated =
-            promises.claim.members > newest.index && self.ticks < promises.claim_lapses;
-        (!is_outdated || self.is_loss_accepted()).then_some(newest)
+        (newest.index >= promises.claimed || self.is_loss_accepted()).then_some(newest)
     }
 
     /// Whether what only absent nodes hold is given up.

@@ -110,11 +110,6 @@ fn s38_candidates_of_one_round_have_different_terms() {
 fn hello(logged: &Membership, membership: u64) -> Admission {
     let mut admission = Admission::new(ClusterId::new(1).unwrap(), id(1));
     admission.follow(logged.clone());
-    claim(&mut admission, membership);
-    admission
-}
-
-fn claim(admission: &mut Admission, membership: u64) {
     let hello = PeerHello {
         levels: LEVELS,
         cluster: ClusterId::new(1).unwrap(),
@@ -127,32 +122,7 @@ fn claim(admission: &mut Admission, membership: u64) {
         admin_address: String::new(),
     };
     let _ = admission.judge(&hello, true);
-}
-
-/// As [`wait`], while an unknown node claims these members again and again.
-fn wait_beside_claims(node: &mut Consensus<u64>, membership: u64) {
-    let mut admission = hello(&meta().membership, membership);
-    for _ in 0..100 {
-        claim(&mut admission, membership);
-        node.heed(&admission);
-        node.tick();
-        node.effects();
-    }
-}
-
-#[test]
-fn s39_a_claim_that_is_not_repeated_lapses() {
-    let mut copy = started(meta(), true, 1);
-    let admission = hello(&meta().membership, 1 << 50);
-    let mut role_after = |timeouts| {
-        for _ in 0..timeouts * Settings::default().election_ticks {
-            copy.heed(&admission);
-            copy.tick();
-            copy.effects();
-        }
-        copy.status().role
-    };
-    assert_eq!((role_after(9), role_after(2)), (Role::Follower, Role::Leader));
+    admission
 }
 
 #[test]
@@ -165,7 +135,8 @@ fn s39_a_copy_from_when_a_node_was_alone_leads_only_if_nobody_has_come_since() {
             !is_in_doubt,
             "others have the time to say hello"
         );
-        wait_beside_claims(&mut node, members);
+        node.heed(&hello(&meta().membership, members));
+        wait(&mut node);
         (node.status().role == Role::Leader, node.status().is_outdated)
     };
     assert_eq!(outcome(true, 1), (true, false));
@@ -188,7 +159,7 @@ fn s39_a_copy_that_led_alone_stops_when_it_hears_of_newer_members() {
     copy.heed(&hello(&meta().membership, 9));
     let saves = |it: &Effect<u64>| matches!(it, Effect::SaveDoubt(true));
     assert!(copy.effects().iter().any(saves), "also behind a restart");
-    wait_beside_claims(&mut copy, 9);
+    wait(&mut copy);
     assert_eq!((copy.status().role, copy.status().is_outdated), (Role::Follower, true));
 }
 
@@ -296,14 +267,12 @@ fn s39_a_copy_waits_for_absent_nodes_unless_their_loss_is_accepted() {
         let copied = follower().consensus.meta.clone();
         let settings = Settings { accept_loss, ..Settings::default() };
         let mut copy = started_with(settings, copied.clone(), true, 1);
-        let mut admission = hello(&copied.membership, claimed);
+        copy.heed(&hello(&copied.membership, claimed));
         copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 3) });
         if let Some(last) = third {
             copy.accepted(id(3), PeerAccepted { life: 1, last });
         }
         for _ in 0..=timeouts * settings.election_ticks {
-            claim(&mut admission, claimed);
-            copy.heed(&admission);
             copy.tick();
             copy.effects();
         }

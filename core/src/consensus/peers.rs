@@ -34,7 +34,8 @@ const INLINE_OF_MESSAGE_MAX: usize = 4 * BATCH_BYTES;
 /// A link counts as flaky for so many election timeouts after it broke. Meanwhile large batches
 /// take a round trip more.
 const BROKEN_ONCE_TIMEOUTS: u64 = 5;
-/// The same if it broke again in that time, or had brought the peer nothing.
+/// A link counts as flaky for so many election timeouts if it broke again in that time, or if the
+/// peer got no batch over it.
 const FLAKY_TIMEOUTS: u64 = 60;
 
 /// What a peer said that no node of ours would say, or not to us.

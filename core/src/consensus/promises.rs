@@ -7,8 +7,6 @@ use loglog_proto::peer::PeerAccepted;
 use loglog_proto::{ClusterId, Index, LogId, RaftId, Term};
 use loglog_storage::Membership;
 
-use crate::admission::Claim;
-
 /// Another node has committed another batch at an index where this node has committed one: the log
 /// has forked at or before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,9 +46,8 @@ pub(super) struct Promises {
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
     pub(super) told: Option<Membership>,
-    pub(super) claim: Claim,
-    /// The tick from which that claim counts no more.
-    pub(super) claim_lapses: u64,
+    /// Index of the newest members that somebody claimed to go by whom nobody here knows.
+    pub(super) claimed: Index,
     /// The cluster that calls this node by an incarnation which it is not.
     pub(super) predecessor: Option<ClusterId>,
     /// Set while this node may have forgotten promises.

@@ -15,6 +15,16 @@ use super::seek::{Appender, Seek};
 use super::upload::{ClientId, UploadBuffer, UploadLimits};
 use crate::append::Append;
 
+/// No further payload is sought for an append that has waited so long behind others. Otherwise a
+/// chain of searches would hold its client's memory for minutes.
+const BEHIND_MS_MAX: u64 = 200;
+
+/// The client of an append, as the one who accounts for its memory.
+pub trait Payer {
+    /// Accounts for a payload that did not come with the append. False: there is no memory for it.
+    fn pay(&self, bytes: usize) -> bool;
+}
+
 /// What clients brought to this node, and the appends and batches that wait for payloads. `T` says
 /// where an answer goes.
 pub struct Join<T> {
@@ -44,6 +54,8 @@ struct Waiting<T> {
     request: request::Append,
     /// What is said if no other node has the payload.
     refusal: Option<Refusal>,
+    /// When the first search ended that it waited for.
+    behind_since_ms: Option<u64>,
 }
 
 /// What came of appends. None is left out but those that wait.
@@ -62,7 +74,7 @@ impl<T> Default for Joined<T> {
     }
 }
 
-impl<T> Join<T> {
+impl<T: Payer> Join<T> {
     /// Nothing is here yet.
     #[must_use]
     pub fn new(limits: UploadLimits) -> Self {
@@ -90,7 +102,7 @@ impl<T> Join<T> {
         let mut joined = Joined { appends: Vec::with_capacity(appends.len()), ..Joined::default() };
         for (token, request) in appends {
             let appender = (client, request.writer);
-            let append = Waiting { client, token, request, refusal: None };
+            let append = Waiting { client, token, request, refusal: None, behind_since_ms: None };
             if let Some(append) = self.seek.behind(appender, append) {
                 self.take(append, may_seek, &mut joined);
             }
@@ -107,21 +119,27 @@ impl<T> Join<T> {
         now_ms: u64,
     ) -> Joined<T> {
         let (mut behind, mut joined) = (self.seek.end(appender), Joined::default());
-        let Some(Waiting { client, token, request, refusal }) = behind.pop_front() else {
+        let Some(Waiting { client, token, request, refusal, .. }) = behind.pop_front() else {
             return joined;
         };
         let found = found.and_then(|(payload, crc)| Append::new(&request, payload, crc).ok());
-        let is_found = found.is_some();
+        let found = found.ok_or_else(|| refusal.unwrap_or_else(not_uploaded));
+        let found = found.and_then(|append| pay(&token, append.payload.len()).map(|()| append));
+        // Behind one that was refused nothing is sought: it would be out of order.
+        let may_seek = may_seek && found.is_ok();
         match found {
-            Some(append) => {
+            Ok(append) => {
                 self.keep(client, &append, now_ms);
                 joined.appends.push((token, append));
             }
-            None => joined.refused.push((token, refusal.unwrap_or_else(not_uploaded))),
+            Err(refusal) => joined.refused.push((token, refusal)),
+        }
+        for append in &mut behind {
+            append.behind_since_ms.get_or_insert(now_ms);
         }
         while let Some(next) = behind.pop_front() {
-            // Behind one that was refused nothing is sought: it would be out of order.
-            if self.take(next, may_seek && is_found, &mut joined) {
+            let is_late = next.behind_since_ms.is_some_and(|since| now_ms >= since + BEHIND_MS_MAX);
+            if self.take(next, may_seek && !is_late, &mut joined) {
                 behind.drain(..).for_each(|append| self.seek.wait(appender, append));
             }
         }
@@ -140,7 +158,7 @@ impl<T> Join<T> {
         let request = &mut append.request;
         let (writer, sequence, crc) = (request.writer, request.sequence, request.crc);
         let is_uploaded = request.payload.is_none();
-        let refusal = match self.find(request) {
+        let refusal = match self.find(request, &append.token) {
             Ok(found) => {
                 if is_uploaded {
                     self.uploads.mark_used((writer, sequence));
@@ -162,18 +180,24 @@ impl<T> Join<T> {
     }
 
     /// The append with its payload, which the request loses: whole, or of no use.
-    fn find(&self, request: &mut request::Append) -> Result<Append, Refusal> {
+    fn find(&self, request: &mut request::Append, payer: &T) -> Result<Append, Refusal> {
         let key = (request.writer, request.sequence);
-        let Some(payload) = request.payload.take() else {
-            let (payload, crc) = self.uploads.get(key).ok_or_else(not_uploaded)?;
-            return Append::new(request, payload, crc);
+        let damaged = match request.payload.take() {
+            None => None,
+            Some(payload) => {
+                let crc = crc32c(&payload);
+                match Append::new(request, payload, crc) {
+                    Ok(append) => return Ok(append),
+                    // An earlier upload may have arrived whole (S31).
+                    Err(damaged) => Some(damaged),
+                }
+            }
         };
-        let crc = crc32c(&payload);
-        Append::new(request, payload, crc).or_else(|damaged| {
-            // Damaged on its way here; an earlier upload may have arrived whole (S31).
-            let (payload, crc) = self.uploads.get(key).ok_or_else(|| damaged.clone())?;
-            Append::new(request, payload, crc).map_err(|_| damaged)
-        })
+        // Before the payload is taken, which may copy it.
+        self.uploads.length(key).map_or(Ok(()), |bytes| pay(payer, bytes))?;
+        let uploaded = self.uploads.get(key).ok_or_else(not_uploaded);
+        let append = uploaded.and_then(|(payload, crc)| Append::new(request, payload, crc));
+        append.map_err(|refusal| damaged.unwrap_or(refusal))
     }
 
     /// Holds what another node gave, if there is room: the append may be repeated.
@@ -187,6 +211,12 @@ impl<T> Join<T> {
             self.uploads.mark_used(key);
         }
     }
+}
+
+fn pay(payer: &impl Payer, bytes: usize) -> Result<(), Refusal> {
+    let message = "too many bytes of appends are unanswered: wait for answers, or send the payload \
+        with the append";
+    payer.pay(bytes).then_some(()).ok_or_else(|| Refusal::new(Code::Busy, message))
 }
 
 fn not_uploaded() -> Refusal {

@@ -12,6 +12,15 @@ use crate::batch::Reference;
 const CLIENT: ClientId = 1;
 const WRITER: WriterId = WriterId::new(7);
 
+/// This token's client has no memory left.
+const POOR: u64 = 200;
+
+impl Payer for u64 {
+    fn pay(&self, _bytes: usize) -> bool {
+        *self != POOR
+    }
+}
+
 fn join() -> Join<u64> {
     Join::new(UploadLimits { bytes_max: 1 << 20, client_bytes_max: 1 << 20, expiry_ms: 60_000 })
 }
@@ -141,4 +150,30 @@ fn a_batch_is_fetched_at_once_if_its_writer_does_not_upload() {
     upload(&mut join, 5, 0);
     assert_eq!(join.want(vec![want(2, &[2])], 10).unlikely.len(), 0);
     assert_eq!(join.want(vec![want(3, &[3])], 60_000).unlikely.len(), 1, "not any more");
+}
+
+#[test]
+fn a_payload_that_does_not_come_with_its_append_is_paid_for() {
+    let mut join = join();
+    let refusal = |joined: Joined<u64>| joined.refused.first().map(|(_, refusal)| refusal.code);
+    join.offer(CLIENT, vec![append(POOR, None)], true);
+    let found = Some((payload(POOR), crc32c(&payload(POOR))));
+    assert_eq!(refusal(join.sought((CLIENT, WRITER), found, true, 0)), Some(Code::Busy));
+    upload(&mut join, POOR, 0);
+    let mut offer = |payload| refusal(join.offer(CLIENT, vec![append(POOR, payload)], true));
+    assert_eq!(offer(None), Some(Code::Busy));
+    assert_eq!(offer(Some(payload(9))), Some(Code::Busy), "damaged, so the upload is taken");
+    assert_eq!(offer(Some(payload(POOR))), None);
+}
+
+#[test]
+fn a_chain_of_searches_ends_soon() {
+    let mut join = join();
+    join.offer(CLIENT, (1..=5).map(|sequence| append(sequence, None)).collect(), true);
+    let mut found = |sequence, now_ms| {
+        let found = Some((payload(sequence), crc32c(&payload(sequence))));
+        sequences(&join.sought((CLIENT, WRITER), found, true, now_ms))
+    };
+    assert_eq!(found(1, 5000), (vec![1], vec![], vec![2]));
+    assert_eq!(found(2, 5000 + BEHIND_MS_MAX), (vec![2], vec![3, 4, 5], vec![]));
 }

@@ -15,6 +15,6 @@ mod seek;
 pub mod upload;
 
 pub use self::batches::{Delivery, Wanted};
-pub use self::join::{Join, Joined};
+pub use self::join::{Join, Joined, Payer};
 pub use self::missing::Want;
 pub use self::seek::Appender;

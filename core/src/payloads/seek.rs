@@ -19,8 +19,9 @@ use crate::payloads::upload::ClientId;
 /// Who appends, over which connection.
 pub type Appender = (ClientId, WriterId);
 
-/// Writers for whom a payload may be sought at a time.
-const APPENDERS_MAX: usize = 256;
+/// Writers for whom a payload may be sought at a time. Appends hold their memory while they
+/// wait for all of these searches.
+const APPENDERS_MAX: usize = 32;
 
 /// The appends that wait. `T` is an append with what belongs to it.
 #[derive(Debug)]

@@ -271,6 +271,11 @@ impl UploadBuffer {
         self.find(key).map(|(held, at)| (held.payload(at), held.parts[at].crc))
     }
 
+    /// The length of the payload that is held under `key`.
+    pub(super) fn length(&self, key: Key) -> Option<usize> {
+        self.find(key).map(|(held, at)| held.bounds(at).len())
+    }
+
     /// Whether a payload is held under `key`.
     #[must_use]
     pub fn holds(&self, key: Key) -> bool {

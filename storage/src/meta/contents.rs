@@ -188,7 +188,7 @@ mod tests {
         assert!(!meta.is_in_doubt() && !meta.is_fresh_copy());
         Meta::form_copy(&sim, dir, &state, mark).unwrap();
         let mut meta = Meta::open(&sim, dir, false).unwrap().0;
-        assert!(meta.is_in_doubt() && meta.is_fresh_copy());
+        assert!(meta.is_in_doubt());
         meta.trust().unwrap();
         assert!(!Meta::open(&sim, dir, false).unwrap().0.is_in_doubt());
     }

@@ -74,7 +74,8 @@ impl Meta {
         self.slot.birth != birth(&*self.file)
     }
 
-    /// Whether the file is a copy that no node has used yet.
+    /// Whether the file is a copy that no node has used yet, and not one of `loglog backup`. Another
+    /// tool may have missed parts of the log.
     pub(crate) fn is_fresh_copy(&self) -> bool {
         is_fresh_copy(&self.slot, &*self.file)
     }
@@ -449,7 +450,7 @@ fn check_install(slot: &Slot, mark: Option<Mark>, path: &Path) -> Result<(), Met
 }
 
 fn is_fresh_copy(slot: &Slot, file: &dyn VfsFile) -> bool {
-    slot.birth != 0 && slot.birth != birth(file)
+    ![0, BIRTH_OF_NO_FILE, birth(file)].contains(&slot.birth)
 }
 
 /// What `meta` says of its creation in a copy that `loglog backup` made.

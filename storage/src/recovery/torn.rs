@@ -80,7 +80,9 @@ impl SegmentEnd<'_> {
             return Ok(Verdict::Damaged(detail));
         }
         match self.flipped_byte(&remains)? {
-            Some(byte) if remains.may_lack(byte) => return Ok(Verdict::LacksOneBit),
+            Some(byte) if remains.may_lack(byte) && self.valid_entry(stop.at)?.is_none() => {
+                return Ok(Verdict::LacksOneBit);
+            }
             Some(byte) => {
                 let at = stop.at + Length::of(byte);
                 let detail = format!("{}; one bit has flipped, at offset {at}", stop.detail);
@@ -94,7 +96,7 @@ impl SegmentEnd<'_> {
         })
     }
 
-    /// The byte of an invalid entry in which one flipped bit explains all.
+    /// The position of the byte in which flipping one bit would make the entry valid.
     fn flipped_byte(&self, remains: &Remains) -> Result<Option<usize>, IoFailure> {
         let Remains { offset, len, bytes, .. } = remains;
         for bit in 0..8 * FIRST_WORD {

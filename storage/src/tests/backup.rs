@@ -107,6 +107,31 @@ fn a_copy_of_a_log_that_goes_on_is_whole() {
     }
 }
 
+#[test]
+fn a_copy_is_whole_whenever_a_new_leader_replaces_the_end_of_the_log() {
+    for moment in 1..30 {
+        let sim = SimVfs::new();
+        let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+        let (_owner, mut log) = open(&vfs, Path::new("/from"), 700);
+        let mut chain = Chain::new();
+        (1..4).for_each(|round| go_on(&mut log, &mut chain, round, u64::MAX));
+        let (last, end) = (log.writer.last(), log.writer.end());
+        let mut other = Chain { index: chain.index, offset: chain.offset };
+        log.writer.write(&[68; 9].map(|size| chain.next(1, &[size]))).unwrap();
+        let mut opened = 0;
+        let meanwhile = move || {
+            opened += 1;
+            if opened == moment {
+                log.writer.truncate(last.index.next(), end, last).unwrap();
+                log.writer.write(&[41; 20].map(|size| other.next(2, &[size]))).unwrap();
+            }
+        };
+        let busy = Busy(sim.clone(), Mutex::new(Box::new(meanwhile)));
+        let report = backup_on(&busy, Path::new("/from"), Path::new("/to"));
+        assert!(report.as_ref().is_ok_and(|report| report.end >= end), "{moment}: {report:?}");
+    }
+}
+
 /// Copies as other tools do: segments first, piece by piece, and `meta` last.
 fn copy_by_name(sim: &SimVfs, mut meanwhile: impl FnMut()) {
     let (from, to) = (Path::new("/from"), Path::new("/to"));
@@ -277,4 +302,18 @@ fn s12_a_copy_reaches_beyond_the_mark_and_damage_there_is_refused() {
             assert!(matches!(error, BackupError::Damaged { .. }), "{error}");
         }
     }
+}
+
+#[test]
+fn a_backup_that_ends_before_its_mark_is_damaged() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (_owner, mut log) = open(&vfs, Path::new("/from"), 1 << 20);
+    let mut chain = Chain::new();
+    (1..20).for_each(|round| go_on(&mut log, &mut chain, round, u64::MAX));
+    let report = backup_on(&sim, Path::new("/from"), Path::new("/to")).unwrap();
+    super::kit::lose(&sim, &report.segments[0].path, 512..1024);
+    assert!(!verify_on(&sim, Path::new("/to")).unwrap().is_sound());
+    let copy = DataDir::lock(vfs, Path::new("/to")).unwrap();
+    assert!(copy.open(OpenOptions::default()).is_err());
 }

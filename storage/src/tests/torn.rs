@@ -44,7 +44,7 @@ fn s09_a_flipped_bit_is_damage_or_reported_as_in_doubt() {
     let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
     let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
     let mut chain = Chain::new();
-    let mut batches = [68, 0, 256, 1200, 20, 1].map(|size| chain.next(1, &[size]));
+    let mut batches = [64, 0, 256, 1200, 20, 1].map(|size| chain.next(1, &[size]));
     let mut sparse = vec![0; 1200];
     sparse[1] = 1;
     batches[3].entries[0].payload_crc = crc32c::crc32c(&sparse);
@@ -67,7 +67,7 @@ fn s09_a_flipped_bit_is_damage_or_reported_as_in_doubt() {
             }
         }
     }
-    assert!(doubtful <= 3, "{doubtful} flips are taken for an unfinished write");
+    assert!(doubtful <= 1, "{doubtful} flips are taken for an unfinished write");
 }
 
 #[test]

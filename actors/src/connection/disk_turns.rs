@@ -1,0 +1,115 @@
+//! Limits the work on files that connections have in flight, and shares it among their owners.
+//!
+//! tokio queues wake-ups from other threads apart, and a busy thread takes only one of them after
+//! every 30 of its own. Behind thousands of finished reads, the segment writer's report of a sync
+//! would wait for seconds.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
+
+use super::places::lock;
+use crate::runtime::workers::{self, Panicked};
+
+/// Jobs in flight. A disk gains little from more.
+const JOBS_MAX: usize = 32;
+/// Those of one owner, which leave the rest to others.
+const OWNER_JOBS_MAX: usize = 8;
+
+#[derive(Debug)]
+pub(crate) struct DiskTurns {
+    all: Semaphore,
+    /// The owners that have jobs.
+    owners: Mutex<HashMap<u64, Arc<Semaphore>>>,
+}
+
+/// An owner's entry in [`DiskTurns`], which goes with its last job.
+struct OwnerTurns {
+    turns: Arc<DiskTurns>,
+    owner: u64,
+    own: Arc<Semaphore>,
+}
+
+/// Ends a job's wait when its connection ends.
+struct Job<T>(JoinHandle<T>);
+
+impl Default for DiskTurns {
+    fn default() -> Self {
+        Self { all: Semaphore::new(JOBS_MAX), owners: Mutex::default() }
+    }
+}
+
+impl DiskTurns {
+    /// Runs `work` on a thread that may block, when it is the owner's turn.
+    pub(super) fn run<T: Send + 'static, W: FnOnce() -> T + Send + 'static>(
+        self: &Arc<Self>,
+        owner: u64,
+        work: W,
+    ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
+        let new = || Arc::new(Semaphore::new(OWNER_JOBS_MAX));
+        let own = Arc::clone(lock(&self.owners).entry(owner).or_insert_with(new));
+        let entry = OwnerTurns { turns: Arc::clone(self), owner, own };
+        // A task of its own: the connection may wait for its turn, and must hold no permit then.
+        let mut job = Job(actix_rt::spawn(async move {
+            let entry = entry;
+            let _permits = (entry.own.acquire().await, entry.turns.all.acquire().await);
+            workers::run(work).await
+        }));
+        async move { job.outcome().await }
+    }
+}
+
+impl<T> Job<Result<T, Panicked>> {
+    async fn outcome(&mut self) -> Result<T, Panicked> {
+        (&mut self.0).await.unwrap_or_else(|error| Err(Panicked(error.to_string())))
+    }
+}
+
+impl<T> Drop for Job<T> {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+impl Drop for OwnerTurns {
+    fn drop(&mut self) {
+        let mut owners = lock(&self.turns.owners);
+        // The other reference is the map's.
+        if Arc::strong_count(&self.own) == 2 {
+            owners.remove(&self.owner);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::RwLock;
+    use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[actix::test]
+    #[expect(clippy::await_holding_lock, reason = "the lock stands for a disk that hangs")]
+    async fn an_owner_with_many_jobs_has_few_in_flight_and_holds_up_no_other() {
+        let turns = Arc::<DiskTurns>::default();
+        let (disk, begun) = (Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
+        let hang = disk.write().unwrap();
+        let job = |_| {
+            let (disk, begun) = (Arc::clone(&disk), Arc::clone(&begun));
+            turns.run(1, move || {
+                begun.fetch_add(1, SeqCst);
+                drop(disk.read());
+            })
+        };
+        let many: Vec<_> = (0..100).map(job).collect();
+        assert_eq!(turns.run(2, || 7).await.unwrap(), 7);
+        assert!(begun.load(SeqCst) <= OWNER_JOBS_MAX);
+        drop(hang);
+        join_all(many).await;
+        assert!(begun.load(SeqCst) == 100 && lock(&turns.owners).is_empty());
+    }
+}
