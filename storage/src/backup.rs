@@ -133,12 +133,14 @@ impl Copier<'_> {
             let copied =
                 self.end(&image).and_then(|end| self.segments(image.state.start.offset, end));
             self.mark = image.mark.offset;
-            let lacks_a_file = match &copied {
+            let lacks_a_part = match &copied {
                 Ok(()) => !self.done.contains_key(&image.state.start.offset),
-                Err(failure) => failure.source.kind() == ErrorKind::NotFound,
+                Err(failure) => {
+                    matches!(failure.source.kind(), ErrorKind::NotFound | ErrorKind::UnexpectedEof)
+                }
             };
-            // If it was trimmed meanwhile, `meta` shows another start next time.
-            if !lacks_a_file || start.replace(image.state.start) == Some(image.state.start) {
+            // It may have been truncated meanwhile. After a trim, `meta` shows another start.
+            if !lacks_a_part || start.replace(image.state.start) == Some(image.state.start) {
                 return copied.map(|()| image).map_err(Into::into);
             }
         }
@@ -211,6 +213,8 @@ impl Copier<'_> {
         let source = self.vfs.open(&from, OpenMode::Read).meant("open", &from)?;
         let len = source.len().meant("ask the length of", &from)?.min(position(base, end));
         let target = self.vfs.open(&to, OpenMode::CreateNew).meant("create", &to)?;
+        // Until it is whole, the next try removes it.
+        self.done.insert(base, u64::MAX);
         copy(&*source, &*target, 0..len, &to)?;
         target.sync_all().meant("sync", &to)?;
         self.done.insert(base, len);

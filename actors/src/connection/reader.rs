@@ -33,7 +33,7 @@ use crate::budget::credits::Credits;
 /// The largest frame before the hello, bytes.
 const HELLO_BYTES_MAX: usize = OWN_BYTES;
 /// A batch is closed at this many payload bytes or requests. Other connections are served before
-/// the next one if it holds so many, or [`ANSWERS_AT_ONCE`] that are answered at once, or one whose
+/// the next one if it holds so many, or [`ANSWERS_OF_TURN`] that are answered at once, or one whose
 /// answer is long.
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;

@@ -268,8 +268,8 @@ mod tests {
 
     #[actix::test]
     async fn no_actor_waits_for_more_than_one_round() {
-        for (owners, theirs, ours) in [(ACTORS, LIGHT, LONG), (1, FLOOD, FLOOD)] {
-            let waited = Stage::crowded(owners, theirs).await.longest_wait(1, ours).await;
+        for (owners, theirs, owner, ours) in [(ACTORS, LIGHT, 0, LONG), (1, FLOOD, 1, FLOOD)] {
+            let waited = Stage::crowded(owners, theirs).await.longest_wait(owner, ours).await;
             assert!(waited <= ACTORS * theirs.cost_us + 4 * SLICE_US, "{waited} µs");
         }
     }

@@ -137,8 +137,11 @@ impl Listener {
                  {least:?} before"
             ));
         }
-        if is_harmed || survival == Survival::None {
+        if survival == Survival::None {
             self.marks.insert(node, (incarnation, mark));
+        } else if is_harmed {
+            // The earlier mark may be lost, and this one may not be synced (seed 300391).
+            self.marks.remove(&node);
         }
         Some(found)
     }
