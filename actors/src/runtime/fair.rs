@@ -26,6 +26,9 @@ pub(crate) const SLICE_US: u64 = 5_000;
 pub(crate) const SHORT_TURN_US: u64 = 100;
 /// What a light turn is expected to take: a `recv` or a `send`, and one request.
 const LIGHT_TURN_US: u64 = 20;
+/// So many actors of one owner are served in a row. With one, a machine with a few connections
+/// would wait for several rounds of a crowd that has an address for each.
+const OWNER_TURNS: usize = 32;
 
 /// The actors of one thread that wait for their turn.
 #[derive(Debug, Default)]
@@ -57,6 +60,8 @@ enum Load {
 struct Ring {
     /// The owners that have actors here. The first is served next.
     order: VecDeque<u64>,
+    /// Actors of the first owner that were served in a row.
+    served: usize,
     waiters: HashMap<u64, VecDeque<Waiter>>,
 }
 
@@ -130,13 +135,17 @@ impl Ring {
     }
 
     fn pop(&mut self) -> Option<Waiter> {
-        let owner = self.order.pop_front()?;
+        let owner = *self.order.front()?;
         let Entry::Occupied(mut waiters) = self.waiters.entry(owner) else { return None };
         let waiter = waiters.get_mut().pop_front();
+        self.served += 1;
         if waiters.get().is_empty() {
             waiters.remove();
-        } else {
-            self.order.push_back(owner);
+            self.order.pop_front();
+            self.served = 0;
+        } else if self.served == OWNER_TURNS {
+            self.order.rotate_left(1);
+            self.served = 0;
         }
         waiter
     }
@@ -268,7 +277,7 @@ mod tests {
 
     #[actix::test]
     async fn no_actor_waits_for_more_than_one_round() {
-        for (owners, theirs, owner, ours) in [(ACTORS, LIGHT, 0, LONG), (1, FLOOD, 1, FLOOD)] {
+        for (owners, theirs, owner, ours) in [(ACTORS, LIGHT, 1, LONG), (1, FLOOD, 1, FLOOD)] {
             let waited = Stage::crowded(owners, theirs).await.longest_wait(owner, ours).await;
             assert!(waited <= ACTORS * theirs.cost_us + 4 * SLICE_US, "{waited} µs");
         }
