@@ -1,5 +1,6 @@
 //! Members come, go, die and are replaced, and the log is trimmed, while appends go on.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_integration_tests::appender::{Appender, payload};
@@ -13,7 +14,8 @@ use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::{Change, Manage, NewMember};
 use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::ResponseBody;
-use loglog_proto::{NodeId, Offset};
+use loglog_proto::{NodeId, Offset, Term};
+use loglog_storage::{DataDir, MetaState, OpenOptions, OsVfs};
 
 use crate::cluster::same_logs;
 
@@ -352,4 +354,21 @@ fn a_learner_whose_machine_is_replaced_stays_a_learner() {
     assert_eq!(role(), "learner");
     loglog(&["promote", "2"]);
     assert_eq!(role(), "voter");
+}
+
+/// A stranger's heartbeat leaves a term in `meta`, which all voters would take over.
+#[test]
+fn s22_a_node_that_has_followed_a_stranger_is_not_taken_in() {
+    let mut cluster = Cluster::alone(program());
+    cluster.join(2);
+    cluster.stop(2);
+    {
+        let data = DataDir::lock(Arc::new(OsVfs::default()), &cluster.data(2)).unwrap();
+        let mut meta = data.open(OpenOptions::default()).unwrap().meta;
+        meta.save(MetaState { term: Term::new(1 << 63), ..meta.state().clone() }).unwrap();
+    }
+    cluster.restart(2);
+    let (peer, client) = (Some(cluster.peer(2).to_owned()), Some(cluster.client(2).to_owned()));
+    let refusal = cluster.manage(&Change::Add(NewMember { node: node(2), peer, client }));
+    assert!(refusal.unwrap_err().message.contains("has believed another cluster"));
 }

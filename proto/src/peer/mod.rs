@@ -74,7 +74,7 @@ pub struct Announcement {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Whether it is part of a formed cluster.
+    /// Whether it is part of a formed cluster, or has believed one while it waited (S22).
     pub is_formed: bool,
     /// The formed cluster's segment limit, else the configured one: all nodes must agree (S35).
     pub segment_bytes_max: Length,
