@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use loglog_integration_tests::appender::{Appender, payload};
-use loglog_integration_tests::{Cluster, RawClient, until};
+use loglog_integration_tests::{Cluster, RawClient, raw, until};
 use loglog_proto::error::Code;
 use loglog_proto::request::{Append, Part, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
@@ -274,4 +274,24 @@ fn s31_wrong_bytes_at_any_of_the_nodes_never_reach_the_log() {
         appenders.push(appender);
         assert_eq!(check(&cluster, &appenders), 50 * appenders.len());
     }
+}
+
+/// Each of these appends is a few bytes long, and holds the whole upload until it is answered.
+#[test]
+fn s33_appends_of_uploads_hold_no_more_than_their_connection_may() {
+    let cluster = Cluster::alone(env!("CARGO_BIN_EXE_loglogd"));
+    let mut client = RawClient::connect(cluster.client(1));
+    let payload = Bytes::from(vec![7; 4 << 20]);
+    let append = Append { crc: Some(loglog_proto::crc32c(&payload)), ..raw::append(1, None) };
+    upload(&mut client, append.writer.get(), append.sequence, payload);
+    client.send_together(vec![RequestBody::Append(append.clone()); 40]).unwrap();
+    let is_busy = |_: &u32| match client.receive().unwrap().body {
+        ResponseBody::Appended(_) => false,
+        ResponseBody::Refused(refusal) if refusal.code == Code::Busy => true,
+        other => panic!("{other:?}"),
+    };
+    assert_ne!((0..40).filter(is_busy).count(), 0, "160 MiB, where a connection may hold 32");
+    until("the memory is free again", RESUME, || {
+        matches!(client.ask(RequestBody::Append(append.clone())), ResponseBody::Appended(_))
+    });
 }
