@@ -159,6 +159,8 @@ pub struct Payloads {
     pub want: Want,
     /// In the order of its references.
     pub payloads: Vec<Bytes>,
+    /// Whether they were compared with the references already.
+    pub are_checked: bool,
 }
 
 /// Let another node lead, if there is one: this one is going.

@@ -13,6 +13,14 @@ use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
 use loglog_proto::manage::{Name, NameChange};
 use loglog_proto::{Length, Offset, Sequence, WriterId};
 
+/// The most bytes of one statement. It travels in one frame, which must get through a flaky line.
+pub(crate) const STATEMENT_BYTES_MAX: usize = 32 << 10;
+
+/// The most bytes that a name takes in a statement.
+pub(crate) const fn bytes_of(name: &str) -> usize {
+    name.len() + 18
+}
+
 /// What a name stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Named {
@@ -97,11 +105,9 @@ impl Names {
         }
     }
 
-    /// What was added to the log from `end` on is gone.
-    pub(crate) fn roll_back(&mut self, end: Offset) {
-        if self.stated_at >= end {
-            self.stated_at = Offset::ZERO;
-        }
+    /// The end of the log is gone, and with it perhaps some of the last statements of all names.
+    pub(crate) const fn roll_back(&mut self) {
+        self.stated_at = Offset::ZERO;
     }
 
     /// Whether all names have to stand in the log again before the next append, which begins at
@@ -116,14 +122,27 @@ impl Names {
         self.stated_at = offset;
     }
 
-    /// All names; `newest` knows what is not committed yet.
-    pub(crate) fn statement(&self, newest: impl Fn(WriterId) -> Option<Sequence>) -> Statement {
+    /// Statements that together hold all names; `newest` knows what is not committed yet. If there
+    /// are several, none is full, since the log may be cut between them.
+    pub(crate) fn statements(
+        &self,
+        newest: impl Fn(WriterId) -> Option<Sequence>,
+    ) -> Vec<Statement> {
         let now = |named: &Named| match *named {
             Named::Writer { id, last } => Named::Writer { id, last: newest(id).or(last) },
             cursor @ Named::Cursor(_) => cursor,
         };
-        let names = self.names.iter().map(|(name, named)| (name.clone(), Some(now(named))));
-        Statement { is_full: true, names: names.collect() }
+        let (mut statements, mut names, mut bytes) = (Vec::new(), Vec::new(), 0);
+        for (name, named) in &self.names {
+            if bytes + bytes_of(name) > STATEMENT_BYTES_MAX {
+                statements.push(Statement { is_full: false, names: std::mem::take(&mut names) });
+                bytes = 0;
+            }
+            bytes += bytes_of(name);
+            names.push((name.clone(), Some(now(named))));
+        }
+        statements.push(Statement { is_full: statements.is_empty(), names });
+        statements
     }
 
     /// The statement that makes a change.
@@ -217,7 +236,7 @@ mod tests {
         assert!(!lived.are_due(Offset::new(400), MEMORY));
         assert!(lived.are_due(Offset::new(600), MEMORY));
         // Sequence 5 is in the log, and not committed yet.
-        let statement = lived.statement(|_| Some(Sequence::new(5)));
+        let statement = lived.statements(|_| Some(Sequence::new(5))).remove(0);
         lived.stated(Offset::new(600));
         assert!(!lived.are_due(Offset::new(1000), MEMORY));
         let mut rebuilt = Names::default();
@@ -228,7 +247,7 @@ mod tests {
         assert_eq!(lived.last_of(WriterId::new(7)), Some(Some(Sequence::new(6))), "never back");
         rebuilt.appended(WriterId::new(7), Sequence::new(6));
         assert_eq!(rebuilt.list(), lived.list());
-        lived.roll_back(Offset::new(500));
+        lived.roll_back();
         assert!(lived.are_due(Offset::new(700), MEMORY), "a truncated statement does not count");
     }
 

@@ -197,7 +197,7 @@ impl Writers {
     /// If that was committed.
     pub fn roll_back(&mut self, end: Offset) {
         assert!(end >= self.committed, "what is committed is never rolled back");
-        self.names.roll_back(end);
+        self.names.roll_back();
         while let Some(Noted { offset, writer, .. }) = self.tail.back().copied()
             && offset >= end
         {

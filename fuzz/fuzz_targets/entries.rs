@@ -27,7 +27,7 @@ fn sealed(at: Offset, bytes: &[u8]) -> Vec<u8> {
         if end > out.len() {
             break;
         }
-        let crc = crc32c::crc32c(&out[begin + 24..end - 8]);
+        let crc = loglog_proto::crc32c(&out[begin + 24..end - 8]);
         let offset = Offset::new(at.get() + begin as u64);
         out[end - 8..end].copy_from_slice(&prefix.suffix(offset, crc));
         done = end;
@@ -78,7 +78,7 @@ fuzz_target!(|bytes: &[u8]| {
     }
     if let Some(header) = bytes.first_chunk::<64>() {
         let mut sealed = *header;
-        let crc = crc32c::crc32c(&sealed[..60]);
+        let crc = loglog_proto::crc32c(&sealed[..60]);
         sealed[60..].copy_from_slice(&crc.to_le_bytes());
         if let Ok(header) = SegmentHeader::decode(&sealed) {
             assert_eq!(SegmentHeader::decode(&header.encode()), Ok(header));

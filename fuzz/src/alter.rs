@@ -165,7 +165,7 @@ fn entry(files: &mut Files, input: &mut Input<'_>) -> Option<()> {
     };
     let offset = header.base_offset.get().checked_add((at - HEADER) as u64)?;
     let mut framed = Vec::new();
-    encode_into(&mut framed, Offset::new(offset), &prefix, payload, crc32c::crc32c(payload));
+    encode_into(&mut framed, Offset::new(offset), &prefix, payload, loglog_proto::crc32c(payload));
     overwrite(bytes, at, &framed);
     Some(())
 }
@@ -178,7 +178,7 @@ fn mark(files: &mut Files, input: &mut Input<'_>) -> Option<()> {
         let old = u64_at(bytes, at)?;
         bytes[at..at + 8].copy_from_slice(&input.number(old)?.to_le_bytes());
     }
-    let crc = crc32c::crc32c(&bytes[page..page + 32]);
+    let crc = loglog_proto::crc32c(&bytes[page..page + 32]);
     bytes[page + 32..page + 36].copy_from_slice(&crc.to_le_bytes());
     Some(())
 }
@@ -213,8 +213,10 @@ fn slot(files: &mut Files, input: &mut Input<'_>) -> Option<()> {
         slot[at..at + len].copy_from_slice(&new.to_le_bytes()[..len]);
     }
     let body = u32::from_le_bytes(*slot.get(16..)?.first_chunk()?) as usize;
-    let crc =
-        crc32c::crc32c_append(crc32c::crc32c(slot.get(..20)?), slot.get(24..24 + body.min(SLOT))?);
+    let crc = loglog_proto::crc32c_append(
+        loglog_proto::crc32c(slot.get(..20)?),
+        slot.get(24..24 + body.min(SLOT))?,
+    );
     slot[20..24].copy_from_slice(&crc.to_le_bytes());
     Some(())
 }

@@ -91,7 +91,7 @@ pub fn genesis(limit: u64) -> MetaState {
 #[must_use]
 pub fn batch(log_id: LogId, offset: Offset, sizes: &[usize]) -> NewBatch {
     let entry = |kind, sequence, payload: Bytes| {
-        let payload_crc = crc32c::crc32c(&payload);
+        let payload_crc = loglog_proto::crc32c(&payload);
         let writer = if kind == Kind::Data { WriterId::new(5) } else { WriterId::NONE };
         NewEntry { kind, writer, sequence: Sequence::new(sequence), payload, payload_crc }
     };

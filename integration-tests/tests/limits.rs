@@ -332,6 +332,15 @@ fn no_want_of_descriptors_or_threads_holds_up_an_append_or_ends_the_node() {
         status.generation == 2 && status.role == "leader"
     });
     fill(&mut writer, 20);
+    // Not even those: recovery waits.
+    let soft = |most| Rlimit { current: Some(most), maximum: Some(taken as u64) };
+    rustix::process::prlimit(pid, Resource::Nofile, soft(3)).unwrap();
+    writer.ask(RequestBody::Fault { actor: "consensus".into(), how: "handler".into() });
+    let waits = |it: &serde_json::Value| it["msg"].to_string().contains("recovery waits");
+    until("recovery waits", DEADLINE, || node.records().iter().any(waits));
+    limit(Resource::Nofile, taken);
+    until("it leads again", DEADLINE, || status(&mut writer).role == "leader");
+    fill(&mut writer, 1);
     let said = node.records();
     let is_wrong = |it: &&serde_json::Value| {
         it["msg"].as_str().is_some_and(|it| it.contains("full") || it.contains("damage"))

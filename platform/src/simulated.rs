@@ -1,15 +1,14 @@
 //! Sockets between simulated machines, with the interface of tokio's.
 
 use std::fmt::{self, Debug};
-use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, ReadBuf};
 use tokio::sync::Mutex;
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -78,37 +77,6 @@ impl SimulatedSendHalf {
             }
         }
         Ok(sent)
-    }
-
-    pub(crate) async fn writable(&self) -> io::Result<()> {
-        poll_fn(|task| self.0.poll_writable(task)).await;
-        Ok(())
-    }
-}
-
-impl AsyncWrite for SimulatedSendHalf {
-    fn poll_write(
-        self: Pin<&mut Self>,
-        task: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        loop {
-            match self.0.try_write(bytes) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    ready!(self.0.poll_writable(task));
-                }
-                result => return Poll::Ready(result),
-            }
-        }
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, _task: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, _task: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.0.shutdown();
-        Poll::Ready(Ok(()))
     }
 }
 

@@ -1,13 +1,14 @@
 //! Connections over TCP, a Unix socket or a simulated network.
 
 use std::fs::File;
+use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -314,10 +315,29 @@ impl SendHalf {
 
     /// Waits until something can be sent. Fails if the runtime has ended.
     pub async fn writable(&self) -> io::Result<()> {
+        poll_fn(|task| self.poll_writable(task)).await
+    }
+
+    fn poll_writable(&self, task: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self {
-            Self::Tcp(half) | Self::Tls(half, _) => half.writable().await,
-            Self::Unix(half) => half.writable().await,
-            Self::Simulated(half) => half.writable().await,
+            Self::Tcp(half) | Self::Tls(half, _) => half.as_ref().poll_write_ready(task),
+            Self::Unix(half) => half.as_ref().poll_write_ready(task),
+            Self::Simulated(half) => half.0.poll_writable(task).map(Ok),
+        }
+    }
+
+    /// Repeats `send` until the socket takes something.
+    fn poll_send(
+        &self,
+        task: &mut Context<'_>,
+        send: impl Fn() -> io::Result<usize>,
+    ) -> Poll<io::Result<usize>> {
+        loop {
+            ready!(self.poll_writable(task))?;
+            match send() {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                sent => return Poll::Ready(sent),
+            }
         }
     }
 
@@ -351,12 +371,19 @@ impl AsyncWrite for SendHalf {
         task: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        match self.get_mut() {
-            Self::Tcp(half) => Pin::new(half).poll_write(task, bytes),
-            Self::Tls(half, session) => session.poll_write(half.as_ref(), task, bytes),
-            Self::Unix(half) => Pin::new(half).poll_write(task, bytes),
-            Self::Simulated(half) => Pin::new(half).poll_write(task, bytes),
-        }
+        self.poll_send(task, || self.try_write(bytes))
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        pieces: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.poll_send(task, || self.try_write_vectored(pieces))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
     }
 
     /// What was taken is on its way, whatever lies below.
@@ -372,7 +399,10 @@ impl AsyncWrite for SendHalf {
                 Pin::new(half).poll_shutdown(task)
             }
             Self::Unix(half) => Pin::new(half).poll_shutdown(task),
-            Self::Simulated(half) => Pin::new(half).poll_shutdown(task),
+            Self::Simulated(half) => {
+                half.0.shutdown();
+                Poll::Ready(Ok(()))
+            }
         }
     }
 }

@@ -174,7 +174,7 @@ impl<'a> EntryRef<'a> {
     /// Reads and checks the entry at the beginning of `bytes`, which lies at `at` in the log.
     pub fn decode(at: Offset, bytes: &'a [u8]) -> Result<Self, EntryError> {
         let mut entry = Self::decode_unchecked(at, bytes)?;
-        let payload_crc = crc32c::crc32c(entry.payload);
+        let payload_crc = crate::crc32c(entry.payload);
         let end = PREFIX + entry.payload.len();
         let expected = frame_crc(at, &bytes[..PREFIX], payload_crc, &bytes[end..end + 4]);
         let found = le_u32(bytes, end + 4);
@@ -243,7 +243,7 @@ fn frame_crc(at: Offset, prefix: &[u8], payload_crc: u32, length: &[u8]) -> u32 
     covered[8..8 + PREFIX].copy_from_slice(prefix);
     covered[8 + PREFIX..12 + PREFIX].copy_from_slice(&payload_crc.to_le_bytes());
     covered[12 + PREFIX..].copy_from_slice(length);
-    crc32c::crc32c(&covered)
+    crate::crc32c(&covered)
 }
 
 fn le_u32(bytes: &[u8], at: usize) -> u32 {
@@ -277,7 +277,7 @@ mod tests {
 
     fn encoded(at: Offset, prefix: &Prefix, payload: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        encode_into(&mut out, at, prefix, payload, crc32c::crc32c(payload));
+        encode_into(&mut out, at, prefix, payload, crate::crc32c(payload));
         out
     }
 

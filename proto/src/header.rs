@@ -73,7 +73,7 @@ impl SegmentHeader {
         bytes[24..32].copy_from_slice(&self.base_index.get().to_le_bytes());
         bytes[32..40].copy_from_slice(&self.term.get().to_le_bytes());
         bytes[40..48].copy_from_slice(&self.previous_term.get().to_le_bytes());
-        let crc = crc32c::crc32c(&bytes[..CRC_AT]);
+        let crc = crate::crc32c(&bytes[..CRC_AT]);
         bytes[CRC_AT..].copy_from_slice(&crc.to_le_bytes());
         bytes
     }
@@ -97,7 +97,7 @@ impl SegmentHeader {
             field.copy_from_slice(&bytes[at..at + 8]);
             u64::from_le_bytes(field)
         };
-        let (expected, found) = (crc32c::crc32c(&bytes[..CRC_AT]), u32_at(CRC_AT));
+        let (expected, found) = (crate::crc32c(&bytes[..CRC_AT]), u32_at(CRC_AT));
         if expected != found {
             return Err(HeaderError::Crc { expected, found });
         }
@@ -157,7 +157,7 @@ mod tests {
     fn another_version_is_named() {
         let mut bytes = example().encode();
         bytes[4] = 2;
-        let crc = crc32c::crc32c(&bytes[..CRC_AT]);
+        let crc = crate::crc32c(&bytes[..CRC_AT]);
         bytes[CRC_AT..].copy_from_slice(&crc.to_le_bytes());
         assert_eq!(SegmentHeader::decode(&bytes), Err(HeaderError::Version { found: 2 }));
     }

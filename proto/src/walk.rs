@@ -133,7 +133,7 @@ mod tests {
                 writer: WriterId::new(1),
                 sequence: Sequence::new(number as u64),
             };
-            encode_into(&mut out, at, &prefix, payload, crc32c::crc32c(payload));
+            encode_into(&mut out, at, &prefix, payload, crate::crc32c(payload));
         }
         out
     }

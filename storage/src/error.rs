@@ -31,6 +31,12 @@ impl IoFailure {
         is_disk_full(&self.source)
     }
 
+    /// Whether no file descriptor was left. Then the call has not touched the disk.
+    #[must_use]
+    pub fn is_out_of_descriptors(&self) -> bool {
+        is_out_of_descriptors(&self.source)
+    }
+
     /// Whether space or a resource of the system is short, which may pass: the disk has not failed.
     #[must_use]
     pub fn is_shortage(&self) -> bool {

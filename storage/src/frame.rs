@@ -35,7 +35,7 @@ pub(crate) fn fill(
         for (e, entry) in batch.entries.iter().enumerate() {
             let payload = &entry.payload;
             debug_assert_eq!(
-                crc32c::crc32c(payload),
+                loglog_proto::crc32c(payload),
                 entry.payload_crc,
                 "a payload arrives with its CRC"
             );

@@ -3,6 +3,8 @@
 //! Keeps:  memory for what is received is taken before it is received. Nothing is read on while the
 //!         client does not take its answers, or its appends wait for credit.
 //! Never:  answers.
+//!
+//! Rare waits are boxed, since each idle connection holds the largest state of this future.
 
 use std::future::poll_fn;
 use std::io;
@@ -42,6 +44,8 @@ const ANSWERS_AT_ONCE: usize = 64;
 const ANSWERS_OF_TURN: usize = 16;
 /// An order or a check counts as so many answers, since it passes through other actors.
 const ORDER_WEIGHT: usize = 4;
+/// Space for no more requests is reserved ahead, since one small frame may precede a large one.
+const RESERVED_MAX: usize = 1024;
 
 /// A frame that has begun, and of which nothing comes for so long, is given up with its connection.
 const SILENCE: Duration = Duration::from_secs(30);
@@ -107,7 +111,7 @@ impl RequestReader {
                 let rest = self.rest();
                 // The connection ends with its actor, and then nobody polls this.
                 let free = self.is_choked.wait_for(|choked| !choked);
-                if in_time(free, self.buffer.as_ref(), rest).await.is_none() {
+                if Box::pin(in_time(free, self.buffer.as_ref(), rest)).await.is_none() {
                     if self.received.len() < OWN_BYTES {
                         self.keep_little();
                         continue;
@@ -213,9 +217,8 @@ impl RequestReader {
             (self.received, self.buffer) = (BytesMut::new(), None);
             return readable.await.map(|()| true);
         }
-        let more = in_time(readable, self.buffer.as_ref(), rest);
-        let more =
-            timeout(SILENCE, more).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?;
+        let more = Box::pin(timeout(SILENCE, in_time(readable, self.buffer.as_ref(), rest)));
+        let more = more.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?;
         more.transpose().map(|more| more.is_some())
     }
 
@@ -243,9 +246,8 @@ impl RequestReader {
             None if frame <= OWN_BYTES => None,
             None => {
                 let held = self.buffer.as_ref();
-                let Some(larger) = self.buffers.frame((has, frame), held, self.known).await else {
-                    return false;
-                };
+                let larger = Box::pin(self.buffers.frame((has, frame), held, self.known));
+                let Some(larger) = larger.await else { return false };
                 Some(larger)
             }
             stream => stream,
@@ -293,7 +295,11 @@ impl RequestReader {
                     break;
                 }
             };
-            bytes += frame.len();
+            if bytes == 0 {
+                // Most frames of one read have the same size.
+                batch.requests.reserve_exact((1 + self.received.len() / whole).min(RESERVED_MAX));
+            }
+            bytes += whole;
             let request = Request::decode(&frame);
             if !request.as_ref().is_ok_and(|request| is_append(&request.body)) {
                 answers += match &request {

@@ -153,7 +153,7 @@ impl UploadBuffer {
         let Some(consensus) = self.consensus.get() else { return };
         for (want, payloads) in deliveries {
             // A consensus that is down wants them again when it is up.
-            let _ = consensus.tell(Payloads { want, payloads });
+            let _ = consensus.tell(Payloads { want, payloads, are_checked: true });
         }
     }
 

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use loglog_core::Role;
 use loglog_proto::Offset;
-use loglog_storage::{DataDir, InstallError, Known};
+use loglog_storage::{DataDir, InstallError, Known, MetaError, OpenError};
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::JoinHandle;
@@ -51,6 +51,8 @@ use crate::runtime::workers;
 use crate::state::NodeState;
 use crate::tree::STORAGE_GROUP;
 
+/// Between two recoveries that found no file descriptor. Each one writes a line into the log.
+const DESCRIPTOR_WAIT: Duration = Duration::from_secs(1);
 /// How long a leader that stops waits for another to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a stopping node waits for what is in flight.
@@ -277,6 +279,8 @@ impl Node {
                 warn!(self.log, "cannot use a snapshot: the leader will send another if it is \
                     needed"; "error" => %error);
             }
+            // Recovery completes the installation.
+            Ok(Err(InstallError::Meta(MetaError::Failed(why)))) if why.is_out_of_descriptors() => {}
             Ok(Err(error)) => {
                 return Err(NodeError::Disk(format!("cannot put a snapshot in place: {error}")));
             }
@@ -361,13 +365,20 @@ impl Node {
     /// Has the storage group live again; where its log is damaged, once the other nodes have
     /// repaired it (S10).
     async fn recover(&mut self, known: Option<Known>) -> Result<(), NodeError> {
-        let refused = match self.group.recover(known).await {
-            Ok(_) => {
-                self.group.run();
-                self.lease = None;
-                return Ok(());
+        let refused = loop {
+            match self.group.recover(known).await {
+                Ok(_) => {
+                    self.group.run();
+                    self.lease = None;
+                    return Ok(());
+                }
+                Err(RecoveryError::Open(OpenError::Io(why))) if why.is_out_of_descriptors() => {
+                    warn!(self.log, "recovery waits for a file descriptor: raise the limit of this \
+                        process or of the system"; "error" => %why);
+                    actix_rt::time::sleep(DESCRIPTOR_WAIT).await;
+                }
+                Err(refused) => break refused,
             }
-            Err(refused) => refused,
         };
         match self.group.repairer(&refused, known, &self.identity) {
             // On its own, so that the node can be stopped, and goes on serving reads.

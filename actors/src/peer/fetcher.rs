@@ -135,7 +135,8 @@ impl Fetcher {
                     Ok((want, payloads)) => {
                         if let Some(consensus) = fetcher.parts.consensus.get() {
                             // A consensus that is down wants them again when it is up.
-                            let _ = consensus.tell(Payloads { want, payloads });
+                            let payloads = Payloads { want, payloads, are_checked: false };
+                            let _ = consensus.tell(payloads);
                         }
                     }
                     Err(error) => {

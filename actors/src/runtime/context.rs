@@ -369,7 +369,7 @@ impl Feed {
         let is_new_turn = std::mem::replace(&mut self.turn, ctx.turn) != ctx.turn;
         let is_due = is_new_turn && self.due.is_some_and(|due| ctx.clock >= due);
         if is_due || self.shown == 0 {
-            ctx.shared.stats.show(observe(act));
+            ctx.shared.stats.show(&observe(act));
             self.shown = ctx.clock;
         }
         if is_due {

@@ -38,6 +38,7 @@ use actix::dev::channel::{AddressReceiver, channel};
 use actix::dev::{ContextFut, Mailbox};
 use actix::{Actor, ActorContext, ActorState, Addr};
 use futures_util::future::{Either, select};
+use rand::SeedableRng;
 use rand::rngs::StdRng;
 use slog::{Logger, debug, error, warn};
 use tokio::sync::mpsc::UnboundedSender;
@@ -138,7 +139,8 @@ pub(crate) struct Guard<A: Actor<Context = Ctx<A>>> {
     registry: Registry,
     events: UnboundedSender<ChildEvent>,
     log: Logger,
-    rng: StdRng,
+    /// Of the jitter of its backoff. A generator would take 320 bytes of each connection.
+    seed: u64,
     /// Here between incarnations; with the incarnation while it lives.
     inbox: Option<AddressReceiver<A>>,
     /// What the destructor tells: how it ended, or would if its arbiter were stopped now.
@@ -154,25 +156,26 @@ impl<A: Actor<Context = Ctx<A>>> Guard<A> {
         registry: Registry,
         events: UnboundedSender<ChildEvent>,
         log: Logger,
-        rng: StdRng,
+        seed: u64,
     ) -> (Self, Addr<A>) {
         note_locations();
         // Capacity 0 means no bound: bytes are bounded by credits, and no send is ever refused as
         // `Full`.
         let (address, inbox) = channel(0);
         let (inbox, ending) = (Some(inbox), ChildEventKind::Ended { panic: None });
-        let guard = Self { factory, restart, shared, registry, events, log, rng, inbox, ending };
+        let guard = Self { factory, restart, shared, registry, events, log, seed, inbox, ending };
         (guard, Addr::new(address))
     }
 
     /// Lives as often as the policy allows.
-    pub(crate) async fn run(mut self) {
+    pub(crate) async fn run(mut self: Box<Self>) {
         let mut backoff = self.restart.limits().map(Backoff::new);
         while let Err(panic) = self.live().await {
             self.shared.stats.note_panic(panic.clone());
             let decision = match &mut backoff {
                 Some(backoff) if !self.shared.stop.is_asked() => {
-                    Some(backoff.on_panic(Instant::now(), &mut self.rng))
+                    let seed = self.seed.rotate_left(32) ^ self.shared.stats.restarts();
+                    Some(backoff.on_panic(Instant::now(), &mut StdRng::seed_from_u64(seed)))
                 }
                 _ => None,
             };
@@ -191,14 +194,18 @@ impl<A: Actor<Context = Ctx<A>>> Guard<A> {
         }
     }
 
+    /// Apart from [`Guard::live`], whose future would otherwise hold the actor twice.
+    fn build(&mut self) -> Result<Option<Box<ActorRun<A>>>, Panic> {
+        self.shared.stats.set_state(State::Starting);
+        let actor = catch(|| (self.factory)())?;
+        let ctx = |inbox| Ctx::new(inbox, Arc::clone(&self.shared), self.log.clone());
+        Ok(self.inbox.take().map(|inbox| Box::new(ActorRun::new(actor, ctx(inbox)))))
+    }
+
     /// One incarnation from beginning to end, its actor dropped.
     async fn live(&mut self) -> Result<(), Panic> {
+        let Some(mut life) = self.build()? else { return Ok(()) };
         let Shared { stats, stop, .. } = &*self.shared;
-        stats.set_state(State::Starting);
-        let actor = catch(|| (self.factory)())?;
-        let Some(inbox) = self.inbox.take() else { return Ok(()) };
-        let mut life =
-            ActorRun::new(actor, Ctx::new(inbox, Arc::clone(&self.shared), self.log.clone()));
         let lived = poll_fn(|task| {
             let poll = life.poll(stop, task);
             stats.turn_ends();

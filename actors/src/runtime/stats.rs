@@ -91,7 +91,8 @@ pub struct ActorStats {
     stalls: AtomicU64,
     is_stalled: AtomicBool,
     last_panic: Mutex<Option<Panic>>,
-    observed: Mutex<Option<Value>>,
+    /// As JSON, which takes a fifth of the memory of a `Value`.
+    observed: Mutex<Option<Box<str>>>,
 }
 
 /// What an actor hands down to the next of its name.
@@ -198,7 +199,7 @@ impl ActorStats {
 
     /// What the actor told last of its own state.
     pub fn observed(&self) -> Option<Value> {
-        lock(&self.observed).clone()
+        serde_json::from_str(lock(&self.observed).as_deref()?).ok()
     }
 
     /// The message in whose handler it is; `None` also where it is in a timer, a stream or a future
@@ -277,8 +278,8 @@ impl ActorStats {
         *lock(&self.last_panic) = Some(panic);
     }
 
-    pub(crate) fn show(&self, observed: Value) {
-        *lock(&self.observed) = Some(observed);
+    pub(crate) fn show(&self, observed: &Value) {
+        *lock(&self.observed) = Some(observed.to_string().as_str().into());
     }
 }
 

@@ -13,8 +13,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use actix::Actor;
-use rand::SeedableRng;
-use rand::rngs::StdRng;
 use slog::{Logger, o};
 use tokio::sync::SetOnce;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -88,12 +86,19 @@ impl Supervisor {
         let stats = self.registry.register(name.into(), kind, parent, restart);
         let log = self.log.new(o!("actor" => stats.name().to_string()));
         let shared = Arc::new(Shared { stats, stop: Stop::default(), ended: SetOnce::new() });
-        let rng = StdRng::seed_from_u64(self.seed.fetch_add(1, Ordering::Relaxed));
+        let seed = self.seed.fetch_add(1, Ordering::Relaxed);
         let (registry, events) = (self.registry.clone(), self.events.clone());
-        let (guard, address) =
-            Guard::new(Box::new(factory), restart, Arc::clone(&shared), registry, events, log, rng);
+        let (guard, address) = Guard::new(
+            Box::new(factory),
+            restart,
+            Arc::clone(&shared),
+            registry,
+            events,
+            log,
+            seed,
+        );
         // A refused closure is dropped, and the guard in it reports the end.
-        thread.run(move || drop(actix_rt::spawn(guard.run())));
+        thread.run(move || drop(actix_rt::spawn(Box::new(guard).run())));
         Handle::new(address, shared)
     }
 

@@ -156,10 +156,14 @@ impl<T> Consensus<T> {
 
     /// The newest members that this node knows; none if somebody claims that there are newer ones.
     fn newest_members(&self) -> Option<&Membership> {
-        let (promises, logged) = (&self.promises, &self.meta.membership);
-        let newest =
-            promises.told.as_ref().filter(|told| told.index > logged.index).unwrap_or(logged);
-        (newest.index >= promises.claimed || self.is_loss_accepted()).then_some(newest)
+        let newest = self.known_members();
+        (newest.index >= self.promises.claimed || self.is_loss_accepted()).then_some(newest)
+    }
+
+    /// The members of the log, or newer ones that a believed node has named.
+    fn known_members(&self) -> &Membership {
+        let logged = &self.meta.membership;
+        self.promises.told.as_ref().filter(|told| told.index > logged.index).unwrap_or(logged)
     }
 
     /// Whether what only absent nodes hold is given up.
@@ -220,9 +224,23 @@ impl<T> Consensus<T> {
         self.may_be_led_by(message.from, last)
     }
 
-    /// Whether a leader is heard already.
-    pub(super) fn hears_leaders(&self) -> bool {
-        !self.promises.is_in_doubt() || self.has_waited(DOUBT_TIMEOUTS)
+    /// Whether a leader of this term is heard already.
+    pub(super) fn hears_leader(&self, term: Term) -> bool {
+        !self.promises.is_in_doubt()
+            || self.has_waited(DOUBT_TIMEOUTS) && !self.may_have_served_after(term)
+    }
+
+    /// Whether this node may have helped a later leader than that of `term` to commit, and has
+    /// forgotten it. Time does not tell: a leader whose machine was paused has not stepped down.
+    fn may_have_served_after(&self, term: Term) -> bool {
+        let (own, promises) = (own_id(&self.meta), &self.promises);
+        let voters = &self.known_members().voters;
+        let may_hold_later = |voter: &&Member| match promises.held.get(&voter.id) {
+            Some(theirs) => theirs.last.term > term,
+            None => voter.id == own || !self.is_loss_accepted(),
+        };
+        voters.iter().any(|voter| voter.id == own)
+            && voters.iter().filter(may_hold_later).count() > voters.len() / 2
     }
 
     /// Whether so many election timeouts have passed since the start.

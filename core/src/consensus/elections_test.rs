@@ -198,6 +198,9 @@ fn s39_a_copy_votes_by_the_members_of_now() {
 fn s39_a_leader_in_doubt_does_not_undo_the_last_change_of_members_in_its_log() {
     let copied = follower().consensus.meta.clone();
     let mut copy = started(copied.clone(), true, 1);
+    for other in [2, 3] {
+        copy.accepted(id(other), PeerAccepted { life: 1, last: batch(1, 1) });
+    }
     wait(&mut copy);
     let voters = copied.membership.voters[..2].to_vec();
     let removal = Control::Members { level: 1, voters: voters.clone(), learners: Vec::new() };
@@ -244,6 +247,30 @@ fn s39_a_copy_does_not_pass_over_a_learner_that_holds_more() {
         ((false, Some(3)), (false, Some(3)))
     );
     assert!(votes(true, 40, more).0, "its loss is accepted");
+}
+
+/// Found by an adversary: the paused leader went on with the copy, and the log forked.
+#[test]
+fn s39_a_copy_follows_no_leader_that_it_may_have_helped_to_replace() {
+    let follows = |accept_loss, third: Option<LogId>| {
+        let settings = Settings { accept_loss, ..Settings::default() };
+        let mut copy = started_with(settings, follower().consensus.meta.clone(), true, 1);
+        copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 2) });
+        if let Some(last) = third {
+            copy.accepted(id(3), PeerAccepted { life: 1, last });
+        }
+        for _ in 0..40 * settings.election_ticks {
+            copy.tick();
+            copy.effects();
+        }
+        copy.step(1, append(2, 5, batch(1, 1))).unwrap();
+        copy.effects();
+        copy.status().leader == Some(id(2))
+    };
+    assert!(follows(false, Some(batch(5, 2))));
+    assert!(!follows(false, Some(batch(6, 3))), "node 3 holds a later leader's batch");
+    assert!(!follows(false, None), "node 3 may hold one");
+    assert!(follows(true, None), "its loss is accepted");
 }
 
 #[test]

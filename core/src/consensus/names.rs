@@ -4,7 +4,7 @@
 use std::mem::take;
 
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::limits::NAMES_MAX;
+use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
 use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::{Offset, Term};
@@ -13,31 +13,39 @@ use super::order::{Decided, IS_NEW, Ordered};
 use super::{Consensus, Turn};
 use crate::control::Control;
 use crate::effects::Answer;
-use crate::names::{Named, Names, Statement};
+use crate::names::{Named, Names, STATEMENT_BYTES_MAX, Statement, bytes_of};
 
 /// What is asked about names in one turn. Thousands of readers may save their places at once.
 pub(super) struct NameChanges<T> {
     /// After all that is in the log, and what is planned.
     names: Option<Names>,
     planned: Vec<(String, Option<Named>)>,
+    planned_bytes: usize,
     waiting: Vec<(T, String, String)>,
     is_listed: bool,
 }
 
 impl<T> NameChanges<T> {
     pub(super) const fn new() -> Self {
-        Self { names: None, planned: Vec::new(), waiting: Vec::new(), is_listed: false }
+        Self {
+            names: None,
+            planned: Vec::new(),
+            planned_bytes: 0,
+            waiting: Vec::new(),
+            is_listed: false,
+        }
     }
 
     /// Plans a change that was decided. Returns whether one entry can take no more.
     pub(super) fn add(&mut self, token: T, change: Statement, message: String) -> bool {
         let name = change.names.first().map_or_else(String::new, |it| it.0.clone());
         self.planned.extend(change.names.iter().cloned());
+        self.planned_bytes += bytes_of(&name);
         self.waiting.push((token, message, name));
         if let Some(names) = &mut self.names {
             names.apply(Offset::ZERO, change);
         }
-        self.planned.len() >= NAMES_MAX
+        self.planned_bytes + bytes_of("") + NAME_BYTES_MAX > STATEMENT_BYTES_MAX
     }
 }
 
@@ -104,6 +112,7 @@ impl<T> Consensus<T> {
         self.tell_time(turn);
         self.keep_names(turn);
         let (names, waiting) = (take(&mut changes.planned), take(&mut changes.waiting));
+        changes.planned_bytes = 0;
         match self.propose_entry(&Control::Names(Statement { is_full: false, names })) {
             Ok(log_id) => {
                 let ordered = waiting.into_iter().map(|(token, message, name)| Ordered {
@@ -139,10 +148,12 @@ impl<T> Consensus<T> {
             return;
         }
         let end = self.raw.store().end();
-        let statement = names.statement(|writer| self.writers.newest_of(writer));
-        if self.propose_entry(&Control::Names(statement)).is_ok() {
-            self.writers.names.stated(end);
+        for statement in names.statements(|writer| self.writers.newest_of(writer)) {
+            if self.propose_entry(&Control::Names(statement)).is_err() {
+                return;
+            }
             self.drain(turn);
         }
+        self.writers.names.stated(end);
     }
 }

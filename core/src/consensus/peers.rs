@@ -13,7 +13,7 @@ use raft::{ProgressState, SnapshotStatus, StateRole};
 
 use super::messages::{self, entry};
 use super::{Consensus, Flow, Role, Turn, own_id, pieces};
-use crate::batch::{Content, is_content};
+use crate::batch::{Content, Reference, is_content};
 use crate::control::Control;
 use crate::old_batches::OldBatch;
 use crate::payloads::Want;
@@ -161,7 +161,7 @@ impl<T> Consensus<T> {
         }
         match message.kind {
             RaftKind::Append | RaftKind::Heartbeat | RaftKind::Snapshot
-                if !self.hears_leaders() =>
+                if !self.hears_leader(message.term) =>
             {
                 return Ok(());
             }
@@ -212,25 +212,27 @@ impl<T> Consensus<T> {
         Ok(())
     }
 
-    /// The payloads that were wanted for a batch.
+    /// The payloads that were wanted for a batch, from another node.
     ///
     /// # Errors
     /// [`PeerError::Payloads`] if they are not what the references say (S31).
     pub fn payloads(&mut self, want: &Want, payloads: Vec<Bytes>) -> Result<(), PeerError> {
-        if payloads.len() != want.references.len() {
+        let is_named = |(reference, payload): (&Reference, &Bytes)| {
+            payload.len() == reference.payload_len as usize
+                && loglog_proto::crc32c(payload) == reference.payload_crc
+        };
+        let references = &want.references;
+        if payloads.len() != references.len() || !references.iter().zip(&payloads).all(is_named) {
             return Err(PeerError::Payloads { log_id: want.log_id });
         }
-        let mut entries = Vec::with_capacity(payloads.len());
-        for (reference, payload) in want.references.iter().zip(payloads) {
-            if payload.len() != reference.payload_len as usize
-                || loglog_proto::crc32c(&payload) != reference.payload_crc
-            {
-                return Err(PeerError::Payloads { log_id: want.log_id });
-            }
-            entries.push(reference.entry(payload));
-        }
-        self.gate.arrive(want, entries);
+        self.uploaded(want, payloads);
         Ok(())
+    }
+
+    /// The same from the upload buffer, which has compared lengths, CRCs and the fingerprint.
+    pub fn uploaded(&mut self, want: &Want, payloads: Vec<Bytes>) {
+        let entries = want.references.iter().zip(payloads).map(|(it, payload)| it.entry(payload));
+        self.gate.arrive(want, entries.collect());
     }
 
     /// Old batches that were asked for by [`Effect::ReadBatches`](crate::Effect::ReadBatches),

@@ -80,7 +80,10 @@ impl<T> Consensus<T> {
         );
         let log_id = LogId { term: Term::new(self.raw.raft.term), index: last.index.next() };
         let mut end = begin;
-        let (mut references, mut entries, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+        let count = self.queue.expected_in(BATCH_BYTES).min(ENTRIES_PROPOSED_MAX);
+        let mut references = Vec::with_capacity(count);
+        let mut entries = Vec::with_capacity(count);
+        let mut waiting = Vec::with_capacity(count);
         // Judged against entries of this very batch, so they stand and fall with it.
         let (mut repeats, mut refusals) = (Vec::new(), Vec::new());
         while let Some(next) = self.queue.next() {

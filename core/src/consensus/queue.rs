@@ -8,6 +8,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use loglog_proto::WriterId;
+use loglog_proto::entry::OVERHEAD;
 
 use crate::append::Append;
 
@@ -78,6 +79,12 @@ impl<T> Queue<T> {
             }
         }
         self.current.appends.front().map(|(_, append)| append)
+    }
+
+    /// How many appends fit `bytes` of the log, if all are like the next one.
+    pub(super) fn expected_in(&mut self, bytes: usize) -> usize {
+        let each = self.next().map_or(0, |next| next.payload.len()) + OVERHEAD;
+        self.len.min(bytes.div_ceil(each))
     }
 
     /// Whether the next append is one of the writer whose turn it is.

@@ -17,8 +17,9 @@ use rand::Rng;
 const PRIME: u64 = (1 << 61) - 1;
 /// Bytes of a coefficient: what surely lies below the prime.
 const WORD: usize = 7;
-/// Words whose products are added up before the sum is brought back into the field.
-const WORDS: usize = 16;
+/// Words whose products are added up before the sum is brought back into the field. A chunk is
+/// 45 such rounds and one byte.
+const WORDS: usize = 13;
 /// Bytes hashed with one key before the other takes their hash: the longer a polynomial, the more
 /// zeros it may have.
 const CHUNK: usize = 4 << 10;
@@ -115,21 +116,22 @@ impl Hasher {
 
     /// The polynomial whose coefficients are the bytes.
     fn hash_of(&self, bytes: &[u8]) -> u64 {
-        let (rounds, rest) = bytes.as_chunks::<{ WORDS * WORD }>();
-        let sum = rounds.iter().fold(0, |sum, round| {
-            let (words, _) = round.as_chunks::<WORD>();
-            self.go_on(sum, words.iter().map(|word| coefficient(word)))
-        });
+        let (mut sum, mut rest) = (0, bytes);
+        // One byte beyond the round, since a load of eight bytes is twice as fast as one of seven.
+        while let Some(round) = rest.first_chunk::<{ WORDS * WORD + 1 }>() {
+            let word = |at: usize| coefficient(&round[at * WORD..][..=WORD]) & (u64::MAX >> 8);
+            sum = self.go_on(sum, (0..WORDS).map(word));
+            rest = &rest[WORDS * WORD..];
+        }
         self.go_on(sum, rest.chunks(WORD).map(coefficient))
     }
 
     /// Appends up to [`WORDS`] coefficients to a polynomial that comes to `sum`.
     fn go_on(&self, sum: u64, words: impl ExactSizeIterator<Item = u64>) -> u64 {
         let count = words.len();
-        let begin = product(sum, self.powers[count]);
         let products =
-            words.zip(self.powers[..count].iter().rev()).map(|(word, power)| product(word, *power));
-        reduced(products.fold(begin, |sum, product| sum + product))
+            words.enumerate().map(|(at, word)| product(word, self.powers[count - 1 - at]));
+        reduced(products.sum::<u128>() + product(sum, self.powers[count]))
     }
 }
 

@@ -74,7 +74,8 @@ pub(crate) fn gather(entries: &[NewEntry]) -> Bytes {
 /// is always here.
 pub(crate) fn scatter(references: &[Reference], inline: &Bytes) -> Present {
     let most = if inline.is_empty() { 0 } else { INLINE_BYTES_MAX };
-    let (mut present, mut rest) = (Present::new(), inline.clone());
+    let count = references.iter().filter(|it| it.payload_len as usize <= most).count();
+    let (mut present, mut rest) = (Present::with_capacity(count), inline.clone());
     for (at, reference) in references.iter().enumerate() {
         let length = reference.payload_len as usize;
         if length > most {

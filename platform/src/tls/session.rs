@@ -123,22 +123,6 @@ impl Session {
         self.lock().offer(pieces, &mut Wire::Task(tcp))
     }
 
-    pub(crate) fn poll_write(
-        &self,
-        tcp: &TcpStream,
-        task: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        loop {
-            match self.try_write(tcp, &[IoSlice::new(bytes)]) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    ready!(tcp.poll_write_ready(task))?;
-                }
-                written => return Poll::Ready(written),
-            }
-        }
-    }
-
     /// Sends bytes of a file, from a thread that may wait for the disk.
     pub(crate) fn send_file(
         &self,

@@ -195,7 +195,7 @@ impl MarkPage {
         put_u64(&mut out, self.number);
         put_u64(&mut out, self.mark.index.get());
         put_u64(&mut out, self.mark.offset.get());
-        let crc = crc32c::crc32c(&out);
+        let crc = loglog_proto::crc32c(&out);
         put_u32(&mut out, crc);
         out.resize(PAGE, 0);
         out
@@ -211,7 +211,7 @@ impl MarkPage {
         let positions = [mark.index.get(), mark.offset.get()];
         let whole = magic == MARK_MAGIC
             && version == VERSION
-            && crc == crc32c::crc32c(&bytes[..MARK_CRC_AT])
+            && crc == loglog_proto::crc32c(&bytes[..MARK_CRC_AT])
             && positions.into_iter().all(|position| position <= POSITION_MAX);
         whole.then_some(Self { number, mark })
     }
@@ -224,7 +224,7 @@ pub(super) fn newer(one: u64, other: u64) -> Ordering {
 }
 
 fn slot_crc(slot: &[u8]) -> u32 {
-    crc32c::crc32c_append(crc32c::crc32c(&slot[..SLOT_CRC_AT]), &slot[SLOT_HEAD..])
+    loglog_proto::crc32c_append(loglog_proto::crc32c(&slot[..SLOT_CRC_AT]), &slot[SLOT_HEAD..])
 }
 
 fn put_u32(out: &mut Vec<u8>, value: u32) {

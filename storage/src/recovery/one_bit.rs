@@ -16,7 +16,7 @@ pub(super) const FIRST_WORD: usize = 4;
 pub(super) fn flipped_byte(offset: Offset, entry: &[u8]) -> Option<usize> {
     let (head, rest) = entry.split_first_chunk::<PREFIX>()?;
     let (payload, suffix) = rest.split_last_chunk::<SUFFIX>()?;
-    let (prefix, crc) = (Prefix::decode(offset, head).ok()?, crc32c::crc32c(payload));
+    let (prefix, crc) = (Prefix::decode(offset, head).ok()?, loglog_proto::crc32c(payload));
     let difference = |prefix: Prefix, crc| {
         u64::from_le_bytes(prefix.suffix(offset, crc)) ^ u64::from_le_bytes(*suffix)
     };

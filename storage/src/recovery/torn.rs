@@ -243,7 +243,7 @@ impl Remains {
             if suffix[..4] != payload_len.to_le_bytes() {
                 return false;
             }
-            crc = crc32c::crc32c_append(crc, &self.bytes[summed..end - SUFFIX]);
+            crc = loglog_proto::crc32c_append(crc, &self.bytes[summed..end - SUFFIX]);
             summed = end - SUFFIX;
             Prefix { payload_len, ..prefix }.suffix(self.offset, crc) == suffix
         })

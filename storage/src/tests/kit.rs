@@ -49,7 +49,7 @@ pub(super) fn genesis(limit: u64) -> MetaState {
 }
 
 pub(super) fn entry(kind: Kind, sequence: u64, payload: Vec<u8>) -> NewEntry {
-    let payload_crc = crc32c::crc32c(&payload);
+    let payload_crc = loglog_proto::crc32c(&payload);
     let writer = if kind == Kind::Data { WriterId::new(5) } else { WriterId::NONE };
     NewEntry {
         kind,

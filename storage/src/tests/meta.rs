@@ -36,7 +36,7 @@ fn mark(sim: &SimVfs, index: u64, offset: u64) {
     for page in [32 << 10, 36 << 10] {
         bytes[page + 16..page + 24].copy_from_slice(&index.to_le_bytes());
         bytes[page + 24..page + 32].copy_from_slice(&offset.to_le_bytes());
-        let crc = crc32c::crc32c(&bytes[page..page + 32]);
+        let crc = loglog_proto::crc32c(&bytes[page..page + 32]);
         bytes[page + 32..page + 36].copy_from_slice(&crc.to_le_bytes());
     }
     // In place, since a new file would be a copy.
@@ -77,7 +77,10 @@ fn s25_an_installation_that_makes_no_sense_removes_nothing() {
             slot[92..100].copy_from_slice(&u64::to_le_bytes(index));
             slot[100..108].copy_from_slice(&u64::to_le_bytes(offset));
             let body = u32::from_le_bytes(*slot[16..].first_chunk().unwrap()) as usize;
-            let crc = crc32c::crc32c_append(crc32c::crc32c(&slot[..20]), &slot[24..24 + body]);
+            let crc = loglog_proto::crc32c_append(
+                loglog_proto::crc32c(&slot[..20]),
+                &slot[24..24 + body],
+            );
             slot[20..24].copy_from_slice(&crc.to_le_bytes());
         }
         sim.plant(&path, &bytes);
@@ -132,13 +135,16 @@ fn s06_numbers_go_on_behind_the_last_of_all() {
             let slot = &mut bytes[at..];
             slot[8..16].copy_from_slice(&number.to_le_bytes());
             let body = u32::from_le_bytes(slot[16..20].try_into().unwrap()) as usize;
-            let crc = crc32c::crc32c_append(crc32c::crc32c(&slot[..20]), &slot[24..24 + body]);
+            let crc = loglog_proto::crc32c_append(
+                loglog_proto::crc32c(&slot[..20]),
+                &slot[24..24 + body],
+            );
             slot[20..24].copy_from_slice(&crc.to_le_bytes());
         }
         for (at, number) in [(32768, largest - 1), (36864, largest)] {
             let page = &mut bytes[at..];
             page[8..16].copy_from_slice(&number.to_le_bytes());
-            let crc = crc32c::crc32c(&page[..32]);
+            let crc = loglog_proto::crc32c(&page[..32]);
             page[32..36].copy_from_slice(&crc.to_le_bytes());
         }
         copy.plant(&path, &bytes);

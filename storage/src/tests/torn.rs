@@ -47,7 +47,7 @@ fn s09_a_flipped_bit_is_damage_or_reported_as_in_doubt() {
     let mut batches = [64, 0, 256, 1200, 20, 1].map(|size| chain.next(1, &[size]));
     let mut sparse = vec![0; 1200];
     sparse[1] = 1;
-    batches[3].entries[0].payload_crc = crc32c::crc32c(&sparse);
+    batches[3].entries[0].payload_crc = loglog_proto::crc32c(&sparse);
     batches[3].entries[0].payload = sparse.into();
     log.writer.write(&batches).unwrap();
     drop((dir, log));
@@ -83,7 +83,7 @@ fn s39_a_member_that_cuts_an_entry_for_one_missing_bit_is_in_doubt() {
     let mut batch = Chain::new().next(1, &[2000]);
     let mut sparse = vec![0; 2000];
     sparse[1000] = 1;
-    batch.entries[0].payload_crc = crc32c::crc32c(&sparse);
+    batch.entries[0].payload_crc = loglog_proto::crc32c(&sparse);
     batch.entries[0].payload = sparse.into();
     log.writer.write(&[batch]).unwrap();
     drop((dir, log));
@@ -138,7 +138,7 @@ fn s09_what_a_payload_holds_proves_nothing() {
         let inner = framed(&Chain { index: 9, offset: 24 + at as u64 }.next(1, &[100]));
         payload[at..at + inner.len()].copy_from_slice(&inner);
     }
-    batch.entries[0].payload_crc = crc32c::crc32c(&payload);
+    batch.entries[0].payload_crc = loglog_proto::crc32c(&payload);
     batch.entries[0].payload = payload.into();
     log.writer.write(&[batch]).unwrap();
     drop((dir, log));

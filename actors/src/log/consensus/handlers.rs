@@ -143,8 +143,14 @@ impl Handler<PeerLives> for Consensus {
 impl Handler<Payloads> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, Payloads { want, payloads }: Payloads, ctx: &mut Self::Context) {
-        if let Err(error) = self.core.payloads(&want, payloads) {
+    fn handle(
+        &mut self,
+        Payloads { want, payloads, are_checked }: Payloads,
+        ctx: &mut Self::Context,
+    ) {
+        if are_checked {
+            self.core.uploaded(&want, payloads);
+        } else if let Err(error) = self.core.payloads(&want, payloads) {
             warn!(ctx.log(), "payloads do not match the log: fetching them from another node";
                 "error" => %error);
         }

@@ -5,6 +5,7 @@ use loglog_proto::manage::NameChange;
 
 use super::*;
 use crate::control::Control;
+use crate::names::Names;
 
 /// A cluster that knows names, and whose log begins at `begin`.
 fn shell(begin: Offset) -> Shell {
@@ -29,7 +30,7 @@ fn s41_readers_that_save_their_places_at_once_share_an_entry() {
         shell.consensus.manage(token, save(token % readers, token), false);
     }
     shell.settle();
-    assert_eq!(shell.written.len() - before, 2);
+    assert_eq!(shell.written.len() - before, 6, "32 KiB each");
     for token in 0..2 * readers {
         let Some(Answer::Managed(managed)) = shell.answer(token) else { panic!("reader {token}") };
         let newest = token % readers + readers;
@@ -100,7 +101,35 @@ fn names_have_time_marks_between_them_as_entries_have() {
     let written = shell.written.iter().filter(|it| it.entries[0].kind == Kind::Control);
     let controls = written.map(|it| Control::decode(&it.entries[0].payload).unwrap());
     let are_marks: Vec<bool> = controls.map(|it| matches!(it, Control::Time(_))).collect();
-    assert_eq!(are_marks, [false, false, true, false]);
+    let between: Vec<usize> = are_marks.split(|is_mark| *is_mark).map(<[_]>::len).collect();
+    assert_eq!(between, [34, 21], "a mark after 1 MiB");
+}
+
+/// Found by an adversary: one entry of 600 KB never got through a line that broke often.
+#[test]
+fn s41_many_names_stand_in_small_entries_of_which_none_releases_the_others() {
+    let mut shell = shell(Offset::ZERO);
+    for token in 0..NAMES_MAX as u64 {
+        let change = NameChange::Cursor { name: format!("{token:0>128}"), offset: Offset::ZERO };
+        shell.consensus.manage(token, Order::Name(change), false);
+    }
+    shell.settle();
+    let (saved, offset) = (shell.written.last().unwrap().log_id, shell.synced_end());
+    let to = LogStart { offset, index: saved.index.next(), previous_term: saved.term };
+    shell.consensus.manage(0, Order::Trim { asked: offset, to }, false);
+    shell.settle();
+    let mut rebuilt = Names::default();
+    for batch in shell.written.iter().filter(|it| it.entries[0].kind == Kind::Control) {
+        let payload = &batch.entries[0].payload;
+        assert!(payload.len() <= 32 << 10, "{} bytes", payload.len());
+        if let (Ok(Control::Names(names)), true) =
+            (Control::decode(payload), batch.offset >= offset)
+        {
+            assert!(!names.is_full);
+            rebuilt.apply(batch.offset, names);
+        }
+    }
+    assert_eq!(rebuilt.list().len(), NAMES_MAX);
 }
 
 #[test]
