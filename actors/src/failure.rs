@@ -2,10 +2,15 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use loglog_proto::Offset;
 use loglog_storage::{OpenError, ReadError, ScanError};
+use slog::{Logger, warn};
 use tokio::sync::mpsc::UnboundedSender;
+
+/// Between two recoveries that found no file descriptor. Each one writes a line into the log.
+const DESCRIPTOR_WAIT: Duration = Duration::from_secs(1);
 
 /// Where a part asks for the end of the process: what it was told to keep cannot be kept (S2).
 #[derive(Clone, Debug)]
@@ -71,6 +76,18 @@ impl From<ScanError> for RecoveryError {
 }
 
 impl RecoveryError {
+    /// Waits a while, if all that lacked was a file descriptor. Returns whether to try again.
+    pub(crate) async fn wait_for_descriptors(&self, log: &Logger) -> bool {
+        let is_short =
+            matches!(self, Self::Open(OpenError::Io(why)) if why.is_out_of_descriptors());
+        if is_short {
+            warn!(log, "recovery waits for a file descriptor: raise the limit of this process or \
+                of the system"; "error" => %self);
+            actix_rt::time::sleep(DESCRIPTOR_WAIT).await;
+        }
+        is_short
+    }
+
     pub(crate) fn of(error: OpenError) -> Self {
         match error {
             OpenError::Corrupt { .. } => Self::Corrupt(error),

@@ -52,6 +52,21 @@ struct Writer {
     uncommitted: usize,
 }
 
+impl Writer {
+    /// Drops the records before `window`. Returns whether any lies within it.
+    fn forget_before(&mut self, window: Offset) -> bool {
+        let records = &mut self.records;
+        let old = records.partition_point(|record| record.offset < window);
+        let is_remembered = old < records.len();
+        // The last committed one stays: the weights ask for it if the next one is taken back.
+        records.drain(..old.min((records.len() - self.uncommitted).saturating_sub(1)));
+        if records.len() < records.capacity() / 2 {
+            records.shrink_to_fit();
+        }
+        is_remembered
+    }
+}
+
 /// A client's entry in the uncommitted tail.
 #[derive(Clone, Copy, Debug)]
 struct Noted {
@@ -186,6 +201,10 @@ impl Writers {
         });
         self.weights.add(offset, entry.records.back().map(|last| last.offset));
         let record = Record { sequence, offset, term, payload_len, payload_crc };
+        if entry.records.len() == entry.records.capacity() {
+            // Doubling would take up to twice what the weights count.
+            entry.records.reserve_exact(1 + entry.records.len() / 4);
+        }
         entry.records.push_back(record);
         entry.uncommitted += 1;
         self.tail.push_back(Noted { offset, end: record.appended().end, writer, sequence });
@@ -296,7 +315,7 @@ impl Writers {
         end.saturating_back(self.memory).max(self.seen_from)
     }
 
-    /// Forgets writers none of whose entries can be asked for any more. All are looked at once in a
+    /// Forgets the entries that nobody can ask for any more. All writers are looked at once in a
     /// while, a few at a time: nobody waits for a crowd to be let go of.
     fn sweep(&mut self) {
         let since = (self.committed - self.swept_at).get();
@@ -310,8 +329,7 @@ impl Writers {
         let window = self.floor(self.committed).max(self.weights.begin_settled());
         for _ in 0..share.min(self.sweep.len() as u64) {
             let Some(writer) = self.sweep.pop_front() else { return };
-            let last = self.writers.get(&writer).and_then(|it| it.records.back());
-            if last.is_some_and(|last| last.offset >= window) {
+            if self.writers.get_mut(&writer).is_some_and(|it| it.forget_before(window)) {
                 self.sweep.push_back(writer);
             } else {
                 self.writers.remove(&writer);

@@ -257,3 +257,21 @@ proptest! {
         }
     }
 }
+
+/// Found by an adversary: writers that appended now and then kept all their records, 4 GiB in 35 s.
+#[test]
+fn s27_a_writer_that_goes_on_keeps_no_records_from_before_the_window() {
+    let mut table = Writers::new(Length::new(4000), 100, Offset::ZERO);
+    let mut offsets = (0..).step_by(40);
+    let mut add = |table: &mut Writers, writer, sequence| {
+        let offset = offsets.next().unwrap();
+        record(table, writer, sequence, offset);
+        table.commit(Offset::new(offset + 40));
+    };
+    (1..=100).for_each(|sequence| add(&mut table, 7, sequence));
+    for sequence in 101..=400 {
+        add(&mut table, if sequence % 50 == 0 { 7 } else { 8 }, sequence);
+    }
+    let records = &table.writers[&WriterId::new(7)].records;
+    assert!(records.len() <= 3 && records.capacity() <= 7, "{records:?}");
+}

@@ -235,7 +235,10 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         ("hello", PeerMessage::Hello(hello)),
         ("confirm", PeerMessage::Confirm(confirm)),
         ("confirmed", PeerMessage::Confirmed(Confirmed { is_speaker: true, members })),
-        ("accepted", PeerMessage::Accepted(PeerAccepted { life: 6, last: log_id(3, 9) })),
+        (
+            "accepted",
+            PeerMessage::Accepted(PeerAccepted { life: 6, last: log_id(3, 9), term: Term::new(4) }),
+        ),
         ("raft-append", raft(RaftKind::Append, bytes::Bytes::new(), entries)),
         ("raft-heartbeat", raft(RaftKind::Heartbeat, bytes::Bytes::new(), Vec::new())),
         ("raft-snapshot", raft(RaftKind::Snapshot, snapshot.unwrap_or_default(), Vec::new())),

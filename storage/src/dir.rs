@@ -99,7 +99,22 @@ impl DataDir {
     /// Makes the directory hold a new, empty log that begins at `state.start`, durably.
     pub fn form(&self, state: &MetaState) -> Result<(), FormError> {
         self.check_new()?;
-        Ok(Meta::form(&*self.vfs, &self.path, state, state.start.mark())?)
+        let form = if self.is_copy_of_forming()? { Meta::form_copy } else { Meta::form };
+        Ok(form(&*self.vfs, &self.path, state, state.start.mark())?)
+    }
+
+    /// Whether the directory was copied while its node waited for others. The original may have
+    /// made promises under the same incarnation since (S39).
+    fn is_copy_of_forming(&self) -> Result<bool, IoFailure> {
+        let path = self.path.join(names::FORMING);
+        if !self.vfs.exists(&path).meant("look for", &path)? {
+            return Ok(false);
+        }
+        let file = self.vfs.open(&path, OpenMode::Read).meant("open", &path)?;
+        let mut text = [0; 16];
+        let len = read_full_at(&*file, &mut text, 16).meant("read", &path)?;
+        // Older programs did not write it.
+        Ok(len > 0 && text != format!("{:016x}", file.birth()).as_bytes())
     }
 
     /// The incarnation of a new node. It is kept in a file, and durable when this returns, so
@@ -126,7 +141,8 @@ impl DataDir {
         }
         let incarnation = draw();
         let file = self.vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
-        file.write_all_at(format!("{incarnation}\n").as_bytes(), 0).meant("write", &temporary)?;
+        let text = format!("{:15}\n{:016x}\n", incarnation.to_string(), file.birth());
+        file.write_all_at(text.as_bytes(), 0).meant("write", &temporary)?;
         file.sync_all().meant("sync", &temporary)?;
         self.vfs.rename(&temporary, &path).meant("rename to", &path)?;
         self.vfs.sync_dir(&self.path).meant("sync", &self.path)?;

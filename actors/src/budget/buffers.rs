@@ -18,6 +18,7 @@ use loglog_proto::frame::LENGTH;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 
 use super::growth::Growth;
+use super::queue::Origin;
 use super::room::{Arrival, For, Payment, Room};
 
 /// Bytes of a buffer for many small frames.
@@ -29,9 +30,6 @@ const SHARES: usize = 8;
 /// Sizes of buffers for one frame, and the share of the budget of each, in eighths.
 const SIZES: [(usize, usize); 4] =
     [(32 << 10, 1), (256 << 10, 1), (2 << 20, 1), (LENGTH + FRAME_BYTES_MAX, 3)];
-/// A client that has sent a whole request of the size is served before others that came up to so
-/// much earlier. So it can work on however many connections begin large requests and never end one.
-const STRANGER_WAITS: Duration = Duration::from_secs(1);
 /// Each room holds at least so many of its largest buffers, however small the budget.
 const LEAST: usize = 3;
 
@@ -48,6 +46,8 @@ struct Rooms {
 /// What the requests of a connection have shown.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Known {
+    /// The client's name, or else its address.
+    pub owner: u64,
     /// The largest that came whole.
     bytes: usize,
     growth: Growth,
@@ -113,15 +113,15 @@ impl Buffers {
         let size = size_of(bytes);
         let growth = held.map_or(known.growth, |held| held.arrival.growth());
         let time = growth.time_for(frame - received, Duration::ZERO);
-        let is_known = known.bytes > 0 && size_of(known.bytes) >= size;
-        let later = line_time(frame) + if is_known { Duration::ZERO } else { STRANGER_WAITS };
+        let is_stranger = known.bytes == 0 || size_of(known.bytes) < size;
         let room = &self.0.frames[size];
-        let paying = room.pay(bytes, time, later);
+        let origin = Origin { owner: known.owner, is_stranger };
+        let paying = room.pay(bytes, time, line_time(frame), origin);
         let paid = match held {
             Some(held) => held.arrival.wait(For::Room, paying).await?,
             None => paying.await,
         };
-        let arrival = room.arrive(bytes, growth);
+        let arrival = room.arrive(bytes, growth, known.owner);
         Some(Buffer { bytes, is_stream: false, paid: Arc::new(paid), arrival })
     }
 
@@ -130,7 +130,7 @@ impl Buffers {
     pub fn stream(&self) -> Option<Buffer> {
         let room = &self.0.streams;
         let paid = Arc::new(room.try_pay(STREAM_BYTES)?);
-        let arrival = room.arrive(STREAM_BYTES, Growth::default());
+        let arrival = room.arrive(STREAM_BYTES, Growth::default(), 0);
         Some(Buffer { bytes: STREAM_BYTES, is_stream: true, paid, arrival })
     }
 }

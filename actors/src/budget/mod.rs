@@ -10,6 +10,7 @@
 pub mod buffers;
 pub mod credits;
 mod growth;
+mod queue;
 mod room;
 pub mod share;
 

@@ -4,6 +4,9 @@
 //! does, frames that need more than twice as long lose their place, the slowest first. So a client
 //! on a thin line holds up nobody. A third of the memory stays with slow frames all the same:
 //! otherwise they would never finish beside many fast ones.
+//!
+//! **No owner keeps more than half** while a frame of another owner waits, however fast its frames
+//! seem to come.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,14 +16,15 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout};
 
 use super::growth::{Growth, LONG};
+use super::queue::{Need, Origin, Queue, Turn};
 
 /// How often the first frame that waits looks whether others have stopped, and how often each frame
 /// behind it looks whether it is the first now.
 const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
 
-/// No frame that waits counts as slower than this.
-const LONGEST: Duration = Duration::from_secs(600);
+/// A frame beyond its owner's half has so long to arrive. On a fast line the largest one does.
+const BEYOND_HALF: Duration = Duration::from_millis(100);
 
 /// A frame that waits for a larger buffer may lose the one that it has after this time: otherwise
 /// such frames would fill the small ones.
@@ -36,23 +40,7 @@ struct State {
     /// Numbers frames; later ones are greater.
     next: u64,
     arriving: BTreeMap<u64, Arc<Pulse>>,
-    waiting: BTreeMap<Turn, Need>,
-}
-
-#[derive(Debug)]
-struct Need {
-    bytes: usize,
-    /// How long its frame needs until it is whole.
-    time: Duration,
-    grant: oneshot::Sender<()>,
-}
-
-/// The order in which frames are served: first the one that would be whole first if it did not have
-/// to wait. So no frame waits long for slower ones, or for ever for faster ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Turn {
-    whole_at: Instant,
-    number: u64,
+    waiting: Queue,
 }
 
 /// Bytes of a room; they return when it is dropped.
@@ -74,6 +62,8 @@ pub(super) struct Arrival {
 #[derive(Debug)]
 struct Pulse {
     bytes: usize,
+    owner: u64,
+    began: Instant,
     progress: Mutex<Progress>,
     gives_way: Notify,
 }
@@ -104,7 +94,7 @@ pub(super) enum For {
 
 impl Room {
     pub(super) fn new(total: usize) -> Arc<Self> {
-        let (arriving, waiting) = (BTreeMap::new(), BTreeMap::new());
+        let (arriving, waiting) = (BTreeMap::new(), Queue::default());
         Arc::new(Self(Mutex::new(State { free: total, total, next: 0, arriving, waiting })))
     }
 
@@ -136,6 +126,7 @@ impl Room {
         bytes: usize,
         time: Duration,
         later: Duration,
+        origin: Origin,
     ) -> Payment {
         let (grant, mut granted) = oneshot::channel();
         let turn = {
@@ -143,17 +134,14 @@ impl Room {
             if state.take(bytes) {
                 return Payment { room: Arc::clone(self), bytes };
             }
-            // Some times are too long to be added to the clock.
-            let whole_at = Instant::now() + time.min(LONGEST) + later;
-            let turn = Turn { whole_at, number: state.number() };
-            state.waiting.insert(turn, Need { bytes, time, grant });
-            turn
+            let number = state.number();
+            state.waiting.push(origin, Need { bytes, time, later, grant }, number)
         };
-        let mut waiting = Waiting { room: self, turn, bytes, is_over: false };
+        let mut waiting = Waiting { room: self, origin, turn, bytes, is_over: false };
         loop {
             let look = {
                 let mut state = self.lock();
-                let is_first = state.waiting.first_key_value().is_some_and(|(it, _)| *it == turn);
+                let is_first = state.waiting.is_first(turn);
                 if is_first {
                     state.serve();
                 }
@@ -167,9 +155,15 @@ impl Room {
     }
 
     /// A frame is received into `bytes` of this room.
-    pub(super) fn arrive(self: &Arc<Self>, bytes: usize, growth: Growth) -> Arrival {
+    pub(super) fn arrive(self: &Arc<Self>, bytes: usize, growth: Growth, owner: u64) -> Arrival {
         let progress = Mutex::new(Progress { growth, ..Progress::default() });
-        let pulse = Arc::new(Pulse { bytes, progress, gives_way: Notify::new() });
+        let pulse = Arc::new(Pulse {
+            bytes,
+            owner,
+            began: Instant::now(),
+            progress,
+            gives_way: Notify::new(),
+        });
         let mut state = self.lock();
         let number = state.number();
         state.arriving.insert(number, Arc::clone(&pulse));
@@ -191,16 +185,45 @@ impl State {
 
     /// Gives what is free to those that wait, in their order, and has others make way for the rest.
     fn serve(&mut self) {
-        while let Some(first) = self.waiting.first_entry()
-            && first.get().bytes <= self.free
-        {
-            self.free -= first.get().bytes;
+        while let Some(first) = self.waiting.pop_within(self.free) {
+            self.free -= first.bytes;
             // Whoever waits removes itself before it goes.
-            let _ = first.remove().grant.send(());
+            let _ = first.grant.send(());
         }
         if !self.waiting.is_empty() {
-            let waiting = self.waiting.values().map(|need| (need.bytes, need.time));
-            self.make_way(waiting, Instant::now());
+            let now = Instant::now();
+            self.make_way(self.waiting.all().map(|need| (need.bytes, need.time)), now);
+            self.keep_to_half(now);
+        }
+    }
+
+    /// Tells frames of an owner that has more than half of the room to give way to the first frame
+    /// of another owner. The newest go first, since they lose the least.
+    fn keep_to_half(&self, now: Instant) {
+        let (mut coming, mut held) = (self.free, BTreeMap::<u64, usize>::new());
+        for pulse in self.arriving.values() {
+            match pulse.left(now) {
+                Left::Told => coming += pulse.bytes,
+                Left::Time(_) | Left::Unknown => {
+                    *held.entry(pulse.owner).or_default() += pulse.bytes
+                }
+            }
+        }
+        let Some((owner, mut held)) = held.into_iter().max_by_key(|(_, held)| *held) else {
+            return;
+        };
+        let Some((_, need)) = self.waiting.firsts().find(|(it, _)| it.owner != owner) else {
+            return;
+        };
+        for pulse in self.arriving.values().rev().filter(|pulse| pulse.owner == owner) {
+            if coming >= need.bytes || held <= self.total / 2 {
+                return;
+            }
+            if now >= pulse.began + BEYOND_HALF && matches!(pulse.left(now), Left::Time(_)) {
+                pulse.tell();
+                coming += pulse.bytes;
+                held -= pulse.bytes;
+            }
         }
     }
 
@@ -336,6 +359,7 @@ impl Drop for Payment {
 /// A frame that waits for memory. If it gives up, it is removed from the queue.
 struct Waiting<'a> {
     room: &'a Room,
+    origin: Origin,
     turn: Turn,
     bytes: usize,
     is_over: bool,
@@ -347,7 +371,7 @@ impl Drop for Waiting<'_> {
             return;
         }
         let mut state = self.room.lock();
-        if state.waiting.remove(&self.turn).is_none() {
+        if state.waiting.remove(self.origin, self.turn).is_none() {
             // It was served in this moment.
             state.free += self.bytes;
         }
@@ -356,110 +380,5 @@ impl Drop for Waiting<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use futures_util::{FutureExt, poll};
-
-    use super::*;
-
-    const SECOND: Duration = Duration::from_secs(1);
-
-    /// A frame that holds a third of the room and waits for its client.
-    fn arrival(room: &Arc<Room>, seconds_left: u64, now: Instant) -> (Payment, Arrival) {
-        let mut growth = Growth::default();
-        growth.add(100, SECOND);
-        let payment = room.pay(10, SECOND, Duration::ZERO).now_or_never().expect("there is room");
-        let arrival = room.arrive(10, growth);
-        wait(&arrival, For::Client(usize::try_from(seconds_left).unwrap() * 100), now);
-        (payment, arrival)
-    }
-
-    fn wait(arrival: &Arrival, what: For, since: Instant) {
-        arrival.pulse.lock().waits = Some(Wait { since, what, is_told: false });
-    }
-
-    fn make_way(room: &Room, bytes: usize, time: Duration, now: Instant) {
-        room.lock().make_way(std::iter::once((bytes, time)), now);
-    }
-
-    fn told(all: &[(Payment, Arrival)]) -> Vec<usize> {
-        let is_told = |it: &Arrival| it.pulse.lock().waits.is_some_and(|wait| wait.is_told);
-        (0..all.len()).filter(|at| is_told(&all[*at].1)).collect()
-    }
-
-    #[test]
-    fn the_slowest_gives_way_to_whoever_needs_less_than_half_its_time() {
-        let (room, now) = (Room::new(30), Instant::now());
-        let all = [100, 130, 60].map(|left| arrival(&room, left, now));
-        make_way(&room, 10, 70 * SECOND, now);
-        assert!(told(&all).is_empty());
-        make_way(&room, 10, 50 * SECOND, now);
-        assert_eq!(told(&all), [1]);
-        make_way(&room, 10, 10 * SECOND, now);
-        assert_eq!(told(&all), [1], "that is enough");
-        make_way(&room, 30, 40 * SECOND, now);
-        assert_eq!(told(&all), [1], "the third stays, so the first would go in vain");
-    }
-
-    #[test]
-    fn a_third_is_left_to_slow_frames_unless_they_do_not_come() {
-        let (room, now) = (Room::new(30), Instant::now());
-        let all = [100, 130, 1].map(|left| arrival(&room, left, now));
-        make_way(&room, 20, Duration::ZERO, now);
-        assert!(told(&all).is_empty());
-        make_way(&room, 10, Duration::ZERO, now);
-        assert_eq!(told(&all), [1]);
-        make_way(&room, 30, Duration::ZERO, now + 10 * SECOND);
-        assert_eq!(told(&all), [0, 1, 2]);
-    }
-
-    #[test]
-    fn a_frame_that_waits_for_a_larger_buffer_keeps_none_that_others_want() {
-        let (room, now) = (Room::new(30), Instant::now());
-        let all = [1, 1, 1].map(|left| arrival(&room, left, now));
-        wait(&all[1].1, For::Room, now);
-        make_way(&room, 10, 100 * SECOND, now);
-        assert!(told(&all).is_empty());
-        let now = now + HELD_WHILE_WAITING;
-        for at in [0, 2] {
-            wait(&all[at].1, For::Client(100), now);
-        }
-        make_way(&room, 10, 100 * SECOND, now);
-        assert_eq!(told(&all), [1]);
-    }
-
-    #[tokio::test]
-    async fn those_are_served_first_that_will_be_whole_first() {
-        let room = Room::new(30);
-        let all = room.pay(30, SECOND, Duration::ZERO).await;
-        let mut waiting: Vec<_> = [(50, 0), (0, 40), (0, 0), (30, 0)]
-            .map(|(time, later)| Box::pin(room.pay(10, time * SECOND, later * SECOND)))
-            .into();
-        for one in &mut waiting {
-            assert!(poll!(one).is_pending());
-        }
-        drop(all);
-        let mut served = Vec::new();
-        for (at, one) in waiting.iter_mut().enumerate() {
-            if let std::task::Poll::Ready(payment) = poll!(one) {
-                served.push((at, payment));
-            }
-        }
-        assert_eq!(served.iter().map(|(at, _)| *at).collect::<Vec<_>>(), [1, 2, 3]);
-        // One that gives up leaves what it was given to the next.
-        drop(served);
-        drop(waiting);
-        assert_eq!(room.lock().free, 30);
-    }
-
-    #[tokio::test]
-    async fn a_frame_that_is_told_to_give_way_stops_waiting() {
-        let room = Room::new(10);
-        let (payment, arrival) = arrival(&room, 100, Instant::now());
-        let waits = async {
-            let event = arrival.wait(For::Client(1_000_000), std::future::pending::<()>());
-            assert!(event.await.is_none());
-            drop(payment);
-        };
-        let (_paid, ()) = tokio::join!(room.pay(10, Duration::ZERO, Duration::ZERO), waits);
-    }
-}
+#[path = "room_test.rs"]
+mod tests;

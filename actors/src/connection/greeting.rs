@@ -74,8 +74,8 @@ impl Connection {
     fn count_for(&mut self, name: &str, ctx: &mut Ctx<Self>) {
         let budgets = self.services.budgets.join(name, &self.credits);
         self.place.greeted_as(budgets.number);
-        self.owner = Holder::Name(budgets.number).owner();
-        ctx.take_turns(self.services.turns.share(self.owner));
+        self.owner.store(Holder::Name(budgets.number).owner(), Ordering::Relaxed);
+        ctx.take_turns(self.services.turns.share(self.owner()));
         self.reads.limit_by(&budgets.waiting_reads);
         if let Some(outbox) = &mut self.outbox {
             outbox.limit_by(&budgets.answers);

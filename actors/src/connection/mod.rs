@@ -99,7 +99,7 @@ pub struct Connection {
     this: Option<Arc<Handle<Self>>>,
     caller: Caller,
     /// For whom it takes turns: its name, or else its address.
-    owner: u64,
+    owner: Arc<AtomicU64>,
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     /// Its named writers that have another prefix.
@@ -140,7 +140,7 @@ impl Connection {
         let credits = Arc::new(services.budgets.connection());
         let order_credits = services.budgets.orders.connection();
         let caller = Caller { who: Who::Anyone, from: socket.peer() };
-        let owner = Holder::Address(socket.source()).owner();
+        let owner = Arc::new(Holder::Address(socket.source()).owner().into());
         let reads =
             Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
@@ -177,7 +177,7 @@ impl Connection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        ctx.take_turns(self.services.turns.share(self.owner));
+        ctx.take_turns(self.services.turns.share(self.owner()));
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);
@@ -187,8 +187,8 @@ impl Connection {
                 let budgets = &self.services.budgets;
                 self.outbox = Some(Outbox::new(send, &budgets.answers, choke));
                 let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
-                let reader =
-                    RequestReader::new(receive, memory, is_choked, Arc::clone(&self.awake));
+                let (awake, owner) = (Arc::clone(&self.awake), Arc::clone(&self.owner));
+                let reader = RequestReader::new(receive, memory, is_choked, awake, owner);
                 portions::add_stream(
                     ctx,
                     unfold(reader, |mut reader| async move {
@@ -209,6 +209,10 @@ impl Connection {
             }
         }
         Ok(())
+    }
+
+    fn owner(&self) -> u64 {
+        self.owner.load(Ordering::Relaxed)
     }
 
     /// Where others send their answers.
@@ -315,7 +319,7 @@ impl Connection {
         self.is_flushing = true;
         let reader = self.services.state.view.reader();
         let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?);
-        let sending = self.services.disk_turns.run(self.owner, work);
+        let sending = self.services.disk_turns.run(self.owner(), work);
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;
             match result.map_err(io::Error::other).flatten() {

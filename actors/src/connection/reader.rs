@@ -11,6 +11,7 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Poll, ready};
 use std::time::Duration;
 
@@ -59,6 +60,8 @@ pub(crate) struct RequestReader {
     buffer: Option<Buffer>,
     buffers: Buffers,
     known: Known,
+    /// It changes at the hello, if the client has a name.
+    owner: Arc<AtomicU64>,
     admission: Admission,
     /// True while the client does not take its answers.
     is_choked: watch::Receiver<bool>,
@@ -80,6 +83,7 @@ impl RequestReader {
         (credits, buffers): (Credits, Buffers),
         is_choked: watch::Receiver<bool>,
         awake: Arc<Awake>,
+        owner: Arc<AtomicU64>,
     ) -> Self {
         Self {
             socket,
@@ -87,6 +91,7 @@ impl RequestReader {
             buffer: None,
             buffers,
             known: Known::default(),
+            owner,
             admission: Admission::new(credits),
             is_choked,
             awake,
@@ -245,6 +250,7 @@ impl RequestReader {
             None if frame <= OWN_BYTES && self.buffer.is_none() => return true,
             None if frame <= OWN_BYTES => None,
             None => {
+                self.known.owner = self.owner.load(Ordering::Relaxed);
                 let held = self.buffer.as_ref();
                 let larger = Box::pin(self.buffers.frame((has, frame), held, self.known));
                 let Some(larger) = larger.await else { return false };

@@ -15,7 +15,7 @@ fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
     let (choke, is_choked) = watch::channel(false);
     let memory = (credits.connection(), buffers.clone());
     let awake = Arc::new(Awake::new(Duration::ZERO));
-    (RequestReader::new(receive, memory, is_choked, awake), (send, choke, credits))
+    (RequestReader::new(receive, memory, is_choked, awake, Arc::default()), (send, choke, credits))
 }
 
 /// Found by an adversary: some hundred connections that began requests of 16 MB kept all

@@ -139,7 +139,7 @@ impl Connection {
         self.is_reading = true;
         let (takes_files, room) = (outbox.takes_files(), outbox.room().min(limit));
         outbox.reserve(room);
-        let read = self.services.disk_turns.run(self.owner, move || {
+        let read = self.services.disk_turns.run(self.owner(), move || {
             if takes_files {
                 if room >= limit.min(FILE_BYTES)
                     && let Some(bytes) =

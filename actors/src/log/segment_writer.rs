@@ -146,12 +146,13 @@ impl WriterState {
                 self.held.clear();
                 break;
             }
-            let result = match group.truncate.take() {
+            let result = match group.truncate {
                 Some(Truncation { first_removed, to, last }) => {
                     self.writer.truncate(first_removed, to, last)
                 }
                 None => Ok(()),
             };
+            group.truncate.take_if(|_| result.is_ok());
             let (before, began) = (self.writer.end(), self.parts.measures.now());
             let result = result.and_then(|()| self.writer.write(&group.batches));
             let bytes = (self.writer.end() - before).get();
@@ -171,7 +172,7 @@ impl WriterState {
                     group.batches = group
                         .batches
                         .iter()
-                        .filter(|batch| batch.offset >= done)
+                        .filter(|batch| batch.offset >= done || group.truncate.is_some())
                         .cloned()
                         .collect();
                     let is_told = std::mem::replace(&mut self.is_waiting, true);

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use loglog_core::Role;
 use loglog_proto::Offset;
-use loglog_storage::{DataDir, InstallError, Known, MetaError, OpenError};
+use loglog_storage::{DataDir, InstallError, Known, MetaError};
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::JoinHandle;
@@ -51,8 +51,6 @@ use crate::runtime::workers;
 use crate::state::NodeState;
 use crate::tree::STORAGE_GROUP;
 
-/// Between two recoveries that found no file descriptor. Each one writes a line into the log.
-const DESCRIPTOR_WAIT: Duration = Duration::from_secs(1);
 /// How long a leader that stops waits for another to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a stopping node waits for what is in flight.
@@ -312,7 +310,7 @@ impl Node {
         // where this life serves on.
         if self.identity.others().is_empty() || self.dir.peek().is_err() {
             error!(self.log, "the log stays damaged: no other node could repair it, or this node's \
-                meta is damaged too";
+                meta cannot be read";
                 "offset" => offset.get());
             return Ok(());
         }
@@ -372,11 +370,7 @@ impl Node {
                     self.lease = None;
                     return Ok(());
                 }
-                Err(RecoveryError::Open(OpenError::Io(why))) if why.is_out_of_descriptors() => {
-                    warn!(self.log, "recovery waits for a file descriptor: raise the limit of this \
-                        process or of the system"; "error" => %why);
-                    actix_rt::time::sleep(DESCRIPTOR_WAIT).await;
-                }
+                Err(refused) if refused.wait_for_descriptors(&self.log).await => {}
                 Err(refused) => break refused,
             }
         };

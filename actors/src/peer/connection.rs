@@ -319,7 +319,9 @@ impl PeerConnection {
             // The peer is being repaired, too, so this is no link: it only wants to copy. It may
             // have what our last life held, checked (S34). Otherwise two nodes that are damaged at
             // different places would wait for each other for ever (S10).
-            (None, Some(reader)) if life == 0 => PeerAccepted { life: 0, last: reader.last() },
+            (None, Some(reader)) if life == 0 => {
+                PeerAccepted { life: 0, last: reader.last(), term: reader.last().term }
+            }
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
         };
         self.stage = Stage::Open(Peer { id: from, secret, life, generation });

@@ -171,6 +171,15 @@ impl Repairer {
 
     /// The first gap; none if the log opens.
     async fn open(&mut self) -> Result<Option<Box<Gap>>, RecoveryError> {
+        loop {
+            match self.try_open().await {
+                Err(error) if error.wait_for_descriptors(&self.log).await => {}
+                opened => return opened,
+            }
+        }
+    }
+
+    async fn try_open(&mut self) -> Result<Option<Box<Gap>>, RecoveryError> {
         let (dir, options) = (Arc::clone(&self.dir), self.options);
         let opened = blocking(move || match dir.open(options) {
             Ok(recovered) => {

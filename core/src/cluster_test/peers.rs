@@ -39,7 +39,7 @@ fn s23_a_leader_believes_a_peer_that_holds_less() {
     let all = matched(&mut cluster, at)[&peer.node().get()];
     let status = cluster.nodes[at].consensus.status();
     let last = LogId { term: status.term, index: Index::new(3) };
-    cluster.nodes[at].consensus.accepted(peer, PeerAccepted { life: 99, last });
+    cluster.nodes[at].consensus.accepted(peer, PeerAccepted { life: 99, last, term: last.term });
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 3);
     // What it acknowledged in an earlier life is heard no more, what it acknowledges in this one
     // is.
@@ -102,9 +102,10 @@ fn a_leader_knows_how_far_each_peer_is() {
     let seen = of(&cluster);
     assert_eq!((seen.matched, seen.matched_end), (Some(committed.index), Some(committed.offset)));
     // One that holds less than it did is behind by the rest; where that ends is on disk only.
-    cluster.nodes[at]
-        .consensus
-        .accepted(peer, PeerAccepted { life: 99, last: LogId { term, index: Index::new(3) } });
+    cluster.nodes[at].consensus.accepted(
+        peer,
+        PeerAccepted { life: 99, last: LogId { term, index: Index::new(3) }, term },
+    );
     let seen = of(&cluster);
     assert_eq!((seen.matched, seen.matched_end), (Some(Index::new(3)), None));
 }

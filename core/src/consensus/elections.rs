@@ -227,20 +227,20 @@ impl<T> Consensus<T> {
     /// Whether a leader of this term is heard already.
     pub(super) fn hears_leader(&self, term: Term) -> bool {
         !self.promises.is_in_doubt()
-            || self.has_waited(DOUBT_TIMEOUTS) && !self.may_have_served_after(term)
+            || self.has_waited(DOUBT_TIMEOUTS) && !self.may_be_led_after(term)
     }
 
-    /// Whether this node may have helped a later leader than that of `term` to commit, and has
-    /// forgotten it. Time does not tell: a leader whose machine was paused has not stepped down.
-    fn may_have_served_after(&self, term: Term) -> bool {
+    /// Whether a leader may have been elected after that of `term`, which this node has served and
+    /// forgotten, even if its copy is a learner's. Time does not tell: a leader whose machine was
+    /// paused has not stepped down.
+    fn may_be_led_after(&self, term: Term) -> bool {
         let (own, promises) = (own_id(&self.meta), &self.promises);
         let voters = &self.known_members().voters;
-        let may_hold_later = |voter: &&Member| match promises.held.get(&voter.id) {
-            Some(theirs) => theirs.last.term > term,
+        let may_know_later = |voter: &&Member| match promises.held.get(&voter.id) {
+            Some(theirs) => theirs.term > term,
             None => voter.id == own || !self.is_loss_accepted(),
         };
-        voters.iter().any(|voter| voter.id == own)
-            && voters.iter().filter(may_hold_later).count() > voters.len() / 2
+        voters.iter().filter(may_know_later).count() > voters.len() / 2
     }
 
     /// Whether so many election timeouts have passed since the start.

@@ -31,6 +31,10 @@ fn follower() -> Shell {
     Shell::recover(meta, Mark { index: Index::new(1), offset: Offset::ZERO }, Vec::new())
 }
 
+fn holds(last: LogId) -> PeerAccepted {
+    PeerAccepted { life: 1, last, term: last.term }
+}
+
 fn message(kind: RaftKind, from: u32, term: u64, last: LogId, committed: LogId) -> RaftMessage {
     RaftMessage {
         kind,
@@ -180,7 +184,7 @@ fn s39_a_copy_votes_by_the_members_of_now() {
         let mut admission = hello(&copied, 1);
         admission.learn(&[now]);
         let mut copy = started(MetaState { membership: copied, ..meta() }, true, 1);
-        copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 3) });
+        copy.accepted(id(2), holds(batch(5, 3)));
         copy.heed(&admission);
         wait(&mut copy);
         copy.step(1, message(RaftKind::RequestVote, 2, 6 << 32, last, batch(1, 1))).unwrap();
@@ -199,7 +203,7 @@ fn s39_a_leader_in_doubt_does_not_undo_the_last_change_of_members_in_its_log() {
     let copied = follower().consensus.meta.clone();
     let mut copy = started(copied.clone(), true, 1);
     for other in [2, 3] {
-        copy.accepted(id(other), PeerAccepted { life: 1, last: batch(1, 1) });
+        copy.accepted(id(other), holds(batch(1, 1)));
     }
     wait(&mut copy);
     let voters = copied.membership.voters[..2].to_vec();
@@ -222,9 +226,9 @@ fn s39_a_copy_does_not_pass_over_a_learner_that_holds_more() {
         let settings = Settings { accept_loss, ..Settings::default() };
         let mut copy = started_with(settings, copied.clone(), true, 1);
         copy.heed(&hello(&copied.membership, 1));
-        copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 3) });
+        copy.accepted(id(2), holds(batch(5, 3)));
         if let Some(last) = learners_last {
-            copy.accepted(id(3), PeerAccepted { life: 1, last });
+            copy.accepted(id(3), holds(last));
         }
         for _ in 0..=timeouts * settings.election_ticks {
             copy.tick();
@@ -252,12 +256,13 @@ fn s39_a_copy_does_not_pass_over_a_learner_that_holds_more() {
 /// Found by an adversary: the paused leader went on with the copy, and the log forked.
 #[test]
 fn s39_a_copy_follows_no_leader_that_it_may_have_helped_to_replace() {
-    let follows = |accept_loss, third: Option<LogId>| {
+    let voter = follower().consensus.meta.clone();
+    let follows = |meta: &MetaState, accept_loss, third: Option<u64>| {
         let settings = Settings { accept_loss, ..Settings::default() };
-        let mut copy = started_with(settings, follower().consensus.meta.clone(), true, 1);
-        copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 2) });
-        if let Some(last) = third {
-            copy.accepted(id(3), PeerAccepted { life: 1, last });
+        let mut copy = started_with(settings, meta.clone(), true, 1);
+        copy.accepted(id(2), holds(batch(5, 2)));
+        if let Some(term) = third.map(Term::new) {
+            copy.accepted(id(3), PeerAccepted { term, ..holds(batch(5, 2)) });
         }
         for _ in 0..40 * settings.election_ticks {
             copy.tick();
@@ -267,10 +272,26 @@ fn s39_a_copy_follows_no_leader_that_it_may_have_helped_to_replace() {
         copy.effects();
         copy.status().leader == Some(id(2))
     };
-    assert!(follows(false, Some(batch(5, 2))));
-    assert!(!follows(false, Some(batch(6, 3))), "node 3 holds a later leader's batch");
-    assert!(!follows(false, None), "node 3 may hold one");
-    assert!(follows(true, None), "its loss is accepted");
+    assert!(follows(&voter, false, Some(5)));
+    assert!(!follows(&voter, false, Some(6)), "node 3 knows of a later election");
+    assert!(!follows(&voter, false, None), "node 3 may know of one");
+    assert!(follows(&voter, true, None), "its loss is accepted");
+    // It may have been made a voter since, by nodes 3 and 4.
+    let mut learner = voter.clone();
+    let Membership { voters, learners, .. } = &mut learner.membership;
+    learners.push(voters[0].clone());
+    voters[0].id = id(4);
+    assert!(!follows(&learner, false, None) && follows(&learner, false, Some(5)));
+}
+
+/// Found by an adversary: it stopped hearing its leader after it had applied an old change.
+#[test]
+fn s39_a_copy_remembers_what_members_hold_that_its_log_does_not_name_yet() {
+    let mut copy = started(meta(), true, 1);
+    copy.promises.told = Some(follower().consensus.meta.membership.clone());
+    copy.accepted(id(3), holds(batch(5, 2)));
+    copy.promises.retain(&[id(1), id(2)]);
+    assert!(copy.promises.held.contains_key(&id(3)));
 }
 
 #[test]
@@ -295,9 +316,9 @@ fn s39_a_copy_waits_for_absent_nodes_unless_their_loss_is_accepted() {
         let settings = Settings { accept_loss, ..Settings::default() };
         let mut copy = started_with(settings, copied.clone(), true, 1);
         copy.heed(&hello(&copied.membership, claimed));
-        copy.accepted(id(2), PeerAccepted { life: 1, last: batch(5, 3) });
+        copy.accepted(id(2), holds(batch(5, 3)));
         if let Some(last) = third {
-            copy.accepted(id(3), PeerAccepted { life: 1, last });
+            copy.accepted(id(3), holds(last));
         }
         for _ in 0..=timeouts * settings.election_ticks {
             copy.tick();

@@ -105,11 +105,13 @@ impl Promises {
         }
     }
 
-    /// Only members count.
+    /// Only members count: those of the log, and newer ones that were told.
     pub(super) fn retain(&mut self, members: &[RaftId]) {
+        let told = self.told.iter().flat_map(|told| told.voters.iter().chain(&told.learners));
+        let told: Vec<RaftId> = told.map(|member| member.id).collect();
         self.committed.retain(|id, _| members.contains(id));
         self.forks.retain(|id, _| members.contains(id));
-        self.held.retain(|id, _| members.contains(id));
+        self.held.retain(|id, _| members.contains(id) || told.contains(id));
     }
 
     /// What somebody else committed is not ours to hold.

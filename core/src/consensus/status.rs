@@ -195,7 +195,11 @@ impl<T> Consensus<T> {
             is_held_up: self.is_held_up,
             committed: self.committed,
             durable: self.write.durable().end,
-            accepted: PeerAccepted { life: self.nonce, last: self.write.durable().last },
+            accepted: PeerAccepted {
+                life: self.nonce,
+                last: self.write.durable().last,
+                term: Term::new(self.raw.raft.term),
+            },
             membership: self.meta.membership.index,
             place: self.place(),
             queued: self.queue.len(),

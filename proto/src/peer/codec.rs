@@ -69,10 +69,11 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Accepted(accepted) => {
-                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 3);
+                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 4);
                 to.uint(accepted.life);
                 to.uint(accepted.last.term.get());
                 to.uint(accepted.last.index.get());
+                to.uint(accepted.term.get());
                 to.finish();
             }
             Self::Standing(standing) => {
@@ -177,7 +178,8 @@ impl PeerMessage {
                     term: term(&mut from, "last term")?,
                     index: Index::new(from.uint("last index")?),
                 };
-                Self::Accepted(PeerAccepted { life, last })
+                let term = if from.left() > 0 { term(&mut from, "term")? } else { last.term };
+                Self::Accepted(PeerAccepted { life, last, term })
             }
             kind::STANDING => {
                 from.expect(10)?;

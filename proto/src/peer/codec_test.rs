@@ -103,7 +103,10 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         ),
         (PeerMessage::Confirm(confirm), "00000011 97 2c 00 01 01 ccab cf0000000700000001 09"),
         (PeerMessage::Confirmed(confirmed), "00000008 94 2d 00 c3 c402 7879"),
-        (PeerMessage::Accepted(PeerAccepted { life: 6, last }), "00000006 95 23 00 06 03 09"),
+        (
+            PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),
+            "00000007 96 23 00 06 03 09 04",
+        ),
         (
             PeerMessage::Standing(PeerStanding {
                 free: 100,

@@ -127,6 +127,8 @@ pub struct PeerAccepted {
     pub life: u64,
     /// The last batch that is durable there (S23).
     pub last: LogId,
+    /// The newest term that it knows (S39). Of older programs, that of `last`.
+    pub term: Term,
 }
 
 /// A node's state, told to every peer about once a second (S36, S37).

@@ -161,3 +161,19 @@ fn a_read_only_directory_is_named() {
     };
     assert!(error.to_string().starts_with("/d cannot be written"), "{error}");
 }
+
+/// Found by an adversary: the node ended, and blamed the disk.
+#[test]
+fn s02_a_cut_that_finds_no_descriptor_changes_nothing_and_can_be_tried_again() {
+    let (sim, _dir, mut log) = log(1000);
+    let mut chain = Chain::new();
+    let batches: Vec<NewBatch> = (0..6).map(|_| chain.next(1, &[600])).collect();
+    let end = log.writer.write(&batches).unwrap().end;
+    let (first, to, last) = (batches[1].log_id.index, batches[1].offset, batches[0].log_id);
+    sim.set_out_of_descriptors(true);
+    assert!(matches!(log.writer.truncate(first, to, last), Err(WriteError::Shortage { .. })));
+    assert_eq!((log.writer.end(), log.reader.end()), (end, end));
+    sim.set_out_of_descriptors(false);
+    log.writer.truncate(first, to, last).unwrap();
+    assert_eq!(log.writer.write(&batches[1..]).unwrap().end, end);
+}

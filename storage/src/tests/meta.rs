@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use loglog_proto::{Incarnation, Index, NodeId, Offset, RaftId, Term};
 
-use super::kit::{D, G, log, reopen, segment};
+use super::kit::{D, G, genesis, log, reopen, segment};
 use crate::vfs::{OpenMode, SimVfs};
 use crate::{DataDir, Mark, OpenError, OpenOptions, Vfs};
 
@@ -164,5 +164,22 @@ fn s06_numbers_go_on_behind_the_last_of_all() {
             );
             assert_eq!((found.report.meta_slots_invalid, found.report.mark_pages_invalid), (0, 0));
         }
+    }
+}
+
+/// Found by an adversary: such a copy formed again, and voted with an empty log.
+#[test]
+fn s39_a_copy_from_before_the_cluster_formed_is_known_as_a_copy() {
+    let (sim, state) = (SimVfs::new(), genesis(1000));
+    let lock = |sim: &SimVfs| DataDir::lock(Arc::new(sim.clone()), Path::new(D)).unwrap();
+    let draw = |dir: &DataDir, number| dir.incarnation(|| Incarnation::new(number).unwrap());
+    let first = draw(&lock(&sim), 7).unwrap();
+    let image = sim.fork();
+    for is_copy in [false, true] {
+        let dir = lock(&sim);
+        assert_eq!(draw(&dir, 8).unwrap(), first);
+        dir.form(&state).unwrap();
+        assert_eq!(dir.open(OpenOptions::default()).unwrap().meta.is_in_doubt(), is_copy);
+        sim.put_back(Path::new(D), &image);
     }
 }

@@ -25,7 +25,7 @@ impl LogWriter {
     /// batch before it.
     ///
     /// # Errors
-    /// All are final.
+    /// After [`WriteError::Shortage`] nothing has changed. All others are final.
     ///
     /// # Panics
     /// If this would cut below the mark, or if `to` and `last` do not fit the log.
@@ -49,10 +49,24 @@ impl LogWriter {
             Some(last.term),
             "the batch that stays is the log's own"
         );
-        self.cut(to, last).map_err(|failure| self.poisoned_by(failure))
+        let reopened = self.reopen(to).map_err(|failure| match failure.is_shortage() {
+            true => WriteError::Shortage { failure, durable: self.durable() },
+            false => self.poisoned_by(failure),
+        })?;
+        self.cut(to, last, reopened).map_err(|failure| self.poisoned_by(failure))
     }
 
-    fn cut(&mut self, to: Offset, last: LogId) -> Result<(), IoFailure> {
+    /// Opens the segment that will end the log after a cut at `to`, if that is a sealed one.
+    fn reopen(&self, to: Offset) -> Result<Option<Active>, IoFailure> {
+        let table = self.shared.table();
+        let kept = table.segments.partition_point(|segment| segment.header.base_offset < to);
+        let is_sealed = kept < table.segments.len();
+        let last = table.segments.range(..kept).next_back().filter(|_| is_sealed).cloned();
+        drop(table);
+        last.map(|it| Active::open(&*self.shared.vfs, it.path, it.header, to)).transpose()
+    }
+
+    fn cut(&mut self, to: Offset, last: LogId, reopened: Option<Active>) -> Result<(), IoFailure> {
         let old_end = self.end;
         let gone = self.forget_from(to, last);
         self.end = to;
@@ -65,11 +79,9 @@ impl LogWriter {
             vfs.sync_dir(dir).meant("sync", dir)?;
             self.shared.forget(segment.id);
         }
-        let now_last = self.shared.table().segments.back().cloned();
         self.shared.tail().clear();
         if !gone.is_empty() {
-            self.active =
-                now_last.map(|it| Active::open(&**vfs, it.path, it.header, to)).transpose()?;
+            self.active = reopened;
         }
         let dead_end = gone.front().map_or(old_end, |segment| segment.header.base_offset);
         if let Some(active) = &mut self.active

@@ -118,6 +118,11 @@ impl SimVfs {
         self.state().space = bytes;
     }
 
+    /// While this is set, no file can be opened.
+    pub fn set_out_of_descriptors(&self, is_out: bool) {
+        self.state().is_out_of_descriptors = is_out;
+    }
+
     /// Flips the bits of `mask` in the byte at `pos`, on the disk and in the page cache.
     ///
     /// # Errors
@@ -195,6 +200,9 @@ impl Vfs for SimVfs {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn VfsFile>> {
         let mut state = self.state();
         let life = state.life;
+        if state.is_out_of_descriptors {
+            return Err(rustix::io::Errno::NFILE.into());
+        }
         let inode = if mode == OpenMode::CreateNew {
             state.begin(OpKind::Create, life)?;
             state.create(path)?

@@ -75,6 +75,7 @@ pub(super) struct State {
     pub(super) faults: Vec<(OpKind, u64, Fault)>,
     /// Bytes of the disk; without bound if none.
     pub(super) space: Option<u64>,
+    pub(super) is_out_of_descriptors: bool,
     /// What was done, in words, while somebody listens.
     pub(super) transcript: Option<Vec<String>>,
 }
