@@ -76,13 +76,12 @@ impl From<ScanError> for RecoveryError {
 }
 
 impl RecoveryError {
-    /// Waits a while, if all that lacked was a file descriptor. Returns whether to try again.
+    /// Waits a while, if all that lacked was what opening a file needs. Returns whether to try again.
     pub(crate) async fn wait_for_descriptors(&self, log: &Logger) -> bool {
-        let is_short =
-            matches!(self, Self::Open(OpenError::Io(why)) if why.is_out_of_descriptors());
+        let is_short = matches!(self, Self::Open(OpenError::Io(why)) if why.is_refused_open());
         if is_short {
-            warn!(log, "recovery waits for a file descriptor: raise the limit of this process or \
-                of the system"; "error" => %self);
+            warn!(log, "recovery waits until it can open files: raise the limit of this process \
+                or of the system"; "error" => %self);
             actix_rt::time::sleep(DESCRIPTOR_WAIT).await;
         }
         is_short

@@ -204,19 +204,15 @@ impl Admission {
         if self.hears(hello.from, hello.secret) {
             return Ok(Verdict::Heard);
         }
-        let mut addresses = self.addresses(hello.from);
-        if !self.is_formed() && (members.index == Index::ZERO || !addresses.is_empty()) {
-            // It waits to be taken in: who knows its Raft id was told it by an operator. The
-            // members that somebody told meanwhile may have moved since.
-            addresses.retain(|address| *address != hello.address);
-            addresses.push(hello.address.clone());
-            return Ok(Verdict::Confirm(addresses));
+        if !self.is_taken() {
+            // It waits to be taken in: who knows its Raft id was told it by an operator.
+            return Ok(Verdict::Confirm(vec![hello.address.clone()]));
         }
         let is_newer = hello.membership > members.index;
         if is_newer && !has_asked {
             return Ok(Verdict::AskMembers);
         }
-        match addresses {
+        match self.addresses(hello.from) {
             addresses if !addresses.is_empty() => Ok(Verdict::Confirm(addresses)),
             _ if is_newer => {
                 let message = format!(

@@ -134,25 +134,6 @@ fn s22_a_member_may_also_be_where_the_configuration_names_it() {
     );
 }
 
-/// Found by an adversary: a new node stayed deaf once the leader had another address.
-#[test]
-fn s22_a_node_that_waits_hears_members_also_where_they_say_that_they_are() {
-    let mut waiting = admission(0, &[]);
-    assert_eq!(
-        waiting.judge(&hello(2, 3, 9), false),
-        Ok(Verdict::Confirm(vec!["claimed:2".to_owned()]))
-    );
-    waiting.confirm(&hello(2, 3, 9), yes(Some(members(3, &[1, 2])))).unwrap();
-    let both = vec!["peer:2".to_owned(), "claimed:2".to_owned()];
-    assert_eq!(
-        waiting.judge(&hello(2, 3, 10), false),
-        Ok(Verdict::Confirm(both)),
-        "it was restarted"
-    );
-    waiting.follow(members(3, &[1, 2]));
-    assert_eq!(waiting.judge(&hello(2, 3, 10), false), at(2), "the log has named it");
-}
-
 #[test]
 fn s22_a_node_that_is_alone_hears_nobody() {
     let mut alone = admission(1, &[1]);
@@ -217,6 +198,17 @@ fn s22_who_waits_to_be_taken_in_believes_who_names_it_a_member() {
         Code::NotMember,
         "from now on as anybody"
     );
+}
+
+/// Found by an adversary: a stranger wrote into the log of a learner that was still copying it.
+#[test]
+fn s22_who_was_taken_in_asks_at_no_address_that_a_hello_names() {
+    let mut restarted = admission(0, &[]);
+    restarted.note_term();
+    let stranger = hello(3, 5, 9);
+    assert_eq!(code(restarted.judge(&stranger, true)), Code::Forbidden);
+    restarted.learn(&[members(5, &[1, 2, 3])]);
+    assert_eq!(restarted.judge(&stranger, false), Ok(Verdict::Confirm(vec!["peer:3".to_owned()])));
 }
 
 #[test]

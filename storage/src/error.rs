@@ -31,10 +31,13 @@ impl IoFailure {
         is_disk_full(&self.source)
     }
 
-    /// Whether no file descriptor was left. Then the call has not touched the disk.
+    /// Whether a file could not be opened for lack of a descriptor or of memory. Then the call has
+    /// not touched the disk.
     #[must_use]
-    pub fn is_out_of_descriptors(&self) -> bool {
-        is_out_of_descriptors(&self.source)
+    pub fn is_refused_open(&self) -> bool {
+        matches!(self.what, "open" | "create" | "list")
+            && self.source.kind() == io::ErrorKind::OutOfMemory
+            || is_out_of_descriptors(&self.source)
     }
 
     /// Whether space or a resource of the system is short, which may pass: the disk has not failed.

@@ -18,6 +18,7 @@ pub mod error;
 mod frame;
 pub mod inspect;
 pub mod install;
+mod introduction;
 pub mod keeper;
 mod limits;
 pub mod meta;

@@ -15,11 +15,14 @@ pub(crate) const META_TEMPORARY: &str = "meta.tmp";
 /// A new node's incarnation, until `meta` holds it.
 pub(crate) const FORMING: &str = "forming";
 pub(crate) const FORMING_TEMPORARY: &str = "forming.tmp";
+/// The members that have taken a new node in.
+pub(crate) const INTRODUCTION: &str = "introduction";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Name {
     Lock,
     Meta,
+    Introduction,
     /// With its base offset.
     Segment(Offset),
     /// An unfinished file, useless after a crash.
@@ -36,6 +39,7 @@ impl Name {
         let Some(name) = name.to_str() else { return Self::Foreign };
         match name {
             LOCK => return Self::Lock,
+            INTRODUCTION => return Self::Introduction,
             META => return Self::Meta,
             META_TEMPORARY | REPAIR_TEMPORARY | FORMING | FORMING_TEMPORARY => {
                 return Self::Temporary;

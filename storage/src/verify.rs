@@ -123,7 +123,7 @@ pub fn verify_with(
             Name::Temporary | Name::Install(_) => {
                 report.find(&path, None, false, "temporary: the next start removes it".to_owned());
             }
-            Name::Lock | Name::Meta => {}
+            Name::Lock | Name::Meta | Name::Introduction => {}
         }
     }
     files.sort_by_key(|file| file.base);

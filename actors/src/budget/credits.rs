@@ -6,7 +6,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 
 /// A connection's own bytes: for requests that are being received, for those that are not answered,
 /// and for answers that are not sent. Enough for a hello, for reads and for small appends.
@@ -19,10 +19,15 @@ pub const APPEND_COST: usize = 1 << 10;
 /// The same for other requests that consensus answers, which take longer.
 pub const QUESTION_COST: usize = 3 << 10;
 
+/// Owners wait for shared credit in so many queues, by their hash. Only the first of each queue
+/// waits at the budget, so an owner gains nothing by many connections.
+const QUEUES: usize = 256;
+
 /// The node's budget, shared by its connections.
 #[derive(Clone, Debug)]
 pub struct NodeCredits {
     all: Budget,
+    queues: Arc<[Mutex<()>]>,
     connection_bytes_max: u32,
 }
 
@@ -39,6 +44,7 @@ pub struct Credits {
     own: Budget,
     /// What all connections share.
     shared: Budget,
+    queues: Arc<[Mutex<()>]>,
     /// The part of it that the connections of the client's name may have, once that is known.
     of_name: Arc<OnceLock<Budget>>,
     /// The most that this connection may have of both.
@@ -77,7 +83,8 @@ impl NodeCredits {
     /// A node's budget of `bytes`; one connection may have `connection_bytes_max` at a time.
     #[must_use]
     pub fn new(bytes: usize, connection_bytes_max: u32) -> Self {
-        Self { all: Budget::new(bytes), connection_bytes_max }
+        let queues = (0..QUEUES).map(|_| Mutex::new(())).collect();
+        Self { all: Budget::new(bytes), queues, connection_bytes_max }
     }
 
     /// The budget of a new connection.
@@ -87,6 +94,7 @@ impl NodeCredits {
         Credits {
             own: Budget::new(OWN_BYTES),
             shared: self.all.clone(),
+            queues: Arc::clone(&self.queues),
             of_name: Arc::default(),
             connection,
         }
@@ -125,14 +133,15 @@ impl Credits {
         Some(Credit { _connection: connection, _own_or_shared: shared, _of_name: of_name })
     }
 
-    /// Takes `bytes`, waiting for them if need be.
-    pub async fn take(&self, bytes: usize) -> Credit {
+    /// Takes `bytes`, waiting for them if need be. `owner` is a hash of the client's name or address.
+    pub async fn take(&self, bytes: usize, owner: u64) -> Credit {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;
         let of_name = match self.of_name.get() {
             Some(budget) => Some(budget.take(bytes.min(budget.max)).await),
             None => None,
         };
+        let _first = self.queues[usize::from(owner.to_le_bytes()[0]) % QUEUES].lock().await;
         Credit {
             _connection: connection,
             _of_name: of_name,
@@ -150,20 +159,39 @@ mod tests {
     fn a_greedy_connection_waits_and_others_go_on() {
         let node = NodeCredits::new(20_000, 10_000);
         let (greedy, modest) = (node.connection(), node.connection());
-        let held = greedy.take(100_000).now_or_never().expect("all that it may have");
-        assert!(greedy.try_take(1).is_none() && greedy.take(1).now_or_never().is_none());
-        assert!(modest.take(10_000).now_or_never().is_some(), "the rest is left for others");
+        let held = greedy.take(100_000, 0).now_or_never().expect("all that it may have");
+        assert!(greedy.try_take(1).is_none() && greedy.take(1, 0).now_or_never().is_none());
+        assert!(modest.take(10_000, 0).now_or_never().is_some(), "the rest is left for others");
         drop(held);
-        assert!(greedy.take(10_000).now_or_never().is_some());
+        assert!(greedy.take(10_000, 0).now_or_never().is_some());
     }
 
     #[test]
     fn a_little_is_there_for_each_connection_when_all_is_taken() {
         let node = NodeCredits::new(10_000, 10_000);
-        let _all = node.connection().take(10_000).now_or_never().expect("the budget is free");
+        let _all = node.connection().take(10_000, 0).now_or_never().expect("the budget is free");
         let modest = node.connection();
         let _own = modest.try_take(OWN_BYTES).expect("its own");
         assert!(modest.try_take(1).is_none());
         assert_eq!(modest.held(), OWN_BYTES);
+    }
+
+    /// Found by an adversary: 9,000 connections of one address made every other one wait 1.5 s.
+    #[test]
+    fn an_owner_waits_behind_one_connection_of_another() {
+        let node = NodeCredits::new(10_000, 100_000);
+        let all = node.connection().try_take(10_000);
+        let take = |owner| {
+            let credits = node.connection();
+            Box::pin(async move { credits.take(10_000, owner).await })
+        };
+        let mut waiting = [1, 1, 1, 2].map(take);
+        assert!(waiting.iter_mut().all(|it| it.now_or_never().is_none()));
+        drop(all);
+        let [first, second, _, other] = &mut waiting;
+        let credit = first.now_or_never().expect("it came first");
+        assert!(second.now_or_never().is_none());
+        drop(credit);
+        assert!(other.now_or_never().is_some());
     }
 }

@@ -118,7 +118,7 @@ mod tests {
             let credits = budgets.connection();
             let mut answers = budgets.answers.share(0);
             answers.limit_by(&budgets.join(name, &credits).answers);
-            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB).now_or_never());
+            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB, 0).now_or_never());
             let is_taken = answers.resize(MIB);
             assert_eq!(credit.is_some(), is_taken);
             held.push((credit, answers));

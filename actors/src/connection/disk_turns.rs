@@ -42,6 +42,11 @@ impl Default for DiskTurns {
 }
 
 impl DiskTurns {
+    /// Whether so few jobs are in flight that no owner can be waiting for a turn.
+    pub(super) fn are_free(&self) -> bool {
+        JOBS_MAX - self.all.available_permits() < OWNER_JOBS_MAX
+    }
+
     /// Runs `work` on a thread that may block, when it is the owner's turn.
     pub(super) fn run<T: Send + 'static, W: FnOnce() -> T + Send + 'static>(
         self: &Arc<Self>,

@@ -318,7 +318,8 @@ impl Connection {
     fn send_file(&mut self, send: FileSend, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
         let reader = self.services.state.view.reader();
-        let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?);
+        let turns = Arc::clone(&self.services.disk_turns);
+        let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?, || turns.are_free());
         let sending = self.services.disk_turns.run(self.owner(), work);
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;

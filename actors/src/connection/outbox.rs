@@ -360,11 +360,12 @@ impl SocketOutbox {
 
 impl FileSend {
     /// Sends bytes of the file until all are sent or the client takes no more; says how many.
+    /// It waits for the client only while `may_wait`.
     ///
     /// # Errors
     /// Of the socket or the disk, or the bytes were trimmed: what was to follow the answer's head
     /// is lost, and the connection with it.
-    pub(crate) fn run(&self, reader: &LogReader) -> io::Result<usize> {
+    pub(crate) fn run(&self, reader: &LogReader, may_wait: impl Fn() -> bool) -> io::Result<usize> {
         let LogPart { offset, len } = self.part;
         let found =
             reader.locate(offset, len, offset + Length::of(len)).map_err(io::Error::other)?;
@@ -376,7 +377,7 @@ impl FileSend {
                 Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
                 Ok(more) => sent += more,
                 Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
-                Err(_) if self.socket.is_writable_within(PATIENCE)? => {}
+                Err(_) if may_wait() && self.socket.is_writable_within(PATIENCE)? => {}
                 Err(_) => break,
             }
         }

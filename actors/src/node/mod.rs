@@ -278,7 +278,7 @@ impl Node {
                     needed"; "error" => %error);
             }
             // Recovery completes the installation.
-            Ok(Err(InstallError::Meta(MetaError::Failed(why)))) if why.is_out_of_descriptors() => {}
+            Ok(Err(InstallError::Meta(MetaError::Failed(why)))) if why.is_refused_open() => {}
             Ok(Err(error)) => {
                 return Err(NodeError::Disk(format!("cannot put a snapshot in place: {error}")));
             }

@@ -266,6 +266,10 @@ impl Node {
         });
         peers.know(&known.membership);
         peers.identity().note_term(known.term);
+        if known.membership.voters.is_empty() {
+            let recalled = peers.identity().recall_introduction(&dir).await;
+            recalled.map_err(|failure| RecoveryError::Open(failure.into()))?;
+        }
         // Set once, here.
         let _ = state.identity.set(Arc::clone(peers.identity()));
         let is_alone = !known.membership.voters.is_empty() && known.membership.is_alone();

@@ -4,17 +4,20 @@
 //! Never:  decides who is believed: `core::admission` does.
 
 use std::io;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use loglog_core::admission::{Confirmation, Verdict};
-use loglog_core::control::decode_membership;
-use loglog_proto::error::Refusal;
+use loglog_core::control::{decode_membership, encode_membership};
+use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, RaftId};
+use loglog_storage::{DataDir, IoFailure};
 
 use super::{PeerIdentity, socket};
+use crate::runtime::workers;
 
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
@@ -29,6 +32,34 @@ impl PeerIdentity {
     /// # Errors
     /// The refusal to answer with.
     pub(super) async fn admit(&self, hello: &PeerHello) -> Result<bool, Refusal> {
+        let is_new = self.check_speaker(hello).await?;
+        self.keep_introduction().await?;
+        Ok(is_new)
+    }
+
+    /// At the start of a node whose log names no members: reads who has taken it in, if anybody.
+    pub(crate) async fn recall_introduction(&self, dir: &Arc<DataDir>) -> Result<(), IoFailure> {
+        match dir.introduction()?.and_then(|bytes| decode_membership(&bytes)) {
+            Some(members) => self.admission_mut().learn(&[members]),
+            None => *self.introduction.lock().await = Arc::downgrade(dir),
+        }
+        Ok(())
+    }
+
+    /// Saves the members before the first of them is heard.
+    async fn keep_introduction(&self) -> Result<(), Refusal> {
+        let mut pending = self.introduction.lock().await;
+        let Some(dir) = pending.upgrade() else { return Ok(()) };
+        let members = encode_membership(self.admission().members());
+        let kept = workers::run(move || dir.keep_introduction(&members)).await;
+        kept.map_err(|error| error.to_string())
+            .and_then(|kept| kept.map_err(|error| error.to_string()))
+            .map_err(|why| Refusal::new(Code::Unavailable, why))?;
+        *pending = Weak::new();
+        Ok(())
+    }
+
+    async fn check_speaker(&self, hello: &PeerHello) -> Result<bool, Refusal> {
         let mut has_asked = false;
         loop {
             let verdict = self.admission_mut().judge(hello, has_asked)?;

@@ -31,7 +31,9 @@ pub mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{
+    Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, Weak,
+};
 use std::time::{Duration, Instant};
 
 use loglog_core::admission::{Admission, Predecessor};
@@ -40,7 +42,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
-use loglog_storage::{Member, Membership};
+use loglog_storage::{DataDir, Member, Membership};
 
 use crate::access::{Access, SharedAccess};
 
@@ -70,6 +72,8 @@ pub struct PeerIdentity {
     admission: RwLock<Admission>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
+    /// Where this node is still to keep who has taken it in; held meanwhile.
+    introduction: tokio::sync::Mutex<Weak<DataDir>>,
     /// Held while an operator's node is looked for.
     pub(crate) looking: tokio::sync::Mutex<()>,
     /// Peers that our links have reached.
@@ -102,6 +106,7 @@ impl PeerIdentity {
             secret: rand::random::<u64>().max(1),
             admission: RwLock::new(Admission::new(cluster, id)),
             asked: tokio::sync::Mutex::default(),
+            introduction: tokio::sync::Mutex::default(),
             looking: tokio::sync::Mutex::default(),
             linked: Mutex::default(),
             admin_addresses: Mutex::default(),
