@@ -25,6 +25,9 @@ const ALL_UP_TO: usize = 64;
 /// With more, that of one in so many: a look at the clock costs about as much as an append.
 const ONE_IN: u64 = 16;
 
+/// How long the connections of a run may take to be made and answered once.
+const START_MAX: Duration = Duration::from_secs(60);
+
 /// One run.
 #[derive(Debug)]
 pub(crate) struct Gauge {
@@ -89,8 +92,8 @@ impl Gauge {
         self.latencies.lock().unwrap_or_else(PoisonError::into_inner).value_at_quantile(quantile)
     }
 
-    /// Measures on a thread of its own, so that no runtime's load delays it: after `warmup`, for
-    /// `duration`, then ends the run.
+    /// Measures on a thread of its own, so that no runtime's load delays it: once all lanes run and
+    /// `warmup` has passed, for `duration`. Then it ends the run.
     pub(crate) fn window(
         self: &Arc<Self>,
         pids: Vec<u32>,
@@ -113,6 +116,7 @@ impl Gauge {
         warmup: Duration,
         duration: Duration,
     ) -> Result<Window, String> {
+        self.wait_for_all_lanes()?;
         self.sleep(warmup)?;
         let before = self.snapshot(pids)?;
         self.phase.store(MEASURING, Relaxed);
@@ -126,6 +130,22 @@ impl Gauge {
             server_cpu: after.server_cpu.saturating_sub(before.server_cpu),
             server_peak: peaks?.iter().sum(),
         })
+    }
+
+    /// Making a thousand connections takes longer than a warm-up.
+    fn wait_for_all_lanes(&self) -> Result<(), String> {
+        let began = Instant::now();
+        let all_run = || {
+            let counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+            !counts.is_empty() && counts.iter().all(|count| count.load(Relaxed) > 0)
+        };
+        while !all_run() {
+            if began.elapsed() > START_MAX {
+                return Err(format!("not every connection had an answer after {START_MAX:?}"));
+            }
+            self.sleep(Duration::from_millis(10))?;
+        }
+        Ok(())
     }
 
     fn sleep(&self, time: Duration) -> Result<(), String> {
