@@ -76,7 +76,7 @@ impl From<ScanError> for RecoveryError {
 }
 
 impl RecoveryError {
-    /// Waits a while, if all that lacked was what opening a file needs. Returns whether to try again.
+    /// Sleeps if descriptors or memory were short. Returns whether to retry.
     pub(crate) async fn wait_for_descriptors(&self, log: &Logger) -> bool {
         let is_short = matches!(self, Self::Open(OpenError::Io(why)) if why.is_refused_open());
         if is_short {

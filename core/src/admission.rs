@@ -12,7 +12,7 @@
 //! names.
 //!
 //! Owns:   who the members are, as far as this node knows, and which process speaks for each.
-//! Keeps:  nothing of it is written to disk: members reach `meta` through the log alone.
+//! Keeps:  members reach `meta` through the log alone. Only a new node saves them elsewhere.
 //! Never:  opens a connection.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -57,7 +57,8 @@ mod tests {
     proptest! {
         #[test]
         fn the_crc_is_castagnolis_at_any_length_and_alignment(
-            bytes in prop::collection::vec(any::<u8>(), 0..9000), at in any::<prop::sample::Index>(),
+            bytes in prop::collection::vec(any::<u8>(), 0..9000),
+            at in any::<prop::sample::Index>(),
         ) {
             let (first, rest) = bytes.split_at(at.index(bytes.len() + 1));
             prop_assert_eq!(crc32c(rest), plainly(rest));

@@ -133,7 +133,7 @@ impl Credits {
         Some(Credit { _connection: connection, _own_or_shared: shared, _of_name: of_name })
     }
 
-    /// Takes `bytes`, waiting for them if need be. `owner` is a hash of the client's name or address.
+    /// Takes `bytes`, waiting for them if need be. `owner` hashes the client's name or address.
     pub async fn take(&self, bytes: usize, owner: u64) -> Credit {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;

@@ -1,8 +1,8 @@
-//! The frames that wait for a room, in the order in which they are served.
+//! Orders the frames that wait for receive memory.
 //!
 //! First comes the frame that would be whole first if it did not have to wait. So no frame waits
-//! long for slower ones, or for ever for faster ones. The frames of one sender count as if they had
-//! come when its last one was served, so a sender gains nothing by many connections.
+//! long for slower ones, or for ever for faster ones. The frames of one origin count as if they had
+//! come when its last one was served, so a client gains nothing by many connections.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub(super) struct Turn {
 
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    /// None is empty.
+    /// An origin is removed with its last frame.
     origins: BTreeMap<Origin, Needs>,
     /// Each origin, by the turn of its first frame.
     order: BTreeMap<Turn, Origin>,
@@ -106,7 +106,7 @@ impl Queue {
         self.order.values().filter_map(first)
     }
 
-    /// Those, and then all others.
+    /// The first frame of each origin, then all other frames.
     pub(super) fn all(&self) -> impl Iterator<Item = &Need> {
         let others = self.origins.values().flat_map(|needs| needs.frames.values().skip(1));
         self.firsts().map(|(_, need)| need).chain(others)

@@ -24,7 +24,7 @@ const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
 
 /// A frame beyond its owner's half has so long to arrive. On a fast line the largest one does.
-const BEYOND_HALF: Duration = Duration::from_millis(100);
+const EVICTION_GRACE: Duration = Duration::from_millis(100);
 
 /// A frame that waits for a larger buffer may lose the one that it has after this time: otherwise
 /// such frames would fill the small ones.
@@ -215,15 +215,17 @@ impl State {
         let Some((_, need)) = self.waiting.firsts().find(|(it, _)| it.owner != owner) else {
             return;
         };
-        for pulse in self.arriving.values().rev().filter(|pulse| pulse.owner == owner) {
+        let is_held = |it: &&Arc<Pulse>| it.owner == owner && !matches!(it.left(now), Left::Told);
+        for pulse in self.arriving.values().rev().filter(is_held) {
             if coming >= need.bytes || held <= self.total / 2 {
                 return;
             }
-            if now >= pulse.began + BEYOND_HALF && matches!(pulse.left(now), Left::Time(_)) {
+            if now >= pulse.began + EVICTION_GRACE && matches!(pulse.left(now), Left::Time(_)) {
                 pulse.tell();
                 coming += pulse.bytes;
-                held -= pulse.bytes;
             }
+            // Also if it stays for now: an older frame in its place might never arrive whole.
+            held -= pulse.bytes;
         }
     }
 

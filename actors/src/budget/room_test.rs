@@ -114,11 +114,24 @@ async fn an_owner_keeps_only_half_once_another_one_waits() {
     let room = Room::new(30);
     let all = [1, 1, 1].map(|left| arrival(&room, left, Instant::now()));
     let pay = |origin| Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, origin));
-    assert!(timeout(2 * BEYOND_HALF, pay(KNOWN)).await.is_err());
+    assert!(timeout(2 * EVICTION_GRACE, pay(KNOWN)).await.is_err());
     assert!(told(&all).is_empty(), "its own frames wait");
     let mut other = pay(Origin { owner: 2, ..KNOWN });
     assert!(poll!(&mut other).is_pending());
     assert_eq!(told(&all), [2]);
     drop(all);
     assert!(poll!(&mut other).is_ready());
+}
+
+/// Found by reading: two owners would have evicted each other's oldest frames for ever.
+#[tokio::test(start_paused = true)]
+async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
+    let room = Room::new(30);
+    let _other = room.try_pay(10);
+    let oldest = arrival(&room, 1, Instant::now());
+    tokio::time::advance(2 * EVICTION_GRACE).await;
+    let all = [oldest, arrival(&room, 1, Instant::now())];
+    let waits = room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner: 2, ..KNOWN });
+    assert!(timeout(2 * EVICTION_GRACE, waits).await.is_err());
+    assert_eq!(told(&all), [1]);
 }

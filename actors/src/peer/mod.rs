@@ -72,7 +72,7 @@ pub struct PeerIdentity {
     admission: RwLock<Admission>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
-    /// Where this node is still to keep who has taken it in; held meanwhile.
+    /// The directory for `introduction`, until that file is saved. Locked during the write.
     introduction: tokio::sync::Mutex<Weak<DataDir>>,
     /// Held while an operator's node is looked for.
     pub(crate) looking: tokio::sync::Mutex<()>,

@@ -230,9 +230,8 @@ impl<T> Consensus<T> {
             || self.has_waited(DOUBT_TIMEOUTS) && !self.may_be_led_after(term)
     }
 
-    /// Whether a leader may have been elected after that of `term`, which this node has served and
-    /// forgotten, even if its copy is a learner's. Time does not tell: a leader whose machine was
-    /// paused has not stepped down.
+    /// Whether a majority may have elected a leader after `term`. This node may have served that
+    /// leader and forgotten it, and a paused leader does not step down.
     fn may_be_led_after(&self, term: Term) -> bool {
         let (own, promises) = (own_id(&self.meta), &self.promises);
         let voters = &self.known_members().voters;
