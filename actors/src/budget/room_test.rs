@@ -130,6 +130,7 @@ async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
     let _other = room.try_pay(10);
     let oldest = arrival(&room, 1, Instant::now());
     tokio::time::advance(2 * EVICTION_GRACE).await;
+    wait(&oldest.1, For::Client(100), Instant::now());
     let all = [oldest, arrival(&room, 1, Instant::now())];
     let waits = room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner: 2, ..KNOWN });
     assert!(timeout(2 * EVICTION_GRACE, waits).await.is_err());

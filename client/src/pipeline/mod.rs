@@ -57,7 +57,7 @@ pub struct Ticket {
     outcome: oneshot::Receiver<Result<Appended, AppendError>>,
     /// Whether taking this outcome counts as one of the 128 steps after which tokio lets a task
     /// yield. Only every other outcome does. So a task that waits for outcomes and appends again
-    /// sends up to 256 appends together, which halves the system calls (docs/performance.md).
+    /// sends up to 256 appends together, which halves the system calls.
     is_step: bool,
 }
 
