@@ -4,9 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use loglog_proto::{Incarnation, Index, NodeId, Offset, RaftId, Term};
+use rand::SeedableRng;
+use rand::rngs::StdRng;
 
 use super::kit::{D, G, genesis, log, reopen, segment};
-use crate::vfs::{OpenMode, SimVfs};
+use crate::vfs::{OpenMode, SimVfs, Survival};
 use crate::{DataDir, Mark, OpenError, OpenOptions, Vfs};
 
 #[test]
@@ -182,4 +184,17 @@ fn s39_a_copy_from_before_the_cluster_formed_is_known_as_a_copy() {
         assert_eq!(dir.open(OpenOptions::default()).unwrap().meta.is_in_doubt(), is_copy);
         sim.put_back(Path::new(D), &image);
     }
+}
+
+#[test]
+fn s22_an_introduction_outlasts_a_power_cut_and_a_recovery_and_is_not_believed_if_damaged() {
+    let (sim, _) = log(300, &[1], 1);
+    let lock = || DataDir::lock(Arc::new(sim.clone()), Path::new(D)).unwrap();
+    assert_eq!(lock().introduction().unwrap(), None);
+    lock().keep_introduction(b"members").unwrap();
+    sim.power_cut(Survival::None, &mut StdRng::seed_from_u64(1));
+    drop(reopen(&sim, false).unwrap());
+    assert_eq!(lock().introduction().unwrap(), Some(b"members".to_vec()));
+    sim.corrupt(&Path::new(D).join("introduction"), 2, 1).unwrap();
+    assert_eq!(lock().introduction().unwrap(), None);
 }
