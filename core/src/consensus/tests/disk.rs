@@ -75,6 +75,8 @@ fn a_disk_that_is_slower_than_the_leaders_leaves_the_rest_at_the_gate() {
         shell.turn();
         shell.consensus.overdue();
         for want in shell.consensus.overdue().unwrap_or_default() {
+            let other: Vec<u8> = payload.iter().map(|byte| !byte).collect();
+            assert!(shell.consensus.payloads(&want, vec![other.into()]).is_err(), "S31");
             shell.consensus.payloads(&want, vec![payload.clone()]).unwrap();
         }
         shell.turn();
