@@ -5,14 +5,15 @@
 //! Never:  decides; consensus publishes, the others look.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use loglog_core::names::NamedWriters;
 use loglog_core::{Committed, ConsensusStatus, PeerProgress};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
 use loglog_proto::response::Hold;
-use loglog_proto::{Index, Offset, RaftId};
+use loglog_proto::{Index, Offset, RaftId, WriterId};
 use loglog_storage::LogReader;
 use tokio::sync::Notify;
 
@@ -57,6 +58,7 @@ pub struct LogView {
     peers: Mutex<Vec<PeerStatus>>,
     waits_for: Mutex<Option<String>>,
     hold: Mutex<Option<Hold>>,
+    named_writers: Mutex<NamedWriters>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
     awaited: AtomicU64,
     grown: Notify,
@@ -183,6 +185,14 @@ impl LogView {
 
     pub(crate) fn publish_hold(&self, hold: Option<Hold>) {
         *lock(&self.hold) = hold;
+    }
+
+    pub(crate) fn name_of(&self, writer: WriterId) -> Option<Arc<str>> {
+        lock(&self.named_writers).get(&writer).cloned()
+    }
+
+    pub(crate) fn publish_named_writers(&self, writers: &NamedWriters) {
+        *lock(&self.named_writers) = Arc::clone(writers);
     }
 
     /// Shows how consensus stands. It does so again after `interval` at the latest.

@@ -7,6 +7,7 @@
 //! Source: docs/format.md, "Control entries".
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
@@ -41,11 +42,14 @@ pub struct Statement {
     pub names: Vec<(String, Option<Named>)>,
 }
 
+/// The name of each named writer. A change makes a new map, so other threads may keep this one.
+pub type NamedWriters = Arc<BTreeMap<WriterId, Arc<str>>>;
+
 /// The names, as far as the log is committed.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     names: BTreeMap<String, Named>,
-    writers: BTreeMap<WriterId, String>,
+    pub(crate) writers: NamedWriters,
     /// Where all names stood last. The leader's own may not be committed yet.
     stated_at: Offset,
 }
@@ -61,7 +65,7 @@ impl Names {
         let mut before = BTreeMap::new();
         if statement.is_full {
             self.stated_at = self.stated_at.max(offset);
-            self.writers.clear();
+            self.writers = NamedWriters::default();
             before = std::mem::take(&mut self.names);
         }
         for (name, named) in statement.names {
@@ -74,7 +78,7 @@ impl Names {
                 {
                     *last = (*last).max(newer);
                 }
-                self.writers.insert(*id, name.clone());
+                Arc::make_mut(&mut self.writers).insert(*id, name.as_str().into());
             }
             self.names.insert(name, named);
         }
@@ -83,7 +87,7 @@ impl Names {
     fn release(&mut self, name: &str) -> Option<Named> {
         let released = self.names.remove(name);
         if let Some(Named::Writer { id, .. }) = released {
-            self.writers.remove(&id);
+            Arc::make_mut(&mut self.writers).remove(&id);
         }
         released
     }
@@ -91,7 +95,7 @@ impl Names {
     /// An entry of a writer is committed.
     pub(crate) fn appended(&mut self, writer: WriterId, sequence: Sequence) {
         if let Some(name) = self.writers.get(&writer)
-            && let Some(Named::Writer { last, .. }) = self.names.get_mut(name)
+            && let Some(Named::Writer { last, .. }) = self.names.get_mut(&**name)
         {
             *last = Some(sequence);
         }
@@ -99,7 +103,7 @@ impl Names {
 
     /// The newest committed sequence of a writer that has a name.
     pub(crate) fn last_of(&self, writer: WriterId) -> Option<Option<Sequence>> {
-        match self.names.get(self.writers.get(&writer)?)? {
+        match self.names.get(&**self.writers.get(&writer)?)? {
             Named::Writer { last, .. } => Some(*last),
             Named::Cursor(_) => None,
         }

@@ -143,7 +143,7 @@ fn a_node_whose_log_is_damaged_or_has_forked_says_so_everywhere() {
     for id in cluster.ids() {
         cluster.stop(id);
     }
-    repair::flip(&repair::segments(&cluster, 3)[1].1, 1000);
+    repair::flip(&repair::full_segments(&cluster, 3)[1].1, 1000);
     cluster.launch(3);
     says(&cluster, 3, "warning", "waiting to repair the log: ");
     cluster.launch(1);

@@ -51,6 +51,13 @@ pub(crate) fn segments(cluster: &Cluster, id: u32) -> Vec<(u64, PathBuf)> {
     found
 }
 
+/// The sealed segments that are full. An election seals one early, so others may be short.
+pub(crate) fn full_segments(cluster: &Cluster, id: u32) -> Vec<(u64, PathBuf)> {
+    let all = segments(cluster, id);
+    let full = all.windows(2).filter(|pair| pair[1].0 - pair[0].0 >= 1 << 20);
+    full.map(|pair| pair[0].clone()).collect()
+}
+
 fn side_files(cluster: &Cluster, id: u32) -> usize {
     let names =
         std::fs::read_dir(cluster.data(id)).unwrap().map(|entry| entry.unwrap().file_name());
@@ -176,7 +183,7 @@ fn s10_with_nobody_to_ask_it_waits_and_neither_votes_nor_leads() {
     for id in cluster.ids() {
         cluster.stop(id);
     }
-    flip(&segments(&cluster, damaged)[1].1, 1000);
+    flip(&full_segments(&cluster, damaged)[1].1, 1000);
     let standing = |cluster: &Cluster| {
         let state = verify(&cluster.data(damaged)).unwrap().state.unwrap();
         (state.term, state.vote)
@@ -252,7 +259,7 @@ fn s10_it_repairs_itself_while_appends_go_on() {
                 } else {
                     cluster.stop(follower)
                 }
-                let files = segments(&cluster, follower);
+                let files = full_segments(&cluster, follower);
                 flip(&files[1].1, 400_000);
                 std::fs::remove_file(&files[2].1).unwrap();
                 more(1 << 20);
@@ -283,7 +290,7 @@ fn s10_a_restart_in_place_that_finds_damage_repairs_it_too() {
     let (end, _) = cluster.converge();
     let follower = cluster.follower();
     let whole = cluster.log_of(follower, end);
-    flip(&segments(&cluster, follower)[1].1, 1000);
+    flip(&full_segments(&cluster, follower)[1].1, 1000);
     cluster.inject(follower, "segment-writer", "handler");
     until("it is repaired", DEADLINE, || has_repaired(&cluster, follower));
     fill(&mut appender, 1, 100, 100_000);
@@ -296,7 +303,7 @@ fn s10_a_restart_in_place_that_finds_damage_repairs_it_too() {
     for id in &others {
         cluster.stop(*id);
     }
-    flip(&segments(&cluster, follower)[0].1, 2000);
+    flip(&full_segments(&cluster, follower)[0].1, 2000);
     cluster.inject(follower, "segment-writer", "handler");
     until("it waits", DEADLINE, || cluster.says(follower, "waiting to repair the log"));
     let served = cluster.log_of(follower, end);
@@ -324,7 +331,7 @@ fn s10_damage_that_the_others_have_trimmed_keeps_no_node_out() {
     let _ = cluster.converge();
     let follower = cluster.follower();
     cluster.stop(follower);
-    let files = segments(&cluster, follower);
+    let files = full_segments(&cluster, follower);
     flip(&files[1].1, 1000);
     let trimmed = cluster.manage(&Change::Trim(Offset::new(files[2].0))).unwrap();
     assert_eq!(trimmed.start, files[2].0);

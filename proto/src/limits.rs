@@ -18,7 +18,7 @@ pub const BATCH_ENTRIES_MAX: usize = 16_384;
 
 /// The largest payload that travels in the leader's messages to followers. Clients upload
 /// larger ones only.
-pub const INLINE_BYTES_MAX: usize = 512;
+pub const INLINE_BYTES_MAX: usize = 2048;
 
 /// The most bytes that may be written and not yet synced, unless one batch alone is larger: G in
 /// docs/safety.md (S3). A constant of the format, since recovery tells an unfinished write from

@@ -20,6 +20,12 @@ use crate::error::to_usize;
 /// A smaller buffer is not kept for another group.
 const WORTH_KEEPING: usize = 128 << 10;
 
+/// A smaller group is copied, so that the writer keeps its buffer. Whole blocks would take many
+/// times the group's bytes, and each append would touch cold memory.
+const COPIED_BELOW: usize = 8 << 10;
+/// Bytes of a piece that gathers such groups.
+const GATHERED_BYTES: usize = 64 << 10;
+
 /// Readers share a buffer if they need at least this part of it. Less is copied.
 const SHARED_FROM: usize = 2;
 
@@ -56,6 +62,20 @@ impl Piece {
     fn end(&self) -> Offset {
         self.offset + Length::of(self.len)
     }
+
+    /// Appends bytes, if they fit and no reader shares the buffer.
+    fn extend(&mut self, bytes: &[u8]) -> bool {
+        let Some(buffer) = Arc::get_mut(&mut self.memory) else { return false };
+        let zeros = buffer.bytes().len() - (self.from + self.len);
+        let memory = buffer.memory();
+        memory.truncate(memory.len() - zeros);
+        let fits = bytes.len() <= memory.capacity() - memory.len();
+        if fits {
+            memory.extend_from_slice(bytes);
+            self.len += bytes.len();
+        }
+        fits
+    }
 }
 
 impl Tail {
@@ -76,11 +96,25 @@ impl Tail {
         if self.pieces.back().is_some_and(|piece| piece.end() != offset) {
             self.clear();
         }
-        if memory.capacity() > self.capacity_max {
-            self.clear();
-            return Some(memory);
+        if len >= COPIED_BELOW {
+            return self.add(Piece { offset, from, len, memory: Arc::new(memory) });
         }
-        self.capacity += memory.capacity();
+        let bytes = &memory.bytes()[from..from + len];
+        if !self.pieces.back_mut().is_some_and(|last| last.extend(bytes)) {
+            let mut gathered = BlockBuffer::default();
+            gathered.empty_for(GATHERED_BYTES.min(self.capacity_max / 4).max(len));
+            gathered.memory().extend_from_slice(bytes);
+            self.add(Piece { offset, from: 0, len, memory: Arc::new(gathered) });
+        }
+        Some(memory)
+    }
+
+    fn add(&mut self, piece: Piece) -> Option<BlockBuffer> {
+        if piece.memory.capacity() > self.capacity_max {
+            self.clear();
+            return Arc::into_inner(piece.memory);
+        }
+        self.capacity += piece.memory.capacity();
         let mut free = None;
         while self.capacity > self.capacity_max
             && let Some(oldest) = self.pieces.pop_front()
@@ -89,7 +123,7 @@ impl Tail {
             let unused = Arc::into_inner(oldest.memory).filter(|it| it.capacity() >= WORTH_KEEPING);
             free = unused.or(free);
         }
-        self.pieces.push_back(Piece { offset, from, len, memory: Arc::new(memory) });
+        self.pieces.push_back(piece);
         free
     }
 
@@ -156,6 +190,7 @@ mod tests {
         buffer.empty_for(head + len);
         buffer.memory().extend(std::iter::repeat_n(0xff, head));
         buffer.memory().extend((offset..).take(len).map(|at| at.to_le_bytes()[0]));
+        buffer.fill_block();
         tail.push(Offset::new(offset), buffer, head, len)
     }
 
@@ -209,12 +244,18 @@ mod tests {
             buffer = tail.push(Offset::new(at), buffer, 0, len).unwrap_or_default();
             at += len as u64;
         }
-        let held: usize = tail.pieces.iter().map(|piece| piece.len).sum();
-        assert!(
-            tail.pieces.len() > 1000 && held > 200 * 1000,
-            "{} pieces, {held} bytes",
-            tail.pieces.len()
-        );
+        assert!(tail.pieces.len() < 50 && tail.pieces[0].offset < Offset::new(80 << 20));
+    }
+
+    #[test]
+    fn a_small_group_changes_nothing_that_a_reader_holds() {
+        let mut tail = Tail::new(MAX);
+        group(&mut tail, 0, 10_000, 7);
+        group(&mut tail, 10_000, 10, 7);
+        let held = tail.find(Offset::new(9990), 20).unwrap();
+        group(&mut tail, 10_010, 10, 7);
+        assert_eq!((tail.pieces.len(), held.bytes(20)), (2, read(&tail, 9990, 20, 20)));
+        assert!(is_here(&tail, 9990, 30));
     }
 
     #[test]

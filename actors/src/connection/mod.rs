@@ -30,7 +30,6 @@ mod reads;
 pub mod services;
 mod since;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -41,9 +40,9 @@ use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
+use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
-use loglog_proto::{RequestId, WriterId};
 use serde_json::{Value, json};
 use slog::{debug, warn};
 use tokio::sync::{Mutex, watch};
@@ -102,8 +101,6 @@ pub struct Connection {
     owner: Arc<AtomicU64>,
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
-    /// Its named writers that have another prefix.
-    named_writers: BTreeMap<WriterId, String>,
     usage: Usage,
     searches: Option<Arc<Searches>>,
     /// Requests handed to others and not answered yet.
@@ -163,7 +160,6 @@ impl Connection {
             caller,
             owner,
             writer_prefix: None,
-            named_writers: BTreeMap::new(),
             usage: Usage::default(),
             searches: None,
             in_flight: 0,
@@ -409,7 +405,10 @@ impl Handler<Replies> for Connection {
 
     fn handle(&mut self, Replies(replies): Replies, ctx: &mut Self::Context) {
         self.in_flight = self.in_flight.saturating_sub(replies.len());
-        self.note(&replies);
+        if self.writer_prefix.is_some() {
+            let appended = replies.iter().filter(|it| matches!(it.body, ResponseBody::Appended(_)));
+            self.usage.entries_appended += appended.count() as u64;
+        }
         if let Some(outbox) = &mut self.outbox {
             outbox.extend(replies);
         }

@@ -7,7 +7,6 @@ use loglog_proto::WriterId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, NameChange};
 use loglog_proto::request::RequestBody;
-use loglog_proto::response::{Response, ResponseBody};
 
 use super::Connection;
 use crate::access::{Word, Words};
@@ -56,8 +55,8 @@ impl Connection {
         if writer.has_prefix(self.writer_prefix) {
             return Ok(());
         }
-        if let Some(name) = self.named_writers.get(&writer) {
-            return self.check_name(name);
+        if let Some(name) = self.services.state.view.name_of(writer) {
+            return self.check_name(&name);
         }
         let message = format!(
             "writer {writer} does not belong to '{}': begin ids with the welcome's writer_prefix",
@@ -84,28 +83,6 @@ impl Connection {
         if let Change::Name(NameChange::Writer { name, id }) = change {
             let is_own = *name == self.caller.who.to_string();
             *id = id.with_prefix(self.writer_prefix.map(|own| if is_own { own } else { 0 }));
-        }
-    }
-
-    /// Counts acknowledged appends, and notes a named writer of this client that lacks its prefix.
-    pub(super) fn note(&mut self, replies: &[Response]) {
-        if self.writer_prefix.is_none() {
-            return;
-        }
-        for reply in replies {
-            match &reply.body {
-                ResponseBody::Appended(_) => self.usage.entries_appended += 1,
-                ResponseBody::Managed(managed) => {
-                    if let [named] = &managed.names[..]
-                        && let Some(writer) = named.writer
-                        && !writer.has_prefix(self.writer_prefix)
-                        && self.check_name(&named.name).is_ok()
-                    {
-                        self.named_writers.insert(writer, named.name.clone());
-                    }
-                }
-                _ => {}
-            }
         }
     }
 

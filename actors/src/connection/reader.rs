@@ -40,6 +40,9 @@ const HELLO_BYTES_MAX: usize = OWN_BYTES;
 /// answer is long.
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;
+/// The same for requests in the connection's own bytes. Decoded, they take ten times as much, and
+/// nobody pays for that while they wait for credit.
+const OWN_REQUESTS: usize = 32;
 const ANSWERS_AT_ONCE: usize = 64;
 /// From so many of these on, a batch ends its connection's turn.
 const ANSWERS_OF_TURN: usize = 16;
@@ -280,10 +283,8 @@ impl RequestReader {
     fn take_requests(&mut self) -> Option<Batch> {
         let mut batch = Batch::default();
         let (mut bytes, mut answers) = (0, 0);
-        while bytes < BATCH_BYTES
-            && batch.requests.len() < BATCH_REQUESTS
-            && answers < ANSWERS_AT_ONCE
-        {
+        let most = if self.buffer.is_some() { BATCH_REQUESTS } else { OWN_REQUESTS };
+        while bytes < BATCH_BYTES && batch.requests.len() < most && answers < ANSWERS_AT_ONCE {
             let max = if self.is_greeted { FRAME_BYTES_MAX } else { HELLO_BYTES_MAX };
             let whole = self.frame_bytes();
             if self.received.len() < whole && whole <= LENGTH + max {
@@ -303,7 +304,8 @@ impl RequestReader {
             };
             if bytes == 0 {
                 // Most frames of one read have the same size.
-                batch.requests.reserve_exact((1 + self.received.len() / whole).min(RESERVED_MAX));
+                let expected = 1 + self.received.len() / whole;
+                batch.requests.reserve_exact(expected.min(most).min(RESERVED_MAX));
             }
             bytes += whole;
             let request = Request::decode(&frame);

@@ -151,3 +151,18 @@ async fn a_pause_within_the_first_bytes_of_a_request_costs_no_request_its_answer
     assert_eq!(ids, (1..=2000).collect::<Vec<_>>());
     assert!(buffers.stream().is_some(), "it holds none");
 }
+
+/// Found by an adversary: 9,000 connections held 400 MiB of appends that waited for credit.
+#[tokio::test]
+async fn few_requests_are_decoded_at_once_from_a_connections_own_bytes() {
+    let (mut client, node) = UnixStream::pair().unwrap();
+    let buffers = Buffers::new(0);
+    let (mut reader, _rest) = reader(node, &buffers);
+    // An append of writer 1 with an empty payload.
+    let append = [0, 0, 0, 12, 0x9a, 3, 2, 1, 0xc0, 0xc0, 1, 0xc0, 0xc0, 0xc0, 0xc4, 0];
+    client.write_all(&append.repeat(OWN_REQUESTS + 1)).await.unwrap();
+    for count in [OWN_REQUESTS, 1] {
+        let requests = reader.next().await.unwrap().unwrap().requests;
+        assert_eq!((requests.len(), requests.capacity()), (count, count));
+    }
+}

@@ -245,6 +245,7 @@ impl Node {
                 traffic: Arc::clone(&traffic),
                 pace: pace.clone(),
                 turns: Arc::default(),
+                lending: Arc::default(),
                 began: Instant::now(),
                 faults: faults.clone(),
             })

@@ -50,7 +50,10 @@ pub struct PeerParts {
     pub pace: Pace,
     /// Who is sent a large batch first.
     pub turns: Arc<Mutex<Turns>>,
-    /// From when on the times of these turns count.
+    /// Held while a large upload is sent to a peer that seeks it. That peer can account for the
+    /// bytes only when they have arrived, so it gets one at a time.
+    pub lending: Arc<tokio::sync::Mutex<()>>,
+    /// From when on the times of the turns count.
     pub began: Instant,
     pub faults: Faults,
 }

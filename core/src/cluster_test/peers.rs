@@ -1,6 +1,10 @@
 //! What nodes say to each other, and what they believe.
 
+use bytes::Bytes;
+use loglog_proto::peer::RaftEntry;
+
 use super::*;
+use crate::batch::Content;
 
 #[test]
 fn s23_a_heartbeat_commits_nothing_beyond_our_end() {
@@ -283,4 +287,48 @@ fn a_follower_hears_who_lags_and_who_is_silent() {
     assert_eq!([matched(leader), matched(third)], [Some(committed), Some(before)]);
     let trouble = format!("node {} does not answer: one more failure stops appends", third.node());
     assert_eq!(consensus.status().trouble(), Some(trouble));
+}
+
+/// Found by CI: ten copies of a probe each second took half of a thin line.
+#[test]
+fn a_probe_carries_no_batches_and_its_answer_brings_them_once() {
+    let (mut cluster, at) = settled();
+    let (leader, peer) = (cluster.nodes[at].id, cluster.nodes[(at + 1) % 3].id);
+    let accepted = cluster.nodes[(at + 1) % 3].consensus.status().accepted;
+    let term = cluster.nodes[at].consensus.status().term;
+    cluster.nodes[at].consensus.unreachable(peer);
+    while cluster.network.is_empty() {
+        cluster.append(0);
+        cluster.turn(at);
+    }
+    let core = &mut cluster.nodes[at].consensus;
+    let mut batches_after = |kind| {
+        let answer = RaftMessage::empty(kind, peer, leader, term);
+        core.step(accepted.life, RaftMessage { index: accepted.last.index, ..answer }).unwrap();
+        let sent = core.messages().into_iter();
+        let sent = sent.filter(|it| it.kind == RaftKind::Append && it.to == peer);
+        sent.map(|it| it.entries.len()).collect::<Vec<_>>()
+    };
+    assert_eq!(batches_after(RaftKind::HeartbeatResponse), [0]);
+    assert_eq!(batches_after(RaftKind::AppendResponse), [1]);
+    assert_eq!(batches_after(RaftKind::HeartbeatResponse), [0]);
+}
+
+#[test]
+fn an_append_that_only_announces_a_commit_is_answered_if_it_is_repeated() {
+    let mut cluster = Cluster::new(7);
+    let (term, index) = (Term::new(5), Index::new(2));
+    let empty = RaftMessage::empty(RaftKind::Append, raft_id(1), raft_id(2), term);
+    let content = Content::Noop(Bytes::from(vec![0; 8])).encode();
+    let noop = RaftEntry { log_id: LogId { term, index }, content, inline: Bytes::new() };
+    let (log_term, entries) = (Term::new(1), vec![noop]);
+    let first = RaftMessage { log_term, index: Index::new(1), entries, ..empty.clone() };
+    let commit = RaftMessage { log_term: term, index, commit: index, commit_term: term, ..empty };
+    let answers = [first, commit.clone(), commit].map(|append| {
+        cluster.nodes[1].consensus.step(1, append).unwrap();
+        cluster.turn(1);
+        cluster.sync(1);
+        cluster.network.drain(..).count()
+    });
+    assert_eq!((answers, cluster.nodes[1].consensus.status().committed.index), ([1, 0, 1], index));
 }

@@ -101,8 +101,9 @@ impl<T> Consensus<T> {
     }
 
     /// Whether this node takes part in an election that a node wins whose log ends
-    /// with `last` (S39).
-    pub(super) fn may_be_led_by(&self, candidate: RaftId, last: LogId) -> bool {
+    /// with `last` (S39). `coming` is the index of a change of members that the candidate has not
+    /// applied, or zero.
+    fn may_be_led_by(&self, candidate: RaftId, last: LogId, coming: Index) -> bool {
         let (promises, own) = (&self.promises, own_id(&self.meta));
         // A leader without a committed batch would take it from the others, too.
         if promises.committed.values().any(|committed| last < *committed) {
@@ -121,9 +122,11 @@ impl<T> Consensus<T> {
                 || promises.held.get(&id).map_or(is_loss_accepted, |theirs| last >= theirs.last)
         };
         // A learner cannot lead. But if it holds more than any voter, that was perhaps
-        // acknowledged.
+        // acknowledged. And a change that nobody here has applied may have made it a voter.
+        let coming = self.raw.store().coming_members().map_or(coming, |it| it.index.max(coming));
         let outweighs_learner = |learner: &Member| match promises.held.get(&learner.id) {
             Some(theirs) => is_loss_accepted || last >= theirs.last,
+            None if coming > self.known_members().index => is_loss_accepted,
             None => self.has_waited(ABSENT_TIMEOUTS),
         };
         let all_have_spoken = |members: &Membership| {
@@ -204,7 +207,7 @@ impl<T> Consensus<T> {
     fn may_lead(&self) -> bool {
         let log = &self.raw.raft.raft_log;
         let last = LogId { term: Term::new(log.last_term()), index: Index::new(log.last_index()) };
-        self.may_be_led_by(own_id(&self.meta), last)
+        self.may_be_led_by(own_id(&self.meta), last, Index::ZERO)
     }
 
     /// Whether a request for a vote is heard. Who lacks a committed batch is told so.
@@ -221,7 +224,7 @@ impl<T> Consensus<T> {
         if let Some(missing) = missing {
             self.object(message.from, missing);
         }
-        self.may_be_led_by(message.from, last)
+        self.may_be_led_by(message.from, last, message.reject_hint)
     }
 
     /// Whether a leader of this term is heard already.

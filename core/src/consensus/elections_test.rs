@@ -220,7 +220,7 @@ fn s39_a_leader_in_doubt_does_not_undo_the_last_change_of_members_in_its_log() {
 /// Found by an adversary: three voters were put back from backups, and a learner had gone on.
 #[test]
 fn s39_a_copy_does_not_pass_over_a_learner_that_holds_more() {
-    let votes = |accept_loss, timeouts, learners_last: Option<LogId>| {
+    let votes_at = |coming, accept_loss, timeouts, learners_last: Option<LogId>| {
         let mut copied = follower().consensus.meta.clone();
         copied.membership.learners = vec![copied.membership.voters.pop().unwrap()];
         let settings = Settings { accept_loss, ..Settings::default() };
@@ -235,10 +235,14 @@ fn s39_a_copy_does_not_pass_over_a_learner_that_holds_more() {
             copy.effects();
         }
         let ahead = copy.status().learner_ahead.map(NodeId::get);
-        copy.step(1, message(RaftKind::RequestVote, 2, 6 << 32, batch(5, 3), batch(1, 1))).unwrap();
+        let request = message(RaftKind::RequestVote, 2, 6 << 32, batch(5, 3), batch(1, 1));
+        copy.step(1, RaftMessage { reject_hint: Index::new(coming), ..request }).unwrap();
         let answers = copy.messages();
         (answers.iter().any(|it| it.kind == RaftKind::RequestVoteResponse && !it.reject), ahead)
     };
+    let is_waited_for = !votes_at(3, false, 40, None).0 && votes_at(3, true, 40, None).0;
+    assert!(is_waited_for, "batch 3 of the candidate may have promoted it");
+    let votes = |accept_loss, timeouts, last| votes_at(0, accept_loss, timeouts, last);
     let (equal, more) = (Some(batch(5, 3)), Some(batch(5, 4)));
     assert_eq!(votes(false, 4, equal), (true, None));
     assert_eq!(

@@ -217,8 +217,7 @@ impl<T> Consensus<T> {
         self.check_may_change()?;
         let (active, mut lag) = (self.active(), self.lags());
         // A member that is probed, or copies a snapshot, may lack anything, unless it was heard to
-        // hold all that is committed: one that has come back stays probed until something is
-        // appended.
+        // hold all that is committed.
         lag.retain(|id, lag| {
             let progress = self.raw.raft.prs().get(id.get());
             let is_near = *lag == 0

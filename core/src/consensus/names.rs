@@ -13,7 +13,7 @@ use super::order::{Decided, IS_NEW, Ordered};
 use super::{Consensus, Turn};
 use crate::control::Control;
 use crate::effects::Answer;
-use crate::names::{Named, Names, STATEMENT_BYTES_MAX, Statement, bytes_of};
+use crate::names::{Named, NamedWriters, Names, STATEMENT_BYTES_MAX, Statement, bytes_of};
 
 /// What is asked about names in one turn. Thousands of readers may save their places at once.
 pub(super) struct NameChanges<T> {
@@ -50,6 +50,12 @@ impl<T> NameChanges<T> {
 }
 
 impl<T> Consensus<T> {
+    /// The named writers, as far as the log is committed.
+    #[must_use]
+    pub const fn named_writers(&self) -> &NamedWriters {
+        &self.writers.names.writers
+    }
+
     /// The names after all that is in the log.
     fn names_at_end(&self) -> Names {
         let mut names = self.writers.names.clone();

@@ -121,15 +121,30 @@ impl<T> Consensus<T> {
     }
 
     /// Adds a message to those of the turn; in pieces, if the peer's link is flaky.
-    pub(super) fn send(&self, message: RaftMessage, turn: &mut Turn<T>) {
+    pub(super) fn send(&self, mut message: RaftMessage, turn: &mut Turn<T>) {
+        let progress = self.raw.raft.prs().get(message.to.get());
+        if progress.is_some_and(|it| it.state == ProgressState::Probe) {
+            // raft-rs repeats a probe at each heartbeat. With batches, these would fill a thin line.
+            message.entries.clear();
+        }
         if message.entries.is_empty() || !self.is_flaky(message.to) {
             return turn.messages.push(message);
         }
-        // After a probe, raft-rs sends again all that follows the first answer.
-        let progress = self.raw.raft.prs().get(message.to.get());
-        let is_probe = progress.is_some_and(|it| it.state == ProgressState::Probe);
-        let most = if is_probe { 1 } else { usize::MAX };
-        turn.messages.extend(pieces::cut(message).into_iter().take(most));
+        turn.messages.extend(pieces::cut(message));
+    }
+
+    /// Ends a probe whose answer confirms what was known. raft-rs ends one only if it learns more.
+    fn end_probe(&mut self, answer: &RaftMessage) {
+        let (raft, peer) = (&mut self.raw.raft, answer.from.get());
+        if raft.state == StateRole::Leader
+            && answer.term.get() == raft.term
+            && let Some(progress) = raft.mut_prs().get_mut(peer)
+            && progress.state == ProgressState::Probe
+            && progress.matched == answer.index.get()
+        {
+            progress.become_replicate();
+            raft.send_append(peer);
+        }
     }
 
     /// What is said or asked for beside raft-rs' own messages.
@@ -200,6 +215,7 @@ impl<T> Consensus<T> {
             RaftKind::AppendResponse if message.index > self.raw.store().last().index => {
                 return Ok(());
             }
+            RaftKind::AppendResponse if !message.reject => self.end_probe(&message),
             _ => {}
         }
         if message.kind == RaftKind::Heartbeat
@@ -303,7 +319,7 @@ impl<T> Consensus<T> {
             turn.inline.extend(inline);
             match pass {
                 Pass::Step(message) => {
-                    self.hear(*message);
+                    self.hear_append(*message);
                     // The next message is judged by a log that has taken this one.
                     self.drain(turn);
                 }
@@ -316,6 +332,20 @@ impl<T> Consensus<T> {
                 }
                 Pass::Empty => return,
             }
+        }
+    }
+
+    /// Gives Raft an append. One that only announces a commit is not answered, which saves a
+    /// quarter of the messages for a lone entry. If it was a probe, its repeat is answered.
+    fn hear_append(&mut self, append: RaftMessage) {
+        let log = &self.raw.raft.raft_log;
+        let is_mere_commit = append.entries.is_empty()
+            && (append.log_term, append.index.get()) == (append.term, log.last_index())
+            && (log.committed + 1..=log.last_index()).contains(&append.commit.get());
+        let said = self.raw.raft.msgs.len();
+        self.hear(append);
+        if is_mere_commit && self.raw.raft.msgs[said..].iter().all(|answer| !answer.reject) {
+            self.raw.raft.msgs.truncate(said);
         }
     }
 
@@ -344,6 +374,11 @@ impl<T> Consensus<T> {
         if matches!(message.kind, RaftKind::RequestVoteResponse | RaftKind::RequestPreVoteResponse)
         {
             message.commit = self.committed.index;
+        }
+        if matches!(message.kind, RaftKind::RequestVote | RaftKind::RequestPreVote) {
+            // For a voter in doubt: the members may have changed beyond what it knows (S39).
+            let coming = self.raw.store().coming_members();
+            message.reject_hint = coming.map_or(Index::ZERO, |members| members.index);
         }
         message.commit_term = self.raw.store().term_of(message.commit).unwrap_or_default();
         if message.kind == RaftKind::Append {

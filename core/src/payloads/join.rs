@@ -146,11 +146,10 @@ impl<T: Payer> Join<T> {
         joined
     }
 
-    /// The payload that another node seeks, if it was uploaded here.
-    #[must_use]
-    pub fn lend(&self, seek: &peer::Seek) -> Option<Bytes> {
-        let (payload, crc) = self.uploads.get((seek.writer, seek.sequence))?;
-        seek.crc.is_none_or(|wanted| wanted == crc).then_some(payload)
+    /// The payload that another node seeks, if it was uploaded here. Each upload is lent once.
+    /// Otherwise appends of a few bytes could make the nodes move megabytes, again and again.
+    pub fn lend(&mut self, seek: &peer::Seek) -> Option<Bytes> {
+        self.uploads.lend((seek.writer, seek.sequence), seek.crc)
     }
 
     /// Joins an append with its payload, or has that sought; true if it is.

@@ -1,5 +1,6 @@
 //! Appends, uploads and batches, in any order.
 
+use loglog_proto::limits::INLINE_BYTES_MAX;
 use loglog_proto::{Index, Length, LogId, Offset, Sequence, Term, WriterId};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -27,7 +28,7 @@ fn join() -> Join<u64> {
 
 /// Larger than what comes inline.
 fn payload(sequence: u64) -> Bytes {
-    Bytes::from(vec![u8::try_from(sequence).unwrap(); 1000])
+    Bytes::from(vec![u8::try_from(sequence).unwrap(); INLINE_BYTES_MAX + 1])
 }
 
 fn append(sequence: u64, payload: Option<Bytes>) -> (u64, request::Append) {
@@ -176,4 +177,16 @@ fn a_chain_of_searches_ends_soon() {
     };
     assert_eq!(found(1, 5000), (vec![1], vec![], vec![2]));
     assert_eq!(found(2, 5000 + BEHIND_MS_MAX), (vec![2], vec![3, 4, 5], vec![]));
+}
+
+/// Found by an adversary: appends of 30 KB made the leader fetch 15 GB.
+#[test]
+fn an_upload_is_lent_once() {
+    let mut join = join();
+    let seek = |crc| peer::Seek { writer: WRITER, sequence: Sequence::new(1), crc };
+    upload(&mut join, 1, 0);
+    assert_eq!(join.lend(&seek(Some(crc32c(b"other")))), None);
+    assert_eq!([(); 2].map(|()| join.lend(&seek(None))), [Some(payload(1)), None]);
+    upload(&mut join, 1, 0);
+    assert_eq!(join.lend(&seek(Some(crc32c(&payload(1))))), Some(payload(1)));
 }

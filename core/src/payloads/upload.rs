@@ -86,6 +86,7 @@ struct HeldPart {
     end: u32,
     crc: u32,
     state: PartState,
+    is_lent: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -269,6 +270,15 @@ impl UploadBuffer {
     #[must_use]
     pub fn get(&self, key: Key) -> Option<(Bytes, u32)> {
         self.find(key).map(|(held, at)| (held.payload(at), held.parts[at].crc))
+    }
+
+    /// The payload under `key`, if it has this CRC-32C and was not lent before.
+    pub(super) fn lend(&mut self, key: Key, crc: Option<u32>) -> Option<Bytes> {
+        let (first, _, at) = self.place(key)?;
+        let held = self.held.get_mut(&first)?;
+        held.part(at).filter(|part| !part.is_lent && crc.is_none_or(|crc| crc == part.crc))?;
+        held.parts[at].is_lent = true;
+        Some(held.payload(at))
     }
 
     /// The length of the payload that is held under `key`.
@@ -464,7 +474,7 @@ fn checked(upload: &Upload) -> Result<(Vec<HeldPart>, Sequence), Refusal> {
         end = end.checked_add(part.length).ok_or_else(bad)?;
         let payload = upload.payloads.get(begin..end as usize).ok_or_else(bad)?;
         check_crc(Some(part.crc), crc32c(payload))?;
-        parts.push(HeldPart { end, crc: part.crc, state: PartState::Unnamed });
+        parts.push(HeldPart { end, crc: part.crc, state: PartState::Unnamed, is_lent: false });
     }
     Ok((parts, last))
 }

@@ -22,7 +22,7 @@ use loglog_proto::walk::Entries;
 use loglog_storage::verify;
 
 use super::{DEADLINE, goes_on, lead, replace, start};
-use crate::repair::{fill, flip, has_repaired, segments, verify_compare};
+use crate::repair::{fill, flip, full_segments, has_repaired, segments, verify_compare};
 
 #[test]
 fn nats_7549_one_flipped_bit_and_leadership_steered_to_it_lose_nothing() {
@@ -35,7 +35,7 @@ fn nats_7549_one_flipped_bit_and_leadership_steered_to_it_lose_nothing() {
     let third = cluster.ids().find(|id| ![damaged, sound].contains(id)).unwrap();
 
     // While it runs, in a segment that nobody will look at by himself.
-    flip(&segments(&cluster, damaged)[1].1, 500_000);
+    flip(&full_segments(&cluster, damaged)[1].1, 500_000);
     lead(&cluster, damaged);
     assert!(!verify(&cluster.data(damaged)).unwrap().is_sound());
     let log = cluster.log_of(sound, end);

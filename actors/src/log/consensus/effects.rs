@@ -83,6 +83,7 @@ impl Consensus {
             }
             Effect::PublishStatus => self.publish_status(ctx),
             Effect::PublishCommitted(committed) => {
+                parts.view.publish_named_writers(self.core.named_writers());
                 parts.view.publish_committed(committed);
                 // While the waiters restart, each wait looks at the view again by itself.
                 let _ = parts.waiters.tell(Grown);

@@ -41,15 +41,17 @@ impl PeerConnection {
         // A buffer that is gone answers nothing, which is the same as having nothing.
         let _ = self.uploads.tell(Lend { seek, answer });
         let (send, traffic, turn) = (self.send.clone(), Arc::clone(&self.traffic), self.turn());
+        let lending = Arc::clone(&self.lending);
         let serving = async move {
             let _turn = turn;
             let Some(send) = send else { return Ok(()) };
-            let (payload, mut out) = (answered.await.ok(), BytesMut::new());
+            let payload = answered.await.ok();
             let bytes = payload.as_ref().map_or(0, Bytes::len);
+            let _lending = if bytes < ENCODED_HERE_MAX { None } else { Some(lending.lock().await) };
             let nothing = || Refusal::new(Code::NotUploaded, "no such payload was uploaded here");
             let answer =
                 payload.map_or_else(|| PeerMessage::Refused(nothing()), PeerMessage::Sought);
-            answer.encode(&mut out);
+            let out = encode(answer, bytes).await?;
             send.lock().await.write_all(&out).await?;
             traffic.served(bytes);
             Ok(())
@@ -115,20 +117,23 @@ impl PeerConnection {
             );
             let bytes =
                 if let PeerMessage::Copied(copied) = &answer { copied.bytes.len() } else { 0 };
-            let encode = move || {
-                let mut out = BytesMut::new();
-                answer.encode(&mut out);
-                out
-            };
-            // That copies the bytes: megabytes are none of this thread's work.
-            let out =
-                if bytes < ENCODED_HERE_MAX { encode() } else { workers::run(encode).await? };
+            let out = encode(answer, bytes).await?;
             send.lock().await.write_all(&out).await?;
             traffic.served(bytes);
             Ok(())
         };
         self.serve_or_stop(serving, ctx);
     }
+}
+
+/// Encodes an answer with so many bytes. That copies them, so large ones go to another thread.
+async fn encode(answer: PeerMessage, bytes: usize) -> io::Result<BytesMut> {
+    let encode = move || {
+        let mut out = BytesMut::new();
+        answer.encode(&mut out);
+        out
+    };
+    if bytes < ENCODED_HERE_MAX { Ok(encode()) } else { Ok(workers::run(encode).await?) }
 }
 
 /// A part of a batch, unless another peer is to have that first.
