@@ -214,6 +214,7 @@ mod tests {
             log_len,
             references,
             fingerprint: None,
+            covered: Vec::new(),
             is_old: false,
         }
     }

@@ -116,7 +116,7 @@ fn s31_forged_uploads_make_no_two_logs() {
         (RawClient::connect(cluster.client(leader)), RawClient::connect(cluster.client(follower)));
     let (writer, mut last) = (WriterId::new(7), None);
     // A small payload comes from the leader, larger ones from uploads.
-    for length in [100, 600, 5000, 300_000] {
+    for length in [100, 2049, 5000, 300_000] {
         for _ in 0..5 {
             let mut payload = b"transfer 1 to Anna".to_vec();
             payload.resize(length, b' ');

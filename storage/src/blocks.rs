@@ -63,6 +63,17 @@ impl BlockBuffer {
         &self.memory[self.begin..]
     }
 
+    /// Puts `bytes` in place of all from `at` on, if they fit. The answer does not depend on the
+    /// buffer's address, which differs between two runs of a simulation.
+    pub(crate) fn put_at(&mut self, at: usize, bytes: &[u8]) -> bool {
+        let fits = BLOCK + at + bytes.len() <= self.memory.capacity();
+        if fits {
+            self.memory.truncate(self.begin + at);
+            self.memory.extend_from_slice(bytes);
+        }
+        fits
+    }
+
     /// Fills the last block with zeros.
     pub(crate) fn fill_block(&mut self) {
         let filled = self.bytes().len().next_multiple_of(BLOCK);

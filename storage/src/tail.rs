@@ -65,13 +65,9 @@ impl Piece {
 
     /// Appends bytes, if they fit and no reader shares the buffer.
     fn extend(&mut self, bytes: &[u8]) -> bool {
-        let Some(buffer) = Arc::get_mut(&mut self.memory) else { return false };
-        let zeros = buffer.bytes().len() - (self.from + self.len);
-        let memory = buffer.memory();
-        memory.truncate(memory.len() - zeros);
-        let fits = bytes.len() <= memory.capacity() - memory.len();
+        let end = self.from + self.len;
+        let fits = Arc::get_mut(&mut self.memory).is_some_and(|it| it.put_at(end, bytes));
         if fits {
-            memory.extend_from_slice(bytes);
             self.len += bytes.len();
         }
         fits

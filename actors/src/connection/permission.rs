@@ -55,11 +55,13 @@ impl Connection {
         if writer.has_prefix(self.writer_prefix) {
             return Ok(());
         }
-        if let Some(name) = self.services.state.view.name_of(writer) {
-            return self.check_name(&name);
+        let state = &self.services.state;
+        if state.view.name_of(writer).is_some_and(|it| state.access.owns(&self.caller.who, &it)) {
+            return Ok(());
         }
         let message = format!(
-            "writer {writer} does not belong to '{}': begin ids with the welcome's writer_prefix",
+            "writer {writer} does not belong to '{}': begin ids with the welcome's writer_prefix, \
+             or list the writer's name under `names` in the access file",
             self.caller.who
         );
         Err(Refusal::new(Code::Forbidden, message))

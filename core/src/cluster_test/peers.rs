@@ -57,6 +57,17 @@ fn s23_a_leader_believes_a_peer_that_holds_less() {
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], all);
 }
 
+/// Found by an adversary: such a peer never caught up.
+#[test]
+fn s23_a_leader_believes_a_peer_that_holds_as_many_batches_of_an_earlier_term() {
+    let (mut cluster, at) = settled();
+    let peer = cluster.nodes[(at + 1) % 3].id;
+    let index = Index::new(matched(&mut cluster, at)[&peer.node().get()] + 5);
+    let last = LogId { term: Term::new(1), index };
+    cluster.nodes[at].consensus.accepted(peer, PeerAccepted { life: 99, last, term: last.term });
+    assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 0);
+}
+
 /// The peer has trimmed all that the two logs could be compared by.
 #[test]
 fn s40_who_acknowledges_more_than_the_leader_has_is_not_believed() {

@@ -74,6 +74,9 @@ impl<T> Consensus<T> {
         }
         let joins = self.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
         let end = self.raw.store().last().index;
+        let matched = Index::new(self.raw.raft.prs().get(peer.get()).map_or(0, |it| it.matched));
+        // An old copy may reach as far, with batches of an earlier term.
+        let is_older = self.raw.store().term_of(matched).is_some_and(|it| accepted.last.term < it);
         let Some(progress) = self.raw.raft.mut_prs().get_mut(peer.get()) else { return false };
         if progress.state == ProgressState::Snapshot {
             if joins && last < progress.pending_snapshot {
@@ -86,12 +89,12 @@ impl<T> Consensus<T> {
             self.raw.report_snapshot(peer.get(), status);
             false
         } else {
-            let has_forgotten = last < progress.matched;
+            let has_forgotten = last < progress.matched || is_older;
             if has_forgotten {
                 // Beyond what it had acknowledged once, its log may be another.
                 progress.matched = if joins { last } else { 0 };
                 progress.become_probe();
-                progress.next_idx = last + 1;
+                progress.next_idx = last.min(end.get()) + 1;
             }
             // Though there may be nothing new: a peer in doubt waits for the leader's word (S39),
             // and hears none at first. So each heartbeat that it answers brings it another append,

@@ -7,11 +7,12 @@
 //! variable is the key: whatever their bytes, two different batches have the same hash under fewer
 //! than one key in 2^48 (Carter and Wegman, "New hash functions and their use in authentication and
 //! set equality", 1981).
-//!
-//! Never:  covers payloads that travel in the leader's message: those are taken from nowhere else.
 
-use loglog_proto::limits::INLINE_BYTES_MAX;
 use rand::Rng;
+
+/// Payloads up to this length are left out, since no version takes them from an upload. Nodes must
+/// agree on it: a follower would take a forged upload that its leader has left out.
+pub(crate) const UNCOVERED_BYTES_MAX: usize = 512;
 
 /// 2^61 - 1, a prime.
 const PRIME: u64 = (1 << 61) - 1;
@@ -99,9 +100,9 @@ impl Hasher {
         Self { key, powers, hash: 0 }
     }
 
-    /// Adds a payload, if it does not travel in the leader's message.
+    /// Adds a payload, unless it is too small to be covered.
     pub(crate) fn add(&mut self, payload: &[u8]) {
-        if payload.len() > INLINE_BYTES_MAX {
+        if payload.len() > UNCOVERED_BYTES_MAX {
             for chunk in payload.chunks(CHUNK) {
                 let of_chunk = u128::from(self.hash_of(chunk));
                 self.hash = reduced(product(self.hash, self.key.0[1]) + of_chunk);
@@ -177,7 +178,7 @@ mod tests {
 
         #[test]
         fn s31_other_bytes_of_equal_length_have_another_fingerprint(
-            seed in any::<u64>(), length in INLINE_BYTES_MAX + 1..20_000, at in any::<prop::sample::Index>(), bits in 1u8..,
+            seed in any::<u64>(), length in prop_oneof![Just(513), 513..20_000usize], at in any::<prop::sample::Index>(), bits in 1u8..,
         ) {
             let key = Key::draw(&mut StdRng::seed_from_u64(seed));
             let payload = vec![0x5a; length];

@@ -166,6 +166,7 @@ impl Gate {
                 log_len,
                 references: Vec::new(),
                 fingerprint,
+                covered: Vec::new(),
                 is_old,
             });
             is_complete &= self.payloads.complete(entry, references, place, newly);

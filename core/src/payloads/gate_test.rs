@@ -5,7 +5,10 @@ use loglog_proto::entry::{Kind, OVERHEAD};
 use loglog_proto::limits::INLINE_BYTES_MAX;
 use loglog_proto::peer::{RaftEntry, RaftKind};
 use loglog_proto::{Incarnation, NodeId, RaftId, Sequence, WriterId, crc32c};
+use rand::SeedableRng;
+use rand::rngs::StdRng;
 
+use super::super::fingerprint::{Fingerprint, Key};
 use super::*;
 
 /// A log of term 1 with batches 1 to `last`, each 100 bytes, all ends known.
@@ -166,7 +169,10 @@ fn s32_a_new_leader_empties_the_gate_and_an_old_one_is_not_heard() {
 
 /// A batch of a small payload, a large one and a small one, and its entries.
 fn mixed(inline: Bytes) -> (RaftMessage, Vec<NewEntry>) {
-    let lengths = [10, INLINE_BYTES_MAX + 1, 20];
+    batch_of(&[10, INLINE_BYTES_MAX + 1, 20], inline)
+}
+
+fn batch_of(lengths: &[usize], inline: Bytes) -> (RaftMessage, Vec<NewEntry>) {
     let entries = lengths.iter().zip(1..).map(|(length, sequence)| {
         let payload = Bytes::from(vec![1; *length]);
         let (payload_len, payload_crc) = (u32::try_from(*length).unwrap(), crc32c(&payload));
@@ -181,7 +187,9 @@ fn mixed(inline: Bytes) -> (RaftMessage, Vec<NewEntry>) {
         payload_crc: it.payload_crc,
     });
     let mut message = append(2, 1, 5, &[6]);
-    message.entries[0].content = Content::Data(references.collect(), None).encode();
+    let key = Key::draw(&mut StdRng::seed_from_u64(1));
+    let fingerprint = Fingerprint::of(key, entries.iter().map(|it| &it.payload[..]));
+    message.entries[0].content = Content::Data(references.collect(), Some(fingerprint)).encode();
     message.entries[0].inline = inline;
     (message, entries)
 }
@@ -236,4 +244,19 @@ fn s31_other_bytes_than_the_leaders_do_not_count_though_they_came_inline() {
     gate.arrive(&wants[0], entries.clone());
     assert!(matches!(gate.pass(&log), Pass::Step(_)));
     assert_eq!(gate.take(log_id(2, 6)), Some(entries));
+}
+
+/// Found by an adversary: older versions take payloads above 512 bytes from uploads.
+#[test]
+fn s31_the_fingerprint_covers_uploads_and_the_larger_of_what_came_inline() {
+    let (mut gate, log) = (Gate::new(Length::new(64 << 20)), Log(5));
+    let lengths = [600, 10, 3000, 700, 800, 4000, 5000, 900];
+    let (message, entries) = batch_of(&lengths, vec![1; 3010].into());
+    assert!(gate.push(message));
+    let Pass::Wait(wants) = gate.pass(&log) else { panic!() };
+    let mut uploaded = [2, 5, 6].map(|at| entries[at].payload.clone());
+    assert!(wants[0].is_of_leader(&uploaded));
+    assert!(!Want { covered: Vec::new(), ..wants[0].clone() }.is_of_leader(&uploaded));
+    uploaded[1] = vec![2; 4000].into();
+    assert!(!wants[0].is_of_leader(&uploaded));
 }

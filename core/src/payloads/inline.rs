@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn s31_too_few_or_too_many_bytes_are_none() {
-        let batch = batch(&[100, 2000, 1]);
+        let batch = batch(&[100, INLINE_BYTES_MAX + 1, 1]);
         let (references, inline) = (references(&batch), gather(&batch));
         assert_eq!(scatter(&references, &inline).len(), 2);
         for wrong in

@@ -124,6 +124,7 @@ fn want(index: u64, sequences: &[u64]) -> Want {
             Key::draw(&mut StdRng::seed_from_u64(1)),
             payloads.iter().map(|it| &it[..]),
         )),
+        covered: Vec::new(),
         is_old: false,
     }
 }

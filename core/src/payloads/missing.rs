@@ -8,7 +8,7 @@ use loglog_proto::peer::RaftEntry;
 use loglog_proto::{Length, LogId, Offset};
 use loglog_storage::NewEntry;
 
-use super::fingerprint::Fingerprint;
+use super::fingerprint::{Fingerprint, UNCOVERED_BYTES_MAX};
 use super::inline::{self, Present};
 use crate::batch::Reference;
 
@@ -27,6 +27,9 @@ pub struct Want {
     pub references: Vec<Reference>,
     /// By what the larger payloads of the batch are known.
     pub fingerprint: Option<Fingerprint>,
+    /// Payloads that came inline and that the fingerprint covers, too. Each has the number of
+    /// missing ones before it.
+    pub covered: Vec<(usize, Bytes)>,
     /// Whether it was committed before its leader sent it: a node that catches up is the only one
     /// to wait for it.
     pub is_old: bool,
@@ -44,7 +47,10 @@ impl Want {
     /// Whether payloads that a client brought are those that the leader has (S31).
     #[must_use]
     pub fn is_of_leader(&self, payloads: &[Bytes]) -> bool {
-        let is_of = |it: Fingerprint| it.is_of(payloads.iter().map(|payload| &payload[..]));
+        let mut all: Vec<_> = self.covered.iter().map(|(at, it)| (*at, &it[..])).collect();
+        all.extend(payloads.iter().map(|it| &it[..]).enumerate());
+        all.sort_by_key(|(missing_before, _)| *missing_before);
+        let is_of = |it: Fingerprint| it.is_of(all.into_iter().map(|(_, payload)| payload));
         self.may_be_uploaded() && self.fingerprint.is_some_and(is_of)
     }
 }
@@ -102,7 +108,10 @@ impl BatchPayloads {
                 ats.next_if_eq(&(at - 1)).is_some()
             };
             self.inline.extend(references.extract_if(.., is_here));
-            let want = Want { references, ..place };
+            let covered = (present.iter().enumerate())
+                .filter(|(_, (_, entry))| entry.payload.len() > UNCOVERED_BYTES_MAX)
+                .map(|(present_before, (at, entry))| (at - present_before, entry.payload.clone()));
+            let want = Want { references, covered: covered.collect(), ..place };
             newly.push(want.clone());
             self.wanted.insert(log_id, Incomplete { want, present, is_overdue: false });
         }

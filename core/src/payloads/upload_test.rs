@@ -14,6 +14,11 @@ fn buffer() -> UploadBuffer {
     UploadBuffer::new(UploadLimits { bytes_max: 2000, client_bytes_max: 1000, expiry_ms: 100 })
 }
 
+/// It has space for payloads that do not travel inline.
+fn large_buffer() -> UploadBuffer {
+    UploadBuffer::new(UploadLimits { bytes_max: 20_000, client_bytes_max: 20_000, expiry_ms: 100 })
+}
+
 /// One upload of payloads of these lengths, all different.
 fn run(sequence: u64, lengths: &[usize]) -> Upload {
     let (writer, first) = key(sequence);
@@ -111,23 +116,23 @@ fn want(references: &[Reference]) -> Want {
         log_len: Length::ZERO,
         references: references.to_vec(),
         fingerprint: Some(Fingerprint::of(key, payloads.iter().map(|payload| &payload[..]))),
+        covered: Vec::new(),
         is_old: false,
     }
 }
 
 #[test]
 fn payloads_of_one_upload_are_found_and_taken_one_by_one() {
-    let mut buffer =
-        UploadBuffer::new(UploadLimits { bytes_max: 9000, client_bytes_max: 9000, expiry_ms: 100 });
-    buffer.upload(1, run(5, &[600, 700, 800]), 0).unwrap();
+    let mut buffer = large_buffer();
+    buffer.upload(1, run(5, &[2600, 2700, 2800]), 0).unwrap();
     assert!(
         !buffer.holds(key(4))
             && !buffer.holds(key(8))
             && !buffer.holds((WriterId::new(2), Sequence::new(6)))
     );
-    assert_eq!(buffer.get(key(7)).unwrap().0, vec![7; 800]);
-    let wanted = [reference(5, 600), reference(6, 700), reference(7, 800), reference(8, 900)];
-    let longer = Reference { payload_len: 701, ..wanted[1] };
+    assert_eq!(buffer.get(key(7)).unwrap().0, vec![7; 2800]);
+    let wanted = [reference(5, 2600), reference(6, 2700), reference(7, 2800), reference(8, 2900)];
+    let longer = Reference { payload_len: 2701, ..wanted[1] };
     assert_eq!(buffer.held_of(&[wanted[0], longer]), 1, "the CRC alone does not make it the same");
     assert_eq!(buffer.held_of(&[reference(u64::MAX, 1)]), 0);
     assert_eq!((buffer.held_of(&wanted), buffer.held_of(&wanted[3..])), (3, 0));
@@ -138,27 +143,30 @@ fn payloads_of_one_upload_are_found_and_taken_one_by_one() {
         1,
         "other bytes than the leader's are none (S31)"
     );
-    assert_eq!(buffer.take(&want(&wanted[1..3])).unwrap(), [vec![6; 700], vec![7; 800]]);
+    assert_eq!(buffer.take(&want(&wanted[1..3])).unwrap(), [vec![6; 2700], vec![7; 2800]]);
     assert!(buffer.holds(key(5)) && !buffer.holds(key(6)) && buffer.payloads() == 1);
     assert!(buffer.bytes() > 256, "paid for until the last of it has gone");
-    buffer.upload(2, run(8, &[900]), 0).unwrap();
-    assert_eq!(buffer.take(&want(&[wanted[3], wanted[0]])).unwrap(), [vec![8; 900], vec![5; 600]]);
+    buffer.upload(2, run(8, &[2900]), 0).unwrap();
+    assert_eq!(
+        buffer.take(&want(&[wanted[3], wanted[0]])).unwrap(),
+        [vec![8; 2900], vec![5; 2600]]
+    );
     assert_eq!((buffer.bytes(), buffer.payloads(), buffer.clients.len()), (0, 0, 0));
 }
 
 #[test]
 fn s31_an_upload_with_the_crc_and_length_of_other_bytes_is_none() {
-    let mut buffer = buffer();
-    let wanted = reference(5, 600);
+    let mut buffer = large_buffer();
+    let wanted = reference(5, 2600);
     // As if the leader had been sent other bytes of the same length and CRC-32C.
     let key = fingerprint::Key::draw(&mut StdRng::seed_from_u64(2));
-    let fingerprint = Some(Fingerprint::of(key, [&[9; 600][..]]));
+    let fingerprint = Some(Fingerprint::of(key, [&[9; 2600][..]]));
     for (want, remains) in [
         (Want { fingerprint, ..want(&[wanted]) }, false),
         (Want { fingerprint: None, ..want(&[wanted]) }, true),
         (want(&[wanted, reference(6, 100)]), true),
     ] {
-        buffer.upload(1, run(5, &[600, 100]), 0).unwrap();
+        buffer.upload(1, run(5, &[2600, 100]), 0).unwrap();
         assert_eq!(buffer.take(&want), Err(0));
         assert_eq!(buffer.holds((WriterId::new(1), Sequence::new(5))), remains);
     }
