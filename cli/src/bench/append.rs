@@ -1,13 +1,13 @@
 //! `loglog bench append`: durable appends, as fast as possible or at a rate. The log must grow by
 //! what was acknowledged.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use loglog_client::Client;
 
 use super::disk;
-use super::load::{Writer, in_flight, sampled};
+use super::load::{Writer, in_flight, open_loop, sampled};
 use super::payload::{Mix, Source};
 use super::report::{Form, Report, rounded};
 use super::tally::Tally;
@@ -141,14 +141,7 @@ async fn load(
     let Some(rate) = args.rate else {
         return Ok(join_all(writers.iter_mut().map(|writer| writer.closed_loop(window))).await);
     };
-    let begin = std::time::Instant::now();
-    // Each append comes from another writer.
-    let between = Duration::from_secs_f64(1.0 / rate);
-    let count = u32::from(args.connections) * u32::from(args.writers);
-    let each = (0..).zip(&mut writers).map(|(number, writer)| {
-        writer.open_loop(begin + between * number, between * count, window)
-    });
-    join_all(each).await.into_iter().collect()
+    open_loop(&mut writers, (Instant::now(), Duration::from_secs_f64(1.0 / rate)), window).await
 }
 
 #[expect(clippy::cast_precision_loss, reason = "rates are printed with few digits")]

@@ -10,8 +10,11 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
+use futures_util::future::join_all;
 use loglog_client::{AppendError, Client, Pipeline, PipelineOptions, Ticket};
 use loglog_proto::limits::WRITER_SEQUENCES_MAX;
+use tokio::sync::Notify;
+use tokio::task::yield_now;
 
 use super::payload::Source;
 use super::tally::Tally;
@@ -115,27 +118,25 @@ impl Writer {
         Ok(())
     }
 
-    /// Appends once every `every`, from `begin` until the window ends. If `in_flight` are in
-    /// flight, later ones wait, and this counts as latency.
-    pub(super) async fn open_loop(
+    /// Appends once every `every`, from `begin` until the window ends. `bell` rings when one is due.
+    async fn at_a_rate(
         &mut self,
-        begin: Instant,
-        every: Duration,
+        times: (Instant, Duration),
         window: Window,
-    ) -> Outcome<Tally> {
-        let timer = Timer::new()?;
+        bell: &Notify,
+    ) -> Tally {
         let mut tally = Tally::new();
-        if let Err(error) = self.as_they_are_due((begin, every), window, &timer, &mut tally).await {
+        if let Err(error) = self.as_they_are_due(times, window, bell, &mut tally).await {
             tally.error(error);
         }
-        Ok(tally)
+        tally
     }
 
     async fn as_they_are_due(
         &mut self,
         (begin, every): (Instant, Duration),
         window: Window,
-        timer: &Timer,
+        bell: &Notify,
         tally: &mut Tally,
     ) -> Result<(), AppendError> {
         let mut due = begin;
@@ -156,7 +157,7 @@ impl Writer {
             tokio::select! {
                 biased;
                 () = settle(&mut flying, window, tally) => {}
-                () = timer.until(due), if !is_full => {}
+                () = bell.notified(), if !is_full => {}
             }
             if tally.errors > 0 {
                 return Ok(());
@@ -166,6 +167,41 @@ impl Writer {
             settle(&mut flying, window, tally).await;
         }
         Ok(())
+    }
+}
+
+/// Has the writers append in turns, one after each `between`, from `begin` until the window ends.
+/// A writer with `in_flight` appends in flight waits, and this counts as latency.
+pub(super) async fn open_loop(
+    writers: &mut [Writer],
+    (begin, between): (Instant, Duration),
+    window: Window,
+) -> Outcome<Vec<Tally>> {
+    // A timer for each writer would take more of the processor than the appends do.
+    let timer = Timer::new()?;
+    let bells: Vec<Notify> = writers.iter().map(|_| Notify::new()).collect();
+    let every = between * u32::try_from(bells.len()).expect("the arguments bound the writers");
+    let ring = async {
+        let (mut due, mut in_turn) = (begin, bells.iter().cycle());
+        while due < window.end {
+            timer.until(due).await;
+            let now = Instant::now();
+            while due <= now.min(window.end)
+                && let Some(bell) = in_turn.next()
+            {
+                bell.notify_one();
+                due += between;
+            }
+            yield_now().await;
+        }
+    };
+    let each = (0..).zip(writers).zip(&bells).map(|((number, writer), bell)| {
+        writer.at_a_rate((begin + between * number, every), window, bell)
+    });
+    tokio::select! {
+        biased;
+        tallies = ring.then(|()| std::future::pending()) => tallies,
+        tallies = join_all(each) => Ok(tallies),
     }
 }
 
@@ -216,7 +252,7 @@ mod tests {
         run(async {
             let log = MemoryLog::new();
             let source = Source::new(Mix::one(10), None, 1).unwrap();
-            let mut writer = Writer::new(log.client(), &source, 0, 16);
+            let mut writers = [0, 1].map(|number| Writer::new(log.client(), &source, number, 16));
             let window = Window::from_now(Duration::ZERO, Duration::from_millis(400));
             let every = Duration::from_millis(1);
             // This thread is busy for half of the window, so nothing is sent or received.
@@ -224,8 +260,10 @@ mod tests {
                 tokio::task::yield_now().await;
                 std::thread::sleep(Duration::from_millis(200));
             };
-            let (tally, ()) = tokio::join!(writer.open_loop(window.begin, every, window), stall);
-            let tally = tally.unwrap_or_else(|stop| panic!("{stop:?}"));
+            let appending = open_loop(&mut writers, (window.begin, every), window);
+            let (tallies, ()) = tokio::join!(appending, stall);
+            let mut tally = Tally::new();
+            tallies.unwrap_or_else(|stop| panic!("{stop:?}")).iter().for_each(|it| tally.add(it));
             assert_eq!(tally.latencies.len() + tally.errors, 400, "each that was due counts, once");
             assert_eq!(tally.acknowledged + tally.unsent, 400);
             // Appends that were due during the stall waited 100 ms on average, so a quarter of all
