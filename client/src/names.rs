@@ -28,7 +28,7 @@ use crate::hub::Route;
 use crate::patience::time_to_send;
 use crate::read::Entry;
 
-/// How often one append asks for its name again: once for each connection that breaks meanwhile.
+/// How often one append asks for its name again: once for each change of leader meanwhile.
 const REOPENS_MAX: usize = 8;
 
 /// A writer with a name. Any number of processes may append under one name, each entry at a
@@ -197,8 +197,8 @@ impl NamedWriter {
         let payload = payload.into();
         let mut answer = self.send(position, &payload).await;
         for _ in 0..REOPENS_MAX {
-            // The name was released, a new leader has not read all names yet, or this is a new
-            // connection, on which the client must ask for the name first (S42).
+            // The name was released, or a new leader has not read all names yet. Older nodes also
+            // want to be asked on each connection.
             let codes = [Code::UnknownWriter, Code::Forbidden];
             if !matches!(&answer, Err(Error::Refused(it)) if codes.contains(&it.code)) {
                 break;

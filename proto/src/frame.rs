@@ -98,7 +98,7 @@ impl<'a> Writer<'a> {
     pub(crate) fn uint(&mut self, value: u64) {
         let [_, _, _, _, w, x, y, z] = value.to_be_bytes();
         match value {
-            0..=0x7f => self.out.put_u8(z),
+            0..=0x7f => self.raw(&[z]),
             0x80..=0xff => self.raw(&[0xcc, z]),
             0x100..=0xffff => self.raw(&[0xcd, y, z]),
             0x1_0000..=0xffff_ffff => self.raw(&[0xce, w, x, y, z]),
@@ -124,7 +124,7 @@ impl<'a> Writer<'a> {
     }
 
     pub(crate) fn nil(&mut self) {
-        self.put(|out| rmp::encode::write_nil(out));
+        self.raw(&[0xc0]);
     }
 
     pub(crate) fn bool(&mut self, value: bool) {

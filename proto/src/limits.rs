@@ -17,7 +17,8 @@ pub const BATCH_BYTES_MAX: usize = ENTRY_BYTES_MAX;
 pub const BATCH_ENTRIES_MAX: usize = 16_384;
 
 /// The largest payload that travels in the leader's messages to followers. Clients upload
-/// larger ones only. Between nodes that differ in this, payloads of the sizes in between are copied.
+/// larger ones only. If two nodes differ in this limit, a batch with a payload between the two
+/// limits is copied as a whole.
 pub const INLINE_BYTES_MAX: usize = 2048;
 
 /// The most bytes that may be written and not yet synced, unless one batch alone is larger: G in

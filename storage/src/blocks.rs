@@ -10,6 +10,8 @@ pub(crate) const ZEROS_MAX: usize = 1 << 20;
 /// not hold its memory for ever.
 const KEPT_FOR: usize = 4;
 const KEPT_BELOW: usize = 128 << 10;
+/// A smaller buffer has a power of two as its size, so that a later group is likely to fit.
+const ROUNDED_BELOW: usize = 4 << 20;
 
 #[repr(align(4096))]
 struct Zeros([u8; ZEROS_MAX]);
@@ -48,7 +50,8 @@ impl BlockBuffer {
             || self.memory.capacity() > KEPT_FOR * wanted.max(KEPT_BELOW)
         {
             // Allocated anew, since growing would copy the old content.
-            self.memory = Vec::with_capacity(wanted);
+            let rounded = if wanted < ROUNDED_BELOW { wanted.next_power_of_two() } else { wanted };
+            self.memory = Vec::with_capacity(rounded);
         }
         self.begin = self.memory.as_ptr().align_offset(BLOCK);
         self.memory.resize(self.begin, 0);
@@ -63,8 +66,8 @@ impl BlockBuffer {
         &self.memory[self.begin..]
     }
 
-    /// Puts `bytes` in place of all from `at` on, if they fit. The answer does not depend on the
-    /// buffer's address, which differs between two runs of a simulation.
+    /// Replaces everything from `at` on with `bytes`. Returns false if they do not fit. That does
+    /// not depend on the buffer's address, which differs between two runs of a simulation.
     pub(crate) fn put_at(&mut self, at: usize, bytes: &[u8]) -> bool {
         let fits = BLOCK + at + bytes.len() <= self.memory.capacity();
         if fits {

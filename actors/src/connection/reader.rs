@@ -40,8 +40,8 @@ const HELLO_BYTES_MAX: usize = OWN_BYTES;
 /// answer is long.
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;
-/// The same for requests in the connection's own bytes. Decoded, they take ten times as much, and
-/// nobody pays for that while they wait for credit.
+/// The most requests in a batch without a shared buffer. Decoded requests take ten times their
+/// bytes, and no budget counts them while they wait for credit.
 const OWN_REQUESTS: usize = 32;
 const ANSWERS_AT_ONCE: usize = 64;
 /// From so many of these on, a batch ends its connection's turn.

@@ -39,7 +39,7 @@ impl Default for Limits {
 /// always the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Restart {
-    /// Always, in place: a new incarnation behind the same address, with the messages still
+    /// Always, in place: a new instance behind the same address, with the messages still
     /// queued. It is to live as long as the node, so an end in peace that nobody asked for counts
     /// like a panic.
     Permanent(Limits),

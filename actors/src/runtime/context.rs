@@ -10,7 +10,7 @@
 //! mailbox (a socket's stream, a message of the actor to itself) is timed where it is handled, with
 //! [`Ctx::begin`] and [`Ctx::end`].
 //!
-//! Owns:   the feeding of one incarnation, the times of its messages, the moments at which it shows
+//! Owns:   the feeding of one instance, the times of its messages, the moments at which it shows
 //!         its state.
 //! Keeps:  an actor that has nothing to do costs nothing.
 
@@ -57,7 +57,7 @@ pub struct Ctx<A: Actor<Context = Self>> {
     parts: ContextParts<A>,
     shared: Arc<Shared>,
     log: Logger,
-    /// Taken back by the guard when this incarnation ends.
+    /// Taken back by the guard when this instance ends.
     inbox: Option<AddressReceiver<A>>,
     /// Whether a [`Feed`] is among the actor's futures.
     is_fed: bool,
@@ -76,7 +76,7 @@ pub struct Ctx<A: Actor<Context = Self>> {
     clock: u64,
     /// Whether nothing has run since.
     is_clock_fresh: bool,
-    /// The types of messages that came to this incarnation: a handful.
+    /// The types of messages that came to this instance: a handful.
     kinds: Vec<Kind>,
     /// How the actor shows its state, and how soon a change of it.
     show: Option<Show<A>>,

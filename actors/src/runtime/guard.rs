@@ -3,17 +3,17 @@
 //! ```text
 //! handles ─► mailbox ─► Feed ─► ContextFut { actor, Ctx }     dropped whole after a panic
 //!               ▲                    │
-//!               └── taken back ◄─────┘ before the drop, given to the next incarnation
+//!               └── taken back ◄─────┘ before the drop, given to the next instance
 //! ```
 //!
 //! actix does not catch panics. The guard polls actix's own [`ContextFut`] inside `catch_unwind`,
 //! so that a panic in a handler, in a future of the actor (`ResponseActFuture`, `ctx.spawn`,
-//! `ctx.wait`, streams), in `started`, `stopped`, the factory or a destructor ends one incarnation
+//! `ctx.wait`, streams), in `started`, `stopped`, the factory or a destructor ends one instance
 //! and nothing else. (A plain `ResponseFuture` runs outside the actor, and its panic escapes us:
 //! use `ResponseActFuture`.)
 //!
 //! After a panic the broken actor is dropped at once, without `stopped`: what must be released is
-//! released by destructors, and before the next incarnation is built. The message it died of is
+//! released by destructors, and before the next instance is built. The message it died of is
 //! gone, and so are its futures; messages still queued are kept.
 //!
 //! `ContextFut::restart` would keep the broken value until a new one replaces it, and `ContextFut`
@@ -24,7 +24,7 @@
 //!
 //! (`Ctx` and `Feed` are in `context.rs`.)
 //!
-//! Owns:   one actor's incarnations, its mailbox, its restarts.
+//! Owns:   one actor's instances, its mailbox, its restarts.
 //! Keeps:  the address valid until the actor ends for good; one log record per panic.
 //! Never:  decides how often to restart (`backoff` does), restarts a group (the parent does).
 
@@ -51,10 +51,10 @@ use crate::runtime::handle::{ChildEvent, ChildEventKind, Shared, Stop};
 use crate::runtime::registry::Registry;
 use crate::runtime::stats::State;
 
-// --- One incarnation
+// --- One instance
 // ------------------------------------------------------------------------------------------------
 
-/// One incarnation of an actor, from the factory to its first panic or its graceful stop.
+/// One instance of an actor, from the factory to its first panic or its graceful stop.
 struct ActorRun<A: Actor<Context = Ctx<A>>> {
     /// Emptied by the destructor only.
     fut: Option<ContextFut<A, Ctx<A>>>,
@@ -66,7 +66,7 @@ impl<A: Actor<Context = Ctx<A>>> ActorRun<A> {
         Self { fut: Some(ContextFut::new(ctx, actor, Mailbox::default())) }
     }
 
-    /// Runs the actor for one turn; ready when this incarnation has ended.
+    /// Runs the actor for one turn; ready when this instance has ended.
     fn poll(&mut self, stop: &Stop, task: &mut TaskContext<'_>) -> Poll<Result<(), Panic>> {
         let Some(fut) = self.fut.as_mut() else { return Poll::Ready(Ok(())) };
         match catch(|| turn(fut, stop, task)) {
@@ -125,13 +125,13 @@ fn turn<A: Actor<Context = Ctx<A>>>(
     polled
 }
 
-// --- All incarnations
+// --- All instances
 // -----------------------------------------------------------------------------------------------
 
-/// How a guard gets a new actor: in the actor's thread, once per incarnation.
+/// How a guard gets a new actor: in the actor's thread, once per instance.
 pub(crate) type Factory<A> = Box<dyn FnMut() -> A + Send>;
 
-/// Everything about one child that outlives its incarnations.
+/// Everything about one child that outlives its instances.
 pub(crate) struct Guard<A: Actor<Context = Ctx<A>>> {
     factory: Factory<A>,
     restart: Restart,
@@ -141,7 +141,7 @@ pub(crate) struct Guard<A: Actor<Context = Ctx<A>>> {
     log: Logger,
     /// Of the jitter of its backoff. A generator would take 320 bytes of each connection.
     seed: u64,
-    /// Here between incarnations; with the incarnation while it lives.
+    /// Here between instances; with the instance while it lives.
     inbox: Option<AddressReceiver<A>>,
     /// What the destructor tells: how it ended, or would if its arbiter were stopped now.
     ending: ChildEventKind,
@@ -202,7 +202,7 @@ impl<A: Actor<Context = Ctx<A>>> Guard<A> {
         Ok(self.inbox.take().map(|inbox| Box::new(ActorRun::new(actor, ctx(inbox)))))
     }
 
-    /// One incarnation from beginning to end, its actor dropped.
+    /// One instance from beginning to end, its actor dropped.
     async fn live(&mut self) -> Result<(), Panic> {
         let Some(mut life) = self.build()? else { return Ok(()) };
         let Shared { stats, stop, .. } = &*self.shared;

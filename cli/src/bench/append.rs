@@ -141,7 +141,7 @@ async fn load(
     let Some(rate) = args.rate else {
         return Ok(join_all(writers.iter_mut().map(|writer| writer.closed_loop(window))).await);
     };
-    open_loop(&mut writers, (Instant::now(), Duration::from_secs_f64(1.0 / rate)), window).await
+    open_loop(&mut writers, Instant::now(), Duration::from_secs_f64(1.0 / rate), window).await
 }
 
 #[expect(clippy::cast_precision_loss, reason = "rates are printed with few digits")]

@@ -118,15 +118,16 @@ impl Writer {
         Ok(())
     }
 
-    /// Appends once every `every`, from `begin` until the window ends. `bell` rings when one is due.
+    /// Appends once every `every`, from `begin` until the window ends. `bell` rings at those times.
     async fn at_a_rate(
         &mut self,
-        times: (Instant, Duration),
+        begin: Instant,
+        every: Duration,
         window: Window,
         bell: &Notify,
     ) -> Tally {
         let mut tally = Tally::new();
-        if let Err(error) = self.as_they_are_due(times, window, bell, &mut tally).await {
+        if let Err(error) = self.as_they_are_due(begin, every, window, bell, &mut tally).await {
             tally.error(error);
         }
         tally
@@ -134,7 +135,8 @@ impl Writer {
 
     async fn as_they_are_due(
         &mut self,
-        (begin, every): (Instant, Duration),
+        begin: Instant,
+        every: Duration,
         window: Window,
         bell: &Notify,
         tally: &mut Tally,
@@ -170,11 +172,12 @@ impl Writer {
     }
 }
 
-/// Has the writers append in turns, one after each `between`, from `begin` until the window ends.
+/// The writers append in turn, one append every `between`, from `begin` until the window ends.
 /// A writer with `in_flight` appends in flight waits, and this counts as latency.
 pub(super) async fn open_loop(
     writers: &mut [Writer],
-    (begin, between): (Instant, Duration),
+    begin: Instant,
+    between: Duration,
     window: Window,
 ) -> Outcome<Vec<Tally>> {
     // A timer for each writer would take more of the processor than the appends do.
@@ -194,13 +197,14 @@ pub(super) async fn open_loop(
             }
             yield_now().await;
         }
+        std::future::pending().await
     };
     let each = (0..).zip(writers).zip(&bells).map(|((number, writer), bell)| {
-        writer.at_a_rate((begin + between * number, every), window, bell)
+        writer.at_a_rate(begin + between * number, every, window, bell)
     });
     tokio::select! {
         biased;
-        tallies = ring.then(|()| std::future::pending()) => tallies,
+        never = ring => never,
         tallies = join_all(each) => Ok(tallies),
     }
 }
@@ -260,7 +264,7 @@ mod tests {
                 tokio::task::yield_now().await;
                 std::thread::sleep(Duration::from_millis(200));
             };
-            let appending = open_loop(&mut writers, (window.begin, every), window);
+            let appending = open_loop(&mut writers, window.begin, every, window);
             let (tallies, ()) = tokio::join!(appending, stall);
             let mut tally = Tally::new();
             tallies.unwrap_or_else(|stop| panic!("{stop:?}")).iter().for_each(|it| tally.add(it));

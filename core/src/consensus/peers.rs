@@ -75,7 +75,7 @@ impl<T> Consensus<T> {
         let joins = self.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
         let end = self.raw.store().last().index;
         let matched = Index::new(self.raw.raft.prs().get(peer.get()).map_or(0, |it| it.matched));
-        // An old copy may reach as far, with batches of an earlier term.
+        // A restored directory may have as many batches, but from an earlier term.
         let is_older = self.raw.store().term_of(matched).is_some_and(|it| accepted.last.term < it);
         let Some(progress) = self.raw.raft.mut_prs().get_mut(peer.get()) else { return false };
         if progress.state == ProgressState::Snapshot {
@@ -127,7 +127,7 @@ impl<T> Consensus<T> {
     pub(super) fn send(&self, mut message: RaftMessage, turn: &mut Turn<T>) {
         let progress = self.raw.raft.prs().get(message.to.get());
         if progress.is_some_and(|it| it.state == ProgressState::Probe) {
-            // raft-rs repeats a probe at each heartbeat. With batches, these would fill a thin line.
+            // raft-rs repeats a probe at each heartbeat. Batches in it would saturate a slow link.
             message.entries.clear();
         }
         if message.entries.is_empty() || !self.is_flaky(message.to) {
@@ -136,7 +136,7 @@ impl<T> Consensus<T> {
         turn.messages.extend(pieces::cut(message));
     }
 
-    /// Ends a probe whose answer confirms what was known. raft-rs ends one only if it learns more.
+    /// Ends probing if the answer equals `matched`. raft-rs ends it only if `matched` grows.
     fn end_probe(&mut self, answer: &RaftMessage) {
         let (raft, peer) = (&mut self.raw.raft, answer.from.get());
         if raft.state == StateRole::Leader
@@ -339,7 +339,8 @@ impl<T> Consensus<T> {
     }
 
     /// Gives Raft an append. One that only announces a commit is not answered, which saves a
-    /// quarter of the messages for a lone entry. If it was a probe, its repeat is answered.
+    /// quarter of the messages for a lone entry. If that append was a probe, the leader repeats it,
+    /// and the repeat is answered.
     fn hear_append(&mut self, append: RaftMessage) {
         let log = &self.raw.raft.raft_log;
         let is_mere_commit = append.entries.is_empty()

@@ -71,8 +71,8 @@ impl ConsensusStatus {
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
         let doubt = "this directory is a copy: the node votes again once a leader has brought it \
-            up to date, or all voters are here, and learners that may have become voters. With \
-            data.accept_loss = true it waits for them for 30 election timeouts";
+            up to date, or once all voters are reachable. This includes learners that may have \
+            become voters. With data.accept_loss = true it waits for them for 30 election timeouts";
         let outdated = "another node, which this one does not know, says that members came since: \
             this directory may be a copy \
                         from before. Name the peer addresses of all members in cluster.nodes \

@@ -178,7 +178,11 @@ mod tests {
 
         #[test]
         fn s31_other_bytes_of_equal_length_have_another_fingerprint(
-            seed in any::<u64>(), length in prop_oneof![Just(513), 513..20_000usize], at in any::<prop::sample::Index>(), bits in 1u8..,
+            seed in any::<u64>(),
+            // Not the constant: older versions rely on this number.
+            length in prop_oneof![Just(513), 513..20_000usize],
+            at in any::<prop::sample::Index>(),
+            bits in 1u8..,
         ) {
             let key = Key::draw(&mut StdRng::seed_from_u64(seed));
             let payload = vec![0x5a; length];

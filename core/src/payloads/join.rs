@@ -49,13 +49,18 @@ pub(super) struct Batches {
 
 /// An append without its payload.
 struct Waiting<T> {
-    client: ClientId,
     token: T,
     request: request::Append,
     /// What is said if no other node has the payload.
     refusal: Option<Refusal>,
     /// When the first search ended that it waited for.
     behind_since_ms: Option<u64>,
+}
+
+impl<T> Waiting<T> {
+    const fn new(token: T, request: request::Append) -> Self {
+        Self { token, request, refusal: None, behind_since_ms: None }
+    }
 }
 
 /// What came of appends. None is left out but those that wait.
@@ -102,9 +107,10 @@ impl<T: Payer> Join<T> {
         let mut joined = Joined { appends: Vec::with_capacity(appends.len()), ..Joined::default() };
         for (token, request) in appends {
             let appender = (client, request.writer);
-            let append = Waiting { client, token, request, refusal: None, behind_since_ms: None };
-            if let Some(append) = self.seek.behind(appender, append) {
-                self.take(append, may_seek, &mut joined);
+            if self.seek.has(appender) {
+                self.seek.wait(appender, Waiting::new(token, request));
+            } else {
+                self.take(client, token, request, may_seek, &mut joined);
             }
         }
         joined
@@ -119,7 +125,8 @@ impl<T: Payer> Join<T> {
         now_ms: u64,
     ) -> Joined<T> {
         let (mut behind, mut joined) = (self.seek.end(appender), Joined::default());
-        let Some(Waiting { client, token, request, refusal, .. }) = behind.pop_front() else {
+        let (client, _) = appender;
+        let Some(Waiting { token, request, refusal, .. }) = behind.pop_front() else {
             return joined;
         };
         let found = found.and_then(|(payload, crc)| Append::new(&request, payload, crc).ok());
@@ -139,7 +146,7 @@ impl<T: Payer> Join<T> {
         }
         while let Some(next) = behind.pop_front() {
             let is_late = next.behind_since_ms.is_some_and(|since| now_ms >= since + BEHIND_MS_MAX);
-            if self.take(next, may_seek && !is_late, &mut joined) {
+            if self.take(client, next.token, next.request, may_seek && !is_late, &mut joined) {
                 behind.drain(..).for_each(|append| self.seek.wait(appender, append));
             }
         }
@@ -153,28 +160,36 @@ impl<T: Payer> Join<T> {
     }
 
     /// Joins an append with its payload, or has that sought; true if it is.
-    fn take(&mut self, mut append: Waiting<T>, may_seek: bool, joined: &mut Joined<T>) -> bool {
-        let request = &mut append.request;
+    #[inline]
+    fn take(
+        &mut self,
+        client: ClientId,
+        token: T,
+        mut request: request::Append,
+        may_seek: bool,
+        joined: &mut Joined<T>,
+    ) -> bool {
         let (writer, sequence, crc) = (request.writer, request.sequence, request.crc);
         let is_uploaded = request.payload.is_none();
-        let refusal = match self.find(request, &append.token) {
+        let refusal = match self.find(&mut request, &token) {
             Ok(found) => {
                 if is_uploaded {
                     self.uploads.mark_used((writer, sequence));
                 }
-                joined.appends.push((append.token, found));
+                joined.appends.push((token, found));
                 return false;
             }
             Err(refusal) => refusal,
         };
         let is_elsewhere = matches!(refusal.code, Code::Damaged | Code::NotUploaded);
         if !(may_seek && is_elsewhere && self.seek.has_room()) {
-            joined.refused.push((append.token, refusal));
+            joined.refused.push((token, refusal));
             return false;
         }
-        let appender = (append.client, writer);
+        let appender = (client, writer);
         joined.sought.push((appender, peer::Seek { writer, sequence, crc }));
-        self.seek.begin(appender, Waiting { refusal: Some(refusal), ..append });
+        self.seek
+            .wait(appender, Waiting { refusal: Some(refusal), ..Waiting::new(token, request) });
         true
     }
 

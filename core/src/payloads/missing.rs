@@ -27,8 +27,8 @@ pub struct Want {
     pub references: Vec<Reference>,
     /// By what the larger payloads of the batch are known.
     pub fingerprint: Option<Fingerprint>,
-    /// Payloads that came inline and that the fingerprint covers, too. Each has the number of
-    /// missing ones before it.
+    /// Payloads that came inline and that the fingerprint covers, too. Each is paired with the
+    /// count of missing payloads that precede it in the batch.
     pub covered: Vec<(usize, Bytes)>,
     /// Whether it was committed before its leader sent it: a node that catches up is the only one
     /// to wait for it.
@@ -49,6 +49,7 @@ impl Want {
     pub fn is_of_leader(&self, payloads: &[Bytes]) -> bool {
         let mut all: Vec<_> = self.covered.iter().map(|(at, it)| (*at, &it[..])).collect();
         all.extend(payloads.iter().map(|it| &it[..]).enumerate());
+        // The sort is stable: an inline payload stays before the missing one of the same count.
         all.sort_by_key(|(missing_before, _)| *missing_before);
         let is_of = |it: Fingerprint| it.is_of(all.into_iter().map(|(_, payload)| payload));
         self.may_be_uploaded() && self.fingerprint.is_some_and(is_of)

@@ -36,18 +36,12 @@ impl<T> Default for Seek<T> {
 }
 
 impl<T> Seek<T> {
-    /// Queues an append if one of its writer's waits already; gives it back if none does.
-    pub(super) fn behind(&mut self, appender: Appender, append: T) -> Option<T> {
-        match self.appenders.get_mut(&appender) {
-            Some(waiting) => {
-                waiting.push_back(append);
-                None
-            }
-            None => Some(append),
-        }
+    /// Whether an append of this writer waits.
+    pub(super) fn has(&self, appender: Appender) -> bool {
+        self.appenders.contains_key(&appender)
     }
 
-    /// Queues an append behind those of its writer that wait.
+    /// Queues an append behind those of its writer that wait. The payload of the first is sought.
     pub(super) fn wait(&mut self, appender: Appender, append: T) {
         self.appenders.entry(appender).or_default().push_back(append);
     }
@@ -56,11 +50,6 @@ impl<T> Seek<T> {
     #[must_use]
     pub(super) fn has_room(&self) -> bool {
         self.appenders.len() < APPENDERS_MAX
-    }
-
-    /// The payload of this append is sought: what comes from its writer waits behind it.
-    pub(super) fn begin(&mut self, appender: Appender, append: T) {
-        self.appenders.entry(appender).or_default().push_front(append);
     }
 
     /// The search for the payload of the writer's first append has ended. It and all behind it, in
@@ -78,19 +67,12 @@ mod tests {
     fn what_comes_behind_waits_and_others_do_not() {
         let (mut seek, one, other) =
             (Seek::default(), (1, WriterId::new(1)), (1, WriterId::new(2)));
-        assert_eq!(seek.behind(one, 6), Some(6));
-        seek.begin(one, 7);
-        assert_eq!(seek.behind(one, 8), None);
-        assert_eq!(seek.behind(other, 1), Some(1));
-        assert_eq!(seek.behind((2, one.1), 1), Some(1), "another client under the same id");
-        let mut ended = seek.end(one);
-        assert_eq!(ended, [7, 8]);
-        // 7 was found, 8 is sought in turn; what came meanwhile stays behind it.
-        ended.pop_front();
-        seek.begin(one, 8);
-        assert_eq!(seek.behind(one, 9), None);
-        assert_eq!(seek.end(one), [8, 9]);
-        assert_eq!(seek.behind(one, 10), Some(10));
+        seek.wait(one, 7);
+        assert!(seek.has(one) && !seek.has(other));
+        assert!(!seek.has((2, one.1)), "another client under the same id");
+        seek.wait(one, 8);
+        assert_eq!(seek.end(one), [7, 8]);
+        assert!(!seek.has(one));
         assert!(seek.end(other).is_empty());
     }
 
@@ -99,7 +81,7 @@ mod tests {
         let mut seek = Seek::default();
         for writer in 0..APPENDERS_MAX as u64 {
             assert!(seek.has_room());
-            seek.begin((1, WriterId::new(writer)), ());
+            seek.wait((1, WriterId::new(writer)), ());
         }
         assert!(!seek.has_room());
     }

@@ -4,9 +4,8 @@
 //! ```text
 //!     at   0          8
 //!          ┌──────────┬───────────────────────────────┐
-//!          │ id, u64  │ filler, 0 to 255 bytes; of    │
-//!          │          │ half 2048 more, of one in 64  │
-//!          │          │ 12,000                        │
+//!          │ id, u64  │ filler, 0 to 255 bytes; of a  │
+//!          │          │ fifth up to 12,000 more       │
 //!          └──────────┴───────────────────────────────┘
 //! ```
 //!
@@ -48,13 +47,12 @@ impl fmt::Display for OpId {
 pub fn payload_len(op: OpId) -> usize {
     let mixed = mix(op.0);
     let small = usize::from(mixed.to_le_bytes()[0]);
-    // Half of them come in the leader's messages, the others from uploads or fetches.
-    let more = if (mixed >> 8).is_multiple_of(64) {
-        12_000
-    } else if (mixed >> 16).is_multiple_of(2) {
-        INLINE_BYTES_MAX
-    } else {
-        0
+    // Most come in the leader's messages, the largest from uploads or fetches.
+    let more = match (mixed >> 8) % 64 {
+        0 => 12_000,
+        1..=8 => INLINE_BYTES_MAX,
+        9..=12 => 512,
+        _ => 0,
     };
     ID + more + small
 }

@@ -69,7 +69,8 @@ pub struct RaftMessage {
     /// Term at `commit`.
     pub commit_term: Term,
     pub reject: bool,
-    /// What the receiver holds instead.
+    /// What the receiver holds instead. In a request for a vote, the index of a change of members
+    /// that the candidate has not applied.
     pub reject_hint: Index,
     /// For `core` only: a ReadIndex context, the kind of a campaign, or what a snapshot says
     /// of the log.

@@ -106,7 +106,7 @@ impl Consensus {
     }
 
     fn write(&self, group: WriteGroup) {
-        // A writer that is gone takes this actor with it: the group restarts as one.
+        // A segment writer that is gone takes this actor with it: the group restarts as one.
         let _ = self.parts.writer.tell(Write { generation: self.parts.generation, group });
     }
 

@@ -241,6 +241,7 @@ impl Actor for Consensus {
         // else goes on.
         self.parts.own_slot.set(Some(Arc::new(ctx.this())));
         self.parts.peers.links.set_life(self.core.status().accepted.life);
+        self.parts.view.publish_named_writers(self.core.named_writers());
         self.turn(ctx);
         self.tick_later(ctx);
     }

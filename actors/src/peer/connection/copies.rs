@@ -126,7 +126,7 @@ impl PeerConnection {
     }
 }
 
-/// Encodes an answer with so many bytes. That copies them, so large ones go to another thread.
+/// Encodes an answer that carries `bytes` bytes. That copies them, so a worker encodes large ones.
 async fn encode(answer: PeerMessage, bytes: usize) -> io::Result<BytesMut> {
     let encode = move || {
         let mut out = BytesMut::new();
