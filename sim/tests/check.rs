@@ -84,7 +84,7 @@ fn a_program_may_keep_snapshots_and_trim_the_log() {
         }
         Ok(())
     }
-    words().program(write).run(0..3);
+    words().program(write).run(0..20);
 }
 
 #[test]

@@ -346,7 +346,8 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
     fn unread(&self, error: Error) -> ReplicaError {
         let at = self.place.at;
         match error {
-            Error::Trimmed { offset, start } if offset == at => ReplicaError::Trimmed { at, start },
+            // The read may have got further than the state, past Raft's own entries.
+            Error::Trimmed { start, .. } if start > at => ReplicaError::Trimmed { at, start },
             Error::BeyondEnd { offset, end } if offset == at => ReplicaError::BeyondEnd { at, end },
             error => ReplicaError::Log(error),
         }

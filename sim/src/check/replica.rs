@@ -40,6 +40,11 @@ where
         let mut process = machine.run(body);
         loop {
             match timeout(draw_time(&mut chance, LIFE), &mut process).await {
+                Ok(Some(ReplicaError::Trimmed { start, .. })) if start > states.end() => {
+                    place.events.tell("a program has trimmed entries that no replica has seen");
+                    states.are_cut_off.set(true);
+                    return std::future::pending().await;
+                }
                 // As an operator does with one that was away for too long.
                 Ok(Some(ReplicaError::Trimmed { .. })) => {
                     saved.replace(states.newest());

@@ -166,7 +166,7 @@ async fn strike(place: &Place, cluster: &mut Cluster) {
     place.events.tell(&what);
 }
 
-/// All replicas must get to the last entry.
+/// All replicas must get to the last entry, unless a program has trimmed the way there.
 async fn rest<S>(states: &States<S>) -> Result<(), String>
 where
     S: StateMachine + PartialEq + Debug + 'static,
@@ -174,9 +174,11 @@ where
     let log = connect(Duration::from_secs(1)).await;
     let arrive = async {
         loop {
-            if let Ok(last) = log.tail_start(1).await
-                && (states.applied.get() == 0 || last < states.end())
-                && states.are_all_at(states.end())
+            let is_there = |last| {
+                (states.applied.get() == 0 || last < states.end())
+                    && states.are_all_at(states.end())
+            };
+            if log.tail_start(1).await.is_ok_and(|last| states.are_cut_off.get() || is_there(last))
             {
                 return;
             }

@@ -34,6 +34,8 @@ pub(super) struct States<S> {
     failure: RefCell<Option<String>>,
     has_failed: Notify,
     pub(super) applied: Cell<u64>,
+    /// The log begins after the newest known state, so no replica can go on.
+    pub(super) are_cut_off: Cell<bool>,
     /// How far each replica has come.
     places: RefCell<BTreeMap<u32, Offset>>,
 }
@@ -50,6 +52,7 @@ where
             failure: RefCell::default(),
             has_failed: Notify::new(),
             applied: Cell::new(0),
+            are_cut_off: Cell::new(false),
             places: RefCell::default(),
         }
     }
