@@ -10,8 +10,6 @@ pub(crate) const ZEROS_MAX: usize = 1 << 20;
 /// not hold its memory for ever.
 const KEPT_FOR: usize = 4;
 const KEPT_BELOW: usize = 128 << 10;
-/// A smaller buffer has a power of two as its size, so that a later group is likely to fit.
-const ROUNDED_BELOW: usize = 4 << 20;
 
 #[repr(align(4096))]
 struct Zeros([u8; ZEROS_MAX]);
@@ -50,8 +48,7 @@ impl BlockBuffer {
             || self.memory.capacity() > KEPT_FOR * wanted.max(KEPT_BELOW)
         {
             // Allocated anew, since growing would copy the old content.
-            let rounded = if wanted < ROUNDED_BELOW { wanted.next_power_of_two() } else { wanted };
-            self.memory = Vec::with_capacity(rounded);
+            self.memory = Vec::with_capacity(wanted);
         }
         self.begin = self.memory.as_ptr().align_offset(BLOCK);
         self.memory.resize(self.begin, 0);

@@ -17,11 +17,14 @@ use loglog_proto::{Length, Offset};
 use crate::blocks::BlockBuffer;
 use crate::error::to_usize;
 
+/// A smaller buffer is not kept for another group.
+const WORTH_KEEPING: usize = 128 << 10;
+
 /// A smaller group is copied, so that the writer keeps its buffer. Whole blocks would take many
 /// times the group's bytes, and each append would touch cold memory.
 const COPIED_BELOW: usize = 8 << 10;
-/// Bytes of a piece that gathers such groups. With its alignment it takes 64 KiB.
-const GATHERED_BYTES: usize = 60 << 10;
+/// Bytes of a piece that gathers such groups.
+const GATHERED_BYTES: usize = 64 << 10;
 
 /// Readers share a buffer if they need at least this part of it. Less is copied.
 const SHARED_FROM: usize = 2;
@@ -113,7 +116,8 @@ impl Tail {
             && let Some(oldest) = self.pieces.pop_front()
         {
             self.capacity -= oldest.memory.capacity();
-            free = Arc::into_inner(oldest.memory).or(free);
+            let unused = Arc::into_inner(oldest.memory).filter(|it| it.capacity() >= WORTH_KEEPING);
+            free = unused.or(free);
         }
         self.pieces.push_back(piece);
         free
