@@ -343,3 +343,17 @@ fn an_append_that_only_announces_a_commit_is_answered_if_it_is_repeated() {
     });
     assert_eq!((answers, cluster.nodes[1].consensus.status().committed.index), ([1, 0, 1], index));
 }
+
+/// Found by seed 82.
+#[test]
+fn a_leader_that_is_deposed_in_this_turn_sends_no_append() {
+    let (mut cluster, at) = settled();
+    let [own, successor, peer] = [0, 1, 2].map(|it| cluster.nodes[(at + it) % 3].id);
+    let accepted = cluster.nodes[(at + 2) % 3].consensus.status().accepted;
+    let core = &mut cluster.nodes[at].consensus;
+    let term = core.status().term.next_round(2);
+    core.step(1, RaftMessage::empty(RaftKind::Heartbeat, successor, own, term)).unwrap();
+    core.accepted(peer, accepted);
+    assert!(core.messages().iter().all(|it| it.kind != RaftKind::Append));
+    assert_eq!(core.status().leader, Some(successor));
+}

@@ -69,7 +69,9 @@ impl<T> Consensus<T> {
         self.note_flaky_link(peer, accepted);
         self.promises.accepted(peer, accepted);
         let last = accepted.last.index.get();
-        if self.role != Role::Leader {
+        // Not `self.role`, which changes only with the next turn: a node that was just deposed
+        // would send its batches in the term of the new leader.
+        if self.raw.raft.state != StateRole::Leader {
             return false;
         }
         let joins = self.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
