@@ -215,6 +215,11 @@ fn s39_a_leader_in_doubt_does_not_undo_the_last_change_of_members_in_its_log() {
     copy.effects();
     assert_eq!(copy.meta.membership, copied.membership, "it is not committed yet");
     assert_eq!(Control::decode(&copy.opening_members().unwrap()), Ok(removal));
+    for kind in [RaftKind::RequestPreVote, RaftKind::RequestVote] {
+        let request = messages::incoming(message(kind, 2, 6, batch(5, 2), batch(1, 1)));
+        let hint = copy.outgoing(request).unwrap().reject_hint;
+        assert_eq!(hint, Index::new(2), "a voter in doubt is told of the unapplied change");
+    }
 }
 
 /// Found by an adversary: three voters were put back from backups, and a learner had gone on.
