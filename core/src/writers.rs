@@ -143,9 +143,9 @@ impl Writers {
         let window = self.window(end);
         let records = self.writers.get(&append.writer).map(|writer| &writer.records);
         let last = records.and_then(VecDeque::back).filter(|last| last.offset >= window);
-        let named = self.names.last_of(append.writer);
+        let named = || self.names.last_of(append.writer);
         let Some((records, last)) = records.zip(last) else {
-            if let Some(last) = named {
+            if let Some(last) = named() {
                 return self.follow(append, last, end);
             }
             return match append.known_end {
@@ -162,7 +162,7 @@ impl Writers {
             return match listed(records, append.sequence, self.sequences_max, window) {
                 Some(record) if record.is(append) => Decision::Repeat(record.appended()),
                 // Whoever appends under the name, and however late, learns how far the log is.
-                _ if named.is_some() => {
+                _ if named().is_some() => {
                     Decision::Refuse(Refusal::out_of_order(Some(last.sequence)))
                 }
                 Some(_) => Decision::Refuse(Refusal::sequence_taken(append.sequence)),
@@ -234,17 +234,18 @@ impl Writers {
     pub fn commit(&mut self, committed: Offset) {
         assert!(committed >= self.committed, "the committed offset never sinks");
         self.committed = committed;
-        while let Some(Noted { offset, end, writer, sequence }) = self.tail.front().copied()
-            && offset < committed
+        while let Some(&Noted { writer, .. }) = self.tail.front().filter(|it| it.offset < committed)
         {
-            self.tail.pop_front();
+            let is_in_run = |it: &&Noted| it.writer == writer && it.offset < committed;
+            let count = self.tail.iter().take_while(is_in_run).count();
+            let Noted { end, sequence, .. } = self.tail[count - 1];
+            self.tail.drain(..count);
             self.settled_end = end;
             self.names.appended(writer, sequence);
             if let Some(entry) = self.writers.get_mut(&writer) {
-                entry.uncommitted -= 1;
-                while entry.records.len() > self.sequences_max + entry.uncommitted {
-                    entry.records.pop_front();
-                }
+                entry.uncommitted -= count;
+                let kept = self.sequences_max + entry.uncommitted;
+                entry.records.drain(..entry.records.len().saturating_sub(kept));
             }
         }
         self.weights.commit(committed, self.floor(committed));

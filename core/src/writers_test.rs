@@ -202,7 +202,7 @@ proptest! {
     fn s27_a_crowd_of_writers_is_remembered_less_long_and_still_as_the_log_says(
         steps in proptest::collection::vec((0u8..12, 1u64..40, 0usize..6), 1..300),
     ) {
-        const SLOT: u64 = 120;
+        const SLOT: u64 = 128;
         let memory = Length::new(3000);
         let new = |from| {
             let weights = Weights::with(Offset::new(from), SLOT, 300);

@@ -14,6 +14,10 @@ use crate::versions::Versions;
 pub const LENGTH: usize = 4;
 /// How deep a map may nest. Ours have three levels, and later versions may add some.
 const MAP_DEPTH: usize = 16;
+/// MessagePack's first byte of an array with up to 15 elements, whose number is added to it.
+const SHORT_ARRAY: u8 = 0x90;
+/// Its first byte of a `bin` whose length takes one byte.
+const SHORT_BIN: u8 = 0xc4;
 
 /// Why bytes are not a message. The connection can continue after any of
 /// these but [`FrameError::TooLarge`].
@@ -63,6 +67,33 @@ pub fn split(buffer: &mut BytesMut, max: usize) -> Result<Option<Bytes>, FrameEr
     Ok(Some(buffer.split_to(length).freeze()))
 }
 
+/// Splits all whole frames off `buffer` at once, which costs less than one [`split`] for each.
+///
+/// # Errors
+/// As [`split`], once no whole frame is left before the one that is too large.
+pub fn split_all(buffer: &mut BytesMut, max: usize) -> Result<Option<Frames>, FrameError> {
+    let whole: usize =
+        frames(buffer).take_while(|it| it.len() <= max).map(|it| LENGTH + it.len()).sum();
+    if whole == 0 {
+        return split(buffer, max).map(|_| None);
+    }
+    Ok(Some(Frames(buffer.split_to(whole).freeze())))
+}
+
+/// Whole frames with their lengths, one after the other.
+#[derive(Debug)]
+pub struct Frames(pub(crate) Bytes);
+
+/// The whole frames with which `rest` begins, without their lengths.
+pub(crate) fn frames(mut rest: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (length, behind) = rest.split_first_chunk::<LENGTH>()?;
+        let (frame, behind) = behind.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        rest = behind;
+        Some(frame)
+    })
+}
+
 /// The request id of a frame whose beginning has arrived, without its length.
 #[must_use]
 pub fn id_of_begun(begin: &Bytes) -> Option<RequestId> {
@@ -76,12 +107,16 @@ pub(crate) struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
+    #[inline]
     pub(crate) fn begin(out: &'a mut BytesMut, kind: u8, id: RequestId, fields: u32) -> Self {
-        let start = out.len();
-        out.put_u32(0);
-        let mut writer = Self { out, start };
-        writer.put(|out| rmp::encode::write_array_len(out, fields + 2).map(drop));
-        writer.uint(u64::from(kind));
+        let mut writer = Self { start: out.len(), out };
+        if let (Ok(count @ 0..16), 0..0x80) = (u8::try_from(fields + 2), kind) {
+            writer.raw(&[0, 0, 0, 0, SHORT_ARRAY | count, kind]);
+        } else {
+            writer.raw(&[0; LENGTH]);
+            writer.put(|out| rmp::encode::write_array_len(out, fields + 2).map(drop));
+            writer.uint(u64::from(kind));
+        }
         writer.uint(id.get());
         writer
     }
@@ -95,6 +130,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Written as one slice, since this runs several million times a second.
+    #[inline(always)]
     pub(crate) fn uint(&mut self, value: u64) {
         let [_, _, _, _, w, x, y, z] = value.to_be_bytes();
         match value {
@@ -116,6 +152,7 @@ impl<'a> Writer<'a> {
         self.uint(u64::from(versions.newest));
     }
 
+    #[inline]
     pub(crate) fn optional(&mut self, value: Option<u64>) {
         match value {
             Some(value) => self.uint(value),
@@ -141,6 +178,9 @@ impl<'a> Writer<'a> {
 
     /// The header of a payload that the caller sends separately.
     pub(crate) fn payload_head(&mut self, length: usize) {
+        if let Ok(length) = u8::try_from(length) {
+            return self.raw(&[SHORT_BIN, length]);
+        }
         let length = u32::try_from(length).expect("payloads are under 16 MiB");
         self.put(|out| rmp::encode::write_bin_len(out, length).map(drop));
     }
@@ -151,6 +191,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Bytes of a `bin` whose header is written.
+    #[inline(always)]
     pub(crate) fn raw(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
     }
@@ -169,6 +210,7 @@ impl<'a> Writer<'a> {
 
 /// Reads an unsigned integer of any width. Widths that no node or client of ours
 /// writes take longer.
+#[inline(always)]
 fn read_uint(rest: &mut &[u8]) -> Result<u64, ()> {
     let (value, behind) = match **rest {
         [value @ 0..=0x7f, ref behind @ ..] => (u64::from(value), behind),
@@ -180,13 +222,19 @@ fn read_uint(rest: &mut &[u8]) -> Result<u64, ()> {
         [0xcf, s, t, u, v, w, x, y, z, ref behind @ ..] => {
             (u64::from_be_bytes([s, t, u, v, w, x, y, z]), behind)
         }
-        _ => return rmp::decode::read_int(rest).map_err(drop),
+        _ => return read_signed(rest),
     };
     *rest = behind;
     Ok(value)
 }
 
+#[cold]
+fn read_signed(rest: &mut &[u8]) -> Result<u64, ()> {
+    rmp::decode::read_int(rest).map_err(drop)
+}
+
 pub(crate) struct Reader<'a> {
+    /// The bytes in which the frame lies.
     frame: &'a Bytes,
     rest: &'a [u8],
     id: Option<RequestId>,
@@ -195,9 +243,24 @@ pub(crate) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(crate) fn begin(frame: &'a Bytes) -> Result<(u8, RequestId, Self), FrameError> {
-        let mut reader = Self { frame, rest: frame, id: None, left: 2 };
-        let fields = rmp::decode::read_array_len(&mut reader.rest)
-            .map_err(|_| reader.malformed("a message is a MessagePack array"))?;
+        Self::begin_within(frame, frame)
+    }
+
+    /// Begins to read `frame`, which is a part of `received`.
+    #[inline(always)]
+    pub(crate) fn begin_within(
+        received: &'a Bytes,
+        frame: &'a [u8],
+    ) -> Result<(u8, RequestId, Self), FrameError> {
+        let mut reader = Self { frame: received, rest: frame, id: None, left: 2 };
+        let fields = match frame {
+            [first, rest @ ..] if first & 0xf0 == SHORT_ARRAY => {
+                reader.rest = rest;
+                u32::from(first & 0x0f)
+            }
+            _ => rmp::decode::read_array_len(&mut reader.rest)
+                .map_err(|_| reader.malformed("a message is a MessagePack array"))?,
+        };
         if fields < 2 {
             return Err(reader.malformed("a message begins with its kind and request id"));
         }
@@ -210,6 +273,7 @@ impl<'a> Reader<'a> {
         Ok((kind, id, reader))
     }
 
+    #[cold]
     pub(crate) fn malformed(&self, what: impl Into<String>) -> FrameError {
         FrameError::Malformed { id: self.id, what: what.into() }
     }
@@ -234,25 +298,36 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline(always)]
     fn field<T, E>(
         &mut self,
         name: &str,
         what: &str,
         read: impl FnOnce(&mut &'a [u8]) -> Result<T, E>,
     ) -> Result<T, FrameError> {
-        if self.left == 0 {
-            return Err(self.malformed(format!("{name} is missing")));
+        if self.left > 0
+            && let Ok(value) = read(&mut self.rest)
+        {
+            self.left -= 1;
+            return Ok(value);
         }
-        let value =
-            read(&mut self.rest).map_err(|_| self.malformed(format!("{name} is not {what}")))?;
-        self.left -= 1;
-        Ok(value)
+        Err(self.wrong_field(name, what))
     }
 
+    #[cold]
+    fn wrong_field(&self, name: &str, what: &str) -> FrameError {
+        match self.left {
+            0 => self.malformed(format!("{name} is missing")),
+            _ => self.malformed(format!("{name} is not {what}")),
+        }
+    }
+
+    #[inline(always)]
     pub(crate) fn uint(&mut self, name: &str) -> Result<u64, FrameError> {
         self.field(name, "an unsigned integer", read_uint)
     }
 
+    #[inline(always)]
     pub(crate) fn u32(&mut self, name: &str) -> Result<u32, FrameError> {
         let read = |rest: &mut &'a [u8]| {
             read_uint(rest).and_then(|value| u32::try_from(value).map_err(drop))
@@ -275,10 +350,12 @@ impl<'a> Reader<'a> {
         nil
     }
 
+    #[inline(always)]
     pub(crate) fn optional(&mut self, name: &str) -> Result<Option<u64>, FrameError> {
         if self.nil() { Ok(None) } else { self.uint(name).map(Some) }
     }
 
+    #[inline(always)]
     pub(crate) fn optional_u32(&mut self, name: &str) -> Result<Option<u32>, FrameError> {
         if self.nil() { Ok(None) } else { self.u32(name).map(Some) }
     }
@@ -314,7 +391,13 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn bin(&mut self, name: &str) -> Result<&'a [u8], FrameError> {
         self.field(name, "binary", |rest| {
-            let length = rmp::decode::read_bin_len(rest).map_err(drop)? as usize;
+            let length = match **rest {
+                [SHORT_BIN, length, ref behind @ ..] => {
+                    *rest = behind;
+                    usize::from(length)
+                }
+                _ => rmp::decode::read_bin_len(rest).map_err(drop)? as usize,
+            };
             let (bytes, behind) = rest.split_at_checked(length).ok_or(())?;
             *rest = behind;
             Ok::<_, ()>(bytes)
@@ -351,6 +434,33 @@ impl<'a> Reader<'a> {
             Ok(())
         } else {
             Err(self.malformed("the frame has more bytes than its message"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn all_frames_at_once_are_those_that_come_one_by_one(
+            bodies in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..12), 0..8),
+            cut in any::<prop::sample::Index>(),
+        ) {
+            let head = |body: &[u8]| u32::try_from(body.len()).unwrap().to_be_bytes();
+            let bytes: Vec<u8> = bodies.iter().flat_map(|it| [&head(it), &it[..]].concat()).collect();
+            let mut one_by_one = BytesMut::from(&bytes[..cut.index(bytes.len() + 1)]);
+            let mut at_once = one_by_one.clone();
+            while let Ok(Some(all)) = split_all(&mut at_once, 10) {
+                for frame in frames(&all.0) {
+                    prop_assert_eq!(split(&mut one_by_one, 10).unwrap().unwrap(), frame);
+                }
+            }
+            prop_assert_eq!(split_all(&mut at_once, 10).err(), split(&mut one_by_one, 10).err());
+            prop_assert_eq!(at_once, one_by_one);
         }
     }
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::Checked;
 use crate::error::{Code, Detail, Refusal};
-use crate::frame::{FrameError, Reader, Writer};
+use crate::frame::{FrameError, Frames, Reader, Writer, frames};
 use crate::ids::{ClusterId, NodeId, RequestId};
 use crate::limits::{
     FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
@@ -351,7 +351,16 @@ impl Response {
     /// # Errors
     /// [`FrameError::Malformed`].
     pub fn decode(frame: &Bytes) -> Result<Self, FrameError> {
-        let (kind, id, mut from) = Reader::begin(frame)?;
+        Self::decode_within(frame, frame)
+    }
+
+    /// As [`Response::decode`], for each of the frames.
+    pub fn decode_all(all: &Frames) -> impl Iterator<Item = Result<Self, FrameError>> {
+        frames(&all.0).map(|frame| Self::decode_within(&all.0, frame))
+    }
+
+    fn decode_within(received: &Bytes, frame: &[u8]) -> Result<Self, FrameError> {
+        let (kind, id, mut from) = Reader::begin_within(received, frame)?;
         if kind == kind::REFUSED {
             let refusal = read_refusal(from)?;
             return Ok(Self { id, body: ResponseBody::Refused(refusal) });

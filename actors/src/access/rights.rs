@@ -123,13 +123,15 @@ impl Words {
     /// # Errors
     /// The word is missing.
     pub fn check_word(self, who: &impl Display, word: Word) -> Result<(), Refusal> {
-        if self.has(word) {
-            return Ok(());
-        }
+        if self.has(word) { Ok(()) } else { Err(self.refusal(who, word)) }
+    }
+
+    #[cold]
+    fn refusal(self, who: &impl Display, word: Word) -> Refusal {
         let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
         let message =
             format!("'{who}' may {all}; {} takes the word {}", word.activity(), word.name());
-        Err(Refusal::new(Code::Forbidden, message))
+        Refusal::new(Code::Forbidden, message)
     }
 }
 

@@ -147,13 +147,15 @@ impl Pending {
     /// An answer that no correct node would send.
     pub(crate) fn deliver(&mut self, response: Response) -> Result<(), String> {
         let id = response.id.get();
-        if let Some((sink, attempt)) = self.take_append(id) {
+        if let Some(attempt) = self.take_append(id) {
             let reply = match response.body {
                 ResponseBody::Appended(appended) => Ok(appended),
                 ResponseBody::Refused(refusal) => Err(refusal),
                 _ => return Err(format!("the reply to append {id} is of another kind")),
             };
-            self.gather(sink, (attempt, reply));
+            if let Some((_, replies)) = &mut self.batch {
+                replies.push((attempt, reply));
+            }
             return Ok(());
         }
         self.large.remove(&id);
@@ -167,30 +169,24 @@ impl Pending {
         Ok(())
     }
 
-    /// Removes the append with this id. The sink is returned only if it is not the one for which
-    /// answers are being collected.
-    fn take_append(&mut self, id: u64) -> Option<(Option<ReplySink>, Attempt)> {
+    /// Removes the append with this id. Answers are collected for its pipeline from now on.
+    fn take_append(&mut self, id: u64) -> Option<Attempt> {
         let at = self.runs.partition_point(|run| run.first <= id).checked_sub(1)?;
         let run = &mut self.runs[at];
         let attempt = run.attempts.get_mut(usize::try_from(id - run.first).ok()?)?.take()?;
         run.left -= 1;
-        self.large.remove(&id);
-        let is_gathered = self.batch.as_ref().is_some_and(|(gathered, _)| gathered.is(&run.sink));
-        let sink = (!is_gathered).then(|| run.sink.clone());
+        if !self.large.is_empty() {
+            self.large.remove(&id);
+        }
+        if !self.batch.as_ref().is_some_and(|(gathered, _)| gathered.is(&run.sink)) {
+            let batch = (run.sink.clone(), Vec::with_capacity(run.left + 1));
+            self.flush();
+            self.batch = Some(batch);
+        }
         while self.runs.front().is_some_and(|run| run.left == 0) {
             self.runs.pop_front();
         }
-        Some((sink, attempt))
-    }
-
-    fn gather(&mut self, sink: Option<ReplySink>, reply: Reply) {
-        if let Some(sink) = sink {
-            self.flush();
-            self.batch = Some((sink, Vec::new()));
-        }
-        if let Some((_, replies)) = &mut self.batch {
-            replies.push(reply);
-        }
+        Some(attempt)
     }
 
     /// Delivers the collected answers.

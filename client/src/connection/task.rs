@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use loglog_proto::frame::split;
+use loglog_proto::frame::split_all;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::Response;
@@ -173,11 +173,12 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Task<R, W> {
     /// Decodes and delivers all complete frames.
     fn receive(&mut self) -> Result<(), String> {
         // The codec would copy each response once more.
-        while let Some(frame) =
-            split(&mut self.received, FRAME_BYTES_MAX).map_err(|error| error.to_string())?
+        while let Some(frames) =
+            split_all(&mut self.received, FRAME_BYTES_MAX).map_err(|error| error.to_string())?
         {
-            let response = Response::decode(&frame).map_err(|error| error.to_string())?;
-            self.pending.deliver(response)?;
+            for response in Response::decode_all(&frames) {
+                self.pending.deliver(response.map_err(|error| error.to_string())?)?;
+            }
         }
         self.pending.flush();
         self.received.reserve(RECEIVE_BYTES);

@@ -185,10 +185,12 @@ impl Driver {
         self.silence.end();
         let now = self.clock.now();
         for Replies { link, replies } in replies.drain(..) {
+            let appended = replies.iter().filter_map(|(_, reply)| reply.as_ref().ok());
+            if let Some(end) = appended.map(|appended| appended.end).max() {
+                self.hub.heard_end(end);
+            }
+            self.state.expect_replies(replies.len());
             for (attempt, reply) in replies {
-                if let Ok(appended) = &reply {
-                    self.hub.heard_end(appended.end);
-                }
                 self.state.reply(now, link, attempt, reply);
             }
         }

@@ -15,7 +15,7 @@ pub(crate) mod state;
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
@@ -44,7 +44,7 @@ pub struct Pipeline {
     commands: mpsc::UnboundedSender<Command>,
     budget: Arc<Semaphore>,
     options: PipelineOptions,
-    handed_in: AtomicU64,
+    was_step: AtomicBool,
     home: Home,
     runtime: Runtime,
 }
@@ -80,7 +80,7 @@ impl Pipeline {
         let runtime = hub.runtime().clone();
         let driver = Driver::new(hub, options, after_failure, budget.clone(), receiver);
         let home = runtime.spawn(driver.run());
-        Self { commands, budget, options, handed_in: AtomicU64::new(0), home, runtime }
+        Self { commands, budget, options, was_step: AtomicBool::new(false), home, runtime }
     }
 
     /// Whether its task has ended with its runtime, or need not run while this caller waits.
@@ -117,7 +117,9 @@ impl Pipeline {
         let wish =
             Command::Append { completion, payload, crc, expect_end: options.expect_end, called };
         self.commands.send(wish).map_err(|_| AppendError::Closed { may_have_happened: false })?;
-        let is_step = self.handed_in.fetch_add(1, Ordering::Relaxed).is_multiple_of(2);
+        // Not exact among several threads, which costs less and does no harm.
+        let is_step = !self.was_step.load(Ordering::Relaxed);
+        self.was_step.store(is_step, Ordering::Relaxed);
         Ok(Ticket { outcome, is_step })
     }
 

@@ -67,9 +67,19 @@ impl<T> Queue<T> {
     }
 
     /// The append that is next.
+    #[inline]
     pub(super) fn next(&mut self) -> Option<&Append> {
-        while !self.is_current() {
-            let next = self.turns.pop_front()?;
+        if !self.is_current() {
+            self.pass_turn();
+        }
+        self.current.appends.front().map(|(_, append)| append)
+    }
+
+    /// Finds the writer whose turn it is, if any has appends.
+    fn pass_turn(&mut self) {
+        while !self.is_current()
+            && let Some(next) = self.turns.pop_front()
+        {
             let next = self.others.remove(&next).expect("a writer with a turn has appends");
             let mut last = std::mem::replace(&mut self.current, next);
             if !last.appends.is_empty() {
@@ -78,7 +88,6 @@ impl<T> Queue<T> {
                 self.others.insert(last.writer, last);
             }
         }
-        self.current.appends.front().map(|(_, append)| append)
     }
 
     /// How many appends fit `bytes` of the log, if all are like the next one.

@@ -56,6 +56,7 @@ impl Weights {
     }
 
     pub(super) fn with(seen_from: Offset, slot_bytes: u64, max: u64) -> Self {
+        assert!(slot_bytes.is_power_of_two(), "slots are found by a shift");
         let first = seen_from.get() / slot_bytes;
         let reach = Reach { from: first, weight: 0 };
         let slots = Slots { first, weights: VecDeque::new() };
@@ -136,8 +137,10 @@ impl Weights {
     }
 
     fn weigh(&self, at: Offset, before: Option<Offset>) -> (u64, u64) {
-        let slot = at.get() / self.slot_bytes;
-        let is_first = before.is_none_or(|before| before.get() / self.slot_bytes < slot);
+        // A division would take longer than all the rest.
+        let bits = self.slot_bytes.trailing_zeros();
+        let slot = at.get() >> bits;
+        let is_first = before.is_none_or(|before| before.get() >> bits < slot);
         let weight = if is_first { 1 + WRITER_WEIGHT } else { 1 };
         (slot, if self.partial == Some(slot) { 0 } else { weight })
     }

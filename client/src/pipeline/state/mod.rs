@@ -211,6 +211,11 @@ impl<T> State<T> {
         }
     }
 
+    /// So many calls of [`State::reply`] follow.
+    pub(crate) fn expect_replies(&mut self, count: usize) {
+        self.effects.done.reserve(count);
+    }
+
     /// An attempt was answered.
     pub(crate) fn reply(
         &mut self,
@@ -360,6 +365,8 @@ impl<T> State<T> {
         }
         let appends_max = self.options.entries_max.min(limits.appends_max).max(1);
         let window_end = front.sequence.get().saturating_add(appends_max as u64);
+        let unsent = self.queue.len() - self.sent;
+        self.effects.sends.reserve(unsent.min(appends_max.saturating_sub(*outstanding)));
         while let Some(waiting) = self.queue.get_mut(self.sent) {
             let length = waiting.wish.payload.len();
             let fits = *outstanding == 0 || self.bytes_out + length <= limits.bytes_max;
@@ -402,7 +409,8 @@ impl<T> State<T> {
     }
 
     fn finish(&mut self, at: usize, outcome: Result<Appended, AppendError>) {
-        let Some(waiting) = self.queue.remove(at) else { return };
+        let removed = if at == 0 { self.queue.pop_front() } else { self.queue.remove(at) };
+        let Some(waiting) = removed else { return };
         if at < self.sent {
             self.sent -= 1;
         }
