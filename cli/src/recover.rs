@@ -56,10 +56,9 @@ pub(crate) fn run(args: &Args) -> Outcome {
         NewClusterError::Copy(BackupError::Damaged { finding }) => Stop::new(
             Exit::Damaged,
             format!(
-                "{}. Put the file of the same name from another member's directory in its place: \
-                 segments are equal \
-                 on all members. If there is none, --accept-loss takes everything before the \
-                 damage",
+                "{}. If another member has a file of that name and a later segment, put that \
+                 file in its place: full segments are equal on all members. If none has, \
+                 --accept-loss takes the newest log that is whole, or whole up to its damage",
                 damage(&finding)
             ),
         ),

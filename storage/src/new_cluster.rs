@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use loglog_proto::header::{HEADER, SegmentHeader};
-use loglog_proto::{ClusterId, Incarnation, LogId, Offset, RaftId};
+use loglog_proto::{ClusterId, Incarnation, Offset, RaftId, Term};
 
 use crate::backup::{self, BackupError};
 use crate::dir::{DataDir, LockError};
@@ -53,8 +53,9 @@ pub struct NewCluster {
 
 /// Which of several directories of one cluster has all that the cluster has acknowledged, if any of
 /// them has: the one whose last batch has the highest term, and of those the longest. A longer log
-/// with an older last term ends with batches that were never committed (Raft §5.4.1). If a loss is
-/// accepted, only what lies before damage counts.
+/// with an older last term ends with batches that were never committed (Raft §5.4.1). A damaged
+/// log counts with all that it may have held. If a loss is accepted, only what lies before damage
+/// counts.
 ///
 /// # Errors
 /// A directory cannot be read, or belongs to another cluster than those before it.
@@ -75,17 +76,29 @@ pub(crate) fn newest_on<'a>(
             let detail = "it belongs to another cluster than the directories before it".to_owned();
             return Err(BackupError::NoLog { path: dir.clone(), detail }.into());
         }
+        if own.is_none() && report.segments.is_empty() {
+            let detail = "it has neither meta nor segments; is its volume mounted?".to_owned();
+            return Err(BackupError::NoLog { path: dir.clone(), detail }.into());
+        }
         let whole = report.state.as_ref().and_then(|state| {
             let last = *before_damage(&report, state.start).1.last()?;
-            Some(LogId { term: last.header.term, index: last.last })
+            Some((last.header.term, last.end))
         });
         // Of equal logs, one without damage.
-        let last = (if accept_loss { whole } else { report.last }, report.is_sound());
+        let last = (if accept_loss { whole } else { undamaged_end(&report) }, report.is_sound());
         if newest.is_none_or(|(found, _)| found < last) {
             newest = Some((last, dir));
         }
     }
     Ok(newest.map(|(_, dir)| dir))
+}
+
+/// The last term and the end that the log may have had before it was damaged.
+fn undamaged_end(report: &VerifyReport) -> Option<(Term, Offset)> {
+    let read = report.last.map(|last| (last.term, report.end));
+    let short_of = report.mark.filter(|mark| mark.offset > report.end && !report.is_sound());
+    let marked = short_of.zip(report.state.as_ref()).map(|(mark, it)| (it.term, mark.offset));
+    read.max(report.hidden_end.or(marked))
 }
 
 /// Where the log begins, and the segments with all that lies before its first damage. If the first

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::limits::WRITE_GROUP_BYTES_MAX;
-use loglog_proto::{Index, Length, LogId, Offset};
+use loglog_proto::{Index, Length, LogId, Offset, Term};
 
 use crate::error::{IoFailure, Meant};
 use crate::meta::{LogStart, Mark, Meta, MetaOpenError, MetaState};
@@ -61,6 +61,8 @@ pub struct VerifyReport {
     pub end: Offset,
     /// The last complete batch.
     pub last: Option<LogId>,
+    /// The term and the end that the log may have had, if damage hides its last batch.
+    pub hidden_end: Option<(Term, Offset)>,
     /// Files that recovery has kept aside.
     pub side_files: Vec<PathBuf>,
     /// Files that are not LogLog's.
@@ -228,6 +230,8 @@ impl Check<'_> {
                 Ok(header) => self.segment(base, &path, len, header, at + 1 == count)?,
                 Err(detail) => {
                     self.report.find(&path, Some(base), true, detail);
+                    let any = (Term::new(u64::MAX), Offset::new(u64::MAX));
+                    self.report.hidden_end = (at + 1 == count).then_some(any);
                     (self.before, self.next) = (None, None);
                 }
             }
@@ -321,6 +325,7 @@ impl Check<'_> {
         let used = used_end(file, path, cut, *len)?;
         let is_copy = self.report.is_fresh_copy;
         let below_mark = !is_copy && self.report.mark.is_some_and(|mark| whole < mark.offset);
+        let findings = self.report.findings.len();
         if !is_last || below_mark {
             self.report.find(path, Some(stop.at), true, stop.detail.clone());
         } else if used > cut {
@@ -343,6 +348,9 @@ impl Check<'_> {
                 }
             };
             self.report.find(path, Some(whole), is_damage, what);
+        }
+        if is_last && self.report.findings[findings..].iter().any(|it| it.damage) {
+            self.report.hidden_end = Some((header.term, whole + Length::new(used - cut)));
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use loglog_proto::header::HEADER;
 use loglog_proto::{ClusterId, Incarnation, Term};
 
 use super::kit::{Chain, batch, genesis, lose, open};
@@ -161,6 +162,27 @@ fn a_whole_log_is_taken_before_a_damaged_one() {
     assert_eq!(newest(&dirs, true), Some(&dirs[2]));
     assert_eq!(newest(&dirs[1..], false), Some(&dirs[2]));
     assert_eq!(newest(&dirs, false), Some(&dirs[0]), "it holds more, and will be refused");
+}
+
+/// Found by an adversary: a flipped bit hid the newest entries, and an older log was taken.
+#[test]
+fn a_log_whose_end_is_hidden_by_damage_is_not_passed_over() {
+    for (place, is_longer) in [(HEADER + 40, true), (HEADER + 40, false), (0, true)] {
+        let sim = SimVfs::new();
+        let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+        let dirs = ["/whole", "/damaged"].map(PathBuf::from);
+        for (dir, count) in dirs.iter().zip([3, if is_longer { 4 } else { 3 }]) {
+            let (_owner, mut log) = open(&vfs, dir, 700);
+            let mut chain = Chain::new();
+            log.writer
+                .write(&(0..count).map(|_| chain.next(1, &[68])).collect::<Vec<_>>())
+                .unwrap();
+        }
+        let found = verify_on(&*vfs, &dirs[1]).unwrap();
+        lose(&sim, &found.segments[0].path, place..place + 4);
+        assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[usize::from(is_longer)]));
+        assert_eq!(newest_on(&*vfs, &dirs, true).unwrap(), Some(&dirs[0]));
+    }
 }
 
 /// Found by an adversary: a tool had copied `meta` before two elections and the segments after
