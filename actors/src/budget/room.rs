@@ -5,8 +5,8 @@
 //! on a thin line holds up nobody. A third of the memory stays with slow frames all the same:
 //! otherwise they would never finish beside many fast ones.
 //!
-//! **No owner keeps more than half** while a frame of another owner waits, however fast its frames
-//! seem to come.
+//! **The owner that holds the most gives way** to a frame of another owner, however fast its own
+//! frames seem to come. It keeps at least as much as the other one then has.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -23,7 +23,7 @@ use super::queue::{Need, Origin, Queue, Turn};
 const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
 
-/// A frame beyond its owner's half has so long to arrive. On a fast line the largest one does.
+/// A frame beyond its owner's share has so long to arrive. On a fast line the largest one does.
 const EVICTION_GRACE: Duration = Duration::from_millis(100);
 
 /// A frame that waits for a larger buffer may lose the one that it has after this time: otherwise
@@ -193,13 +193,13 @@ impl State {
         if !self.waiting.is_empty() {
             let now = Instant::now();
             self.make_way(self.waiting.all().map(|need| (need.bytes, need.time)), now);
-            self.keep_to_half(now);
+            self.even_out(now);
         }
     }
 
-    /// Tells frames of an owner that has more than half of the room to give way to the first frame
-    /// of another owner. The newest go first, since they lose the least.
-    fn keep_to_half(&self, now: Instant) {
+    /// Tells frames of the owner that holds the most to give way to the first frame of an owner
+    /// that holds much less. The newest go first, since they lose the least.
+    fn even_out(&self, now: Instant) {
         let (mut coming, mut held) = (self.free, BTreeMap::<u64, usize>::new());
         for pulse in self.arriving.values() {
             match pulse.left(now) {
@@ -209,15 +209,14 @@ impl State {
                 }
             }
         }
-        let Some((owner, mut held)) = held.into_iter().max_by_key(|(_, held)| *held) else {
-            return;
-        };
-        let Some((_, need)) = self.waiting.firsts().find(|(it, _)| it.owner != owner) else {
-            return;
-        };
+        let Some((&owner, &most)) = held.iter().max_by_key(|(_, held)| **held) else { return };
+        let mut most = most;
+        let with = |origin: Origin, need: &Need| held.get(&origin.owner).unwrap_or(&0) + need.bytes;
+        let mut others = self.waiting.firsts().map(|(origin, need)| (with(origin, need), need));
+        let Some((kept, need)) = others.find(|(with, _)| *with < most) else { return };
         let is_held = |it: &&Arc<Pulse>| it.owner == owner && !matches!(it.left(now), Left::Told);
         for pulse in self.arriving.values().rev().filter(is_held) {
-            if coming >= need.bytes || held <= self.total / 2 {
+            if coming >= need.bytes || most - pulse.bytes < kept {
                 return;
             }
             if now >= pulse.began + EVICTION_GRACE && matches!(pulse.left(now), Left::Time(_)) {
@@ -225,7 +224,7 @@ impl State {
                 coming += pulse.bytes;
             }
             // Also if it stays for now: an older frame in its place might never arrive whole.
-            held -= pulse.bytes;
+            most -= pulse.bytes;
         }
     }
 

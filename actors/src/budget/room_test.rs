@@ -110,7 +110,7 @@ async fn a_frame_that_is_told_to_give_way_stops_waiting() {
 
 /// Found by an adversary: frames whose last bytes trickled kept all the largest buffers.
 #[tokio::test(start_paused = true)]
-async fn an_owner_keeps_only_half_once_another_one_waits() {
+async fn an_owner_keeps_only_its_share_once_another_one_waits() {
     let room = Room::new(30);
     let all = [1, 1, 1].map(|left| arrival(&room, left, Instant::now()));
     let pay = |origin| Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, origin));
@@ -121,6 +121,22 @@ async fn an_owner_keeps_only_half_once_another_one_waits() {
     assert_eq!(told(&all), [2]);
     drop(all);
     assert!(poll!(&mut other).is_ready());
+}
+
+/// Found by an adversary: two owners held half each, with frames that always seemed nearly whole.
+#[tokio::test(start_paused = true)]
+async fn two_owners_give_way_to_a_third_and_not_to_each_other() {
+    let room = Room::new(40);
+    let all = [1, 1, 2, 2].map(|owner| {
+        let arrival = room.arrive(10, Growth::default(), owner);
+        wait(&arrival, For::Client(1), Instant::now() + 10 * SECOND);
+        (room.try_pay(10).unwrap(), arrival)
+    });
+    let pay = |owner| room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner, ..KNOWN });
+    for (owner, expected) in [(1, &[][..]), (2, &[]), (3, &[3])] {
+        assert!(timeout(2 * EVICTION_GRACE, pay(owner)).await.is_err());
+        assert_eq!(told(&all), expected);
+    }
 }
 
 /// Found by reading: two owners would have evicted each other's oldest frames for ever.

@@ -1,12 +1,29 @@
 //! Share: what one connection holds of something that all share, beyond what is its own.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 
-use tokio::sync::Semaphore;
+use tokio::sync::Notify;
+
+use crate::runtime::stats::lock;
 
 /// Something that all connections share: bytes, or places.
 #[derive(Clone, Debug)]
-pub struct Pool(Arc<Semaphore>);
+pub struct Pool(Arc<Mutex<Holders>>);
+
+#[derive(Debug)]
+struct Holders {
+    free: usize,
+    /// In the order in which they began to hold something.
+    all: BTreeMap<u64, Holder>,
+    next: u64,
+}
+
+#[derive(Debug)]
+struct Holder {
+    taken: usize,
+    evicted: Arc<Notify>,
+}
 
 /// One connection's share.
 #[derive(Debug)]
@@ -14,7 +31,9 @@ pub struct Share {
     pool: Pool,
     /// How much is its own, and never taken from the pool.
     own: usize,
-    taken: usize,
+    /// Its key among the holders. It was evicted if the pool lacks this key.
+    key: Option<u64>,
+    evicted: Arc<Notify>,
     /// The same amount of what all connections of the client's name may hold.
     of_name: Option<Box<Self>>,
 }
@@ -23,61 +42,125 @@ impl Pool {
     /// So much to share.
     #[must_use]
     pub fn new(units: usize) -> Self {
-        Self(Arc::new(Semaphore::new(units.min(Semaphore::MAX_PERMITS))))
+        Self(Arc::new(Mutex::new(Holders { free: units, all: BTreeMap::new(), next: 0 })))
     }
 
     /// A connection's share, of which `own` is always there.
     #[must_use]
     pub fn share(&self, own: usize) -> Share {
-        Share { pool: self.clone(), own, taken: 0, of_name: None }
+        Share { pool: self.clone(), own, key: None, evicted: Arc::default(), of_name: None }
+    }
+}
+
+impl Holders {
+    fn taken(&self, key: Option<u64>) -> usize {
+        key.and_then(|key| self.all.get(&key)).map_or(0, |holder| holder.taken)
+    }
+
+    /// Frees `lacking` more by evicting holders older than `key`, the oldest first. Evicts none if
+    /// that would not be enough.
+    fn evict(&mut self, lacking: usize, key: Option<u64>) {
+        let mut freed = 0;
+        let last = self.all.range(..key.unwrap_or(u64::MAX)).find(|(_, holder)| {
+            freed += holder.taken;
+            freed >= lacking
+        });
+        let Some((&last, _)) = last else { return };
+        let kept = self.all.split_off(&(last + 1));
+        std::mem::replace(&mut self.all, kept).values().for_each(|it| it.evicted.notify_one());
+        self.free += freed;
     }
 }
 
 impl Share {
     /// From now on it is also taken from `pool`.
     pub fn limit_by(&mut self, pool: &Pool) {
-        self.of_name = Some(Box::new(pool.share(self.own + self.taken)));
+        let mut of_name = pool.share(self.own + lock(&self.pool.0).taken(self.key));
+        of_name.evicted = Arc::clone(&self.evicted);
+        self.of_name = Some(Box::new(of_name));
     }
 
     /// How much it could hold just now.
     #[must_use]
     pub fn room(&self) -> usize {
         let of_name = self.of_name.as_ref().map_or(usize::MAX, |share| share.room());
-        of_name.min(self.own + self.taken + self.pool.0.available_permits())
+        let holders = lock(&self.pool.0);
+        of_name.min(self.own + holders.taken(self.key) + holders.free)
     }
 
     /// Makes it as large as `wanted`, or returns what is not wanted any more. False: there is not
-    /// so much, and it stays as it was.
+    /// so much, and it stays as it was; or it was evicted.
     #[must_use]
     pub fn resize(&mut self, wanted: usize) -> bool {
         // All connections share a thread, so what `room` says is there.
-        if wanted > self.room() || self.of_name.as_mut().is_some_and(|it| !it.resize(wanted)) {
+        (wanted <= self.own || wanted <= self.room()) && self.insist(wanted)
+    }
+
+    /// As [`Share::resize`], but evicts shares that have held something for longer, if need be.
+    #[must_use]
+    pub fn insist(&mut self, wanted: usize) -> bool {
+        if self.of_name.as_mut().is_some_and(|it| !it.insist(wanted)) {
             return false;
         }
         let wanted = wanted.saturating_sub(self.own);
-        if let Some(more) = wanted.checked_sub(self.taken).filter(|more| *more > 0) {
-            let Ok(permits) = u32::try_from(more) else { return false };
-            match self.pool.0.try_acquire_many(permits) {
-                Ok(taken) => taken.forget(),
-                Err(_) => return false,
-            }
-        } else if self.taken > wanted {
-            self.pool.0.add_permits(self.taken - wanted);
+        if wanted == 0 && self.key.is_none() {
+            return true;
         }
-        self.taken = wanted;
+        let mut holders = lock(&self.pool.0);
+        if self.key.is_some_and(|key| !holders.all.contains_key(&key)) {
+            return false;
+        }
+        let taken = holders.taken(self.key);
+        if wanted > taken + holders.free {
+            let lacking = wanted - taken - holders.free;
+            holders.evict(lacking, self.key);
+        }
+        let Some(free) = (taken + holders.free).checked_sub(wanted) else { return false };
+        let key = self.key.unwrap_or(holders.next);
+        (holders.free, holders.next) = (free, holders.next + 1);
+        self.key = (wanted > 0).then_some(key);
+        match wanted {
+            0 => holders.all.remove(&key),
+            taken => holders.all.insert(key, Holder { taken, evicted: Arc::clone(&self.evicted) }),
+        };
         true
+    }
+
+    /// Completes once it is evicted. Its connection must then end, since others have its memory.
+    pub fn eviction(&self) -> impl Future<Output = ()> + use<> {
+        Arc::clone(&self.evicted).notified_owned()
     }
 }
 
 impl Drop for Share {
     fn drop(&mut self) {
-        self.pool.0.add_permits(self.taken);
+        let Some(key) = self.key else { return };
+        let mut holders = lock(&self.pool.0);
+        holders.free += holders.all.remove(&key).map_or(0, |holder| holder.taken);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt as _;
+
     use super::*;
+
+    /// Found by an adversary: clients that read nothing had those closed that read all.
+    #[test]
+    fn the_oldest_holders_are_evicted_for_one_that_insists() {
+        let pool = Pool::new(90);
+        let mut all = [(); 4].map(|()| pool.share(10));
+        assert!(all[..3].iter_mut().all(|share| share.resize(40)));
+        assert!(!all[0].insist(41), "none is older");
+        assert!(!all[3].insist(101), "all of them would not be enough");
+        assert!(all[3].insist(41));
+        let evicted = all.each_ref().map(|share| share.eviction().now_or_never().is_some());
+        assert_eq!(evicted, [true, true, false, false]);
+        assert!(!all[0].resize(0) && all[2].resize(69) && !all[2].resize(70));
+        drop(all);
+        assert_eq!(pool.share(0).room(), 90);
+    }
 
     #[test]
     fn what_is_its_own_is_there_when_the_pool_is_empty() {

@@ -38,6 +38,7 @@ use std::time::{Duration, Instant};
 use actix::ActorFutureExt;
 use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
+use futures_util::future::OptionFuture;
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
@@ -296,7 +297,14 @@ impl Connection {
             Flushed::All => {}
             Flushed::Waits(socket) => {
                 self.is_flushing = true;
-                let writable = async move { socket.writable().await };
+                let eviction = outbox.eviction();
+                let writable = Box::pin(async move {
+                    tokio::select! {
+                        biased;
+                        writable = socket.writable() => writable,
+                        Some(()) = OptionFuture::from(eviction) => Ok(()),
+                    }
+                });
                 ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
                     connection.is_flushing = false;
                     match result {

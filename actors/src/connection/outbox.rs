@@ -27,10 +27,10 @@ use tokio::sync::watch;
 use crate::budget::OWN_BYTES;
 use crate::budget::share::{Pool, Share};
 
-/// A buffer that grew beyond this is not kept when it is empty.
-const KEEP_BYTES: usize = 64 << 10;
-/// The same while the client has nothing on its way: there may be thousands that only wait.
+/// The largest empty buffer of a client that has nothing on its way: thousands may only wait.
 const KEEP_IDLE_BYTES: usize = 1 << 10;
+/// The bytes of most acknowledgements.
+const ANSWER_BYTES: usize = 32;
 /// Bytes of the log from this many on are sent from where they lie.
 const APART: usize = 4 << 10;
 /// Pieces written at once.
@@ -150,7 +150,10 @@ impl Outbox {
 
     pub(crate) fn extend(&mut self, mut more: Vec<Response>) {
         match self {
-            Self::Socket(outbox) => more.into_iter().for_each(|response| outbox.push(response)),
+            Self::Socket(outbox) => {
+                outbox.open.reserve(more.len() * ANSWER_BYTES);
+                more.into_iter().for_each(|response| outbox.push(response));
+            }
             Self::Local(_, responses) if responses.is_empty() => *responses = more,
             Self::Local(_, responses) => responses.append(&mut more),
         }
@@ -199,11 +202,19 @@ impl Outbox {
     /// Pays for what the socket has not taken yet.
     ///
     /// # Errors
-    /// There is no memory left for it.
+    /// There is no memory left for it, or the connection was evicted.
     pub(crate) fn settle(&mut self) -> io::Result<()> {
         match self {
             Self::Socket(outbox) => outbox.settle(),
             Self::Local(..) => Ok(()),
+        }
+    }
+
+    /// Completes once other connections have taken the memory of its answers.
+    pub(crate) fn eviction(&self) -> Option<impl Future<Output = ()> + use<>> {
+        match self {
+            Self::Socket(outbox) => Some(outbox.share.eviction()),
+            Self::Local(..) => None,
         }
     }
 
@@ -262,7 +273,9 @@ impl SocketOutbox {
     /// Makes a piece of what was encoded.
     fn seal(&mut self) {
         if !self.open.is_empty() {
-            let sealed = self.open.split().freeze();
+            self.keep(0);
+            self.open_allocation = 0;
+            let sealed = std::mem::take(&mut self.open).freeze();
             self.append(sealed);
         }
     }
@@ -275,13 +288,13 @@ impl SocketOutbox {
 
     fn flush(&mut self) -> io::Result<Flushed> {
         let flushed = self.send()?;
-        self.keep(KEEP_BYTES);
         self.settle()?;
         Ok(flushed)
     }
 
     fn settle(&mut self) -> io::Result<()> {
-        if !self.share.resize(self.len() + self.reserved) {
+        self.keep(OWN_BYTES);
+        if !self.share.insist(self.len() + self.reserved) {
             return Err(io::Error::other(
                 "the client does not read its answers, and there is no memory left for them",
             ));
@@ -293,10 +306,10 @@ impl SocketOutbox {
         Ok(())
     }
 
-    /// Lets go of a buffer that is empty and larger than `bytes`.
+    /// Replaces a buffer of more than `bytes` that is mostly empty: only unsent bytes are paid for.
     fn keep(&mut self, bytes: usize) {
-        if self.open.is_empty() && self.open_allocation > bytes {
-            (self.open, self.open_allocation) = (BytesMut::new(), 0);
+        if self.open_allocation > bytes.max(2 * self.open.len()) {
+            (self.open, self.open_allocation) = (BytesMut::from(&self.open[..]), self.open.len());
         }
     }
 

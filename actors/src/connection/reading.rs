@@ -187,6 +187,9 @@ fn not_read(offset: Offset, error: ReadError, ctx: &Ctx<Connection>) -> Refusal 
     match error {
         ReadError::Trimmed { start } => Refusal::trimmed(offset, start),
         ReadError::BeyondEnd { end } => Refusal::beyond_end(offset, end),
+        ReadError::Io(failure) if failure.is_shortage() => {
+            Refusal::new(Code::Unavailable, format!("{failure}: try again shortly"))
+        }
         error @ ReadError::Io(_) => {
             slog::error!(ctx.log(), "cannot read the log";
                 "offset" => offset.get(), "error" => %error);

@@ -115,10 +115,10 @@ impl Held {
         begin as usize..self.parts[at].end as usize
     }
 
-    /// A small payload keeps no more than [`COPY_BELOW`] alive, whatever it came with.
+    /// A payload may outlive its upload, and pays only for itself. So a small part is copied.
     fn payload(&self, at: usize) -> Bytes {
         let bounds = self.bounds(at);
-        if bounds.len() < COPY_BELOW && self.payloads.len() >= COPY_BELOW {
+        if bounds.len() < self.payloads.len() / 2 {
             return Bytes::copy_from_slice(&self.payloads[bounds]);
         }
         self.payloads.slice(bounds)

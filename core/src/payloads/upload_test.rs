@@ -231,11 +231,11 @@ fn what_does_not_match_its_crc_or_its_parts_is_refused_whole() {
 fn s33_a_small_payload_keeps_no_large_upload_alive() {
     let limits = UploadLimits { bytes_max: 32 << 20, client_bytes_max: 32 << 20, expiry_ms: 100 };
     let mut buffer = UploadBuffer::new(limits);
-    let upload = run(1, &[1, 8 << 20]);
+    let upload = run(1, &[1, 1 << 20, 8 << 20]);
     let whole = upload.payloads.as_ptr_range();
     buffer.upload(1, upload, 0).unwrap();
-    let [small, large] = [1, 2].map(|sequence| buffer.get(key(sequence)).unwrap().0);
-    assert!(!whole.contains(&small.as_ptr()) && whole.contains(&large.as_ptr()));
+    let is_shared = |sequence| whole.contains(&buffer.get(key(sequence)).unwrap().0.as_ptr());
+    assert_eq!([1, 2, 3].map(is_shared), [false, false, true]);
 }
 
 #[test]
