@@ -38,6 +38,8 @@ pub struct Admission {
     is_removed: bool,
     /// Whether `meta` had a term at the start.
     had_term: bool,
+    /// Whether the directory was a copy at a start, and may know members of long ago.
+    was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
@@ -70,6 +72,8 @@ pub enum Verdict {
 /// What the process at a member's address answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Confirmation {
+    /// Where it was asked.
+    pub address: String,
     /// Whether it said the hello.
     pub is_speaker: bool,
     /// By which members it goes.
@@ -88,6 +92,7 @@ impl Admission {
             confirmed: BTreeMap::new(),
             is_removed: false,
             had_term: false,
+            was_copy: false,
             claimed: Index::ZERO,
             configured: BTreeMap::new(),
             predecessor: None,
@@ -122,6 +127,11 @@ impl Admission {
     /// `meta` had a term at the start, so this node has followed a leader.
     pub const fn note_term(&mut self) {
         self.had_term = true;
+    }
+
+    /// The directory is a copy (S39).
+    pub const fn note_copy(&mut self) {
+        self.was_copy = true;
     }
 
     /// Whether this node belongs to a cluster, or has believed one. While it waits to be taken in
@@ -246,7 +256,11 @@ impl Admission {
     ) -> Result<(), Refusal> {
         let node = hello.from.node();
         let forbidden = |message| Err(Refusal::new(Code::Forbidden, message));
-        let Some(Confirmation { is_speaker, members }) = answer else {
+        // The members may have changed while the answer was awaited.
+        let is_in_place = |it: &Confirmation| {
+            !self.is_taken() || self.addresses(hello.from).contains(&it.address)
+        };
+        let Some(Confirmation { is_speaker, members, .. }) = answer.filter(is_in_place) else {
             return forbidden(format!(
                 "node {node} does not answer where the members know it to be. If it has moved, \
                  `loglog members replace {node} --peer …` \
@@ -288,7 +302,28 @@ impl Admission {
         self.change(told, Some(members));
     }
 
-    /// Takes what the members answered that were asked who the members are.
+    /// Whether `address` is that of a node that this one knows as a member.
+    #[must_use]
+    pub fn is_members(&self, address: &String) -> bool {
+        self.known().any(|member| self.addresses(member.id).contains(address))
+    }
+
+    /// Takes what was answered at [`Admission::sources`]. Anybody may be at the address of a
+    /// removed node that the configuration still names. So only members count, if most voters
+    /// have answered: these would know of newer members, unless they are restored copies.
+    pub fn weigh(&mut self, answers: Vec<Confirmation>) {
+        let voters = self.members().map_or(&[][..], |it| &it.voters);
+        let has_answered = |voter: &&Member| {
+            let addresses = self.addresses(voter.id);
+            voter.id == self.own || answers.iter().any(|it| addresses.contains(&it.address))
+        };
+        let are_enough =
+            !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len();
+        let believed = answers.into_iter().filter(|it| !are_enough || self.is_members(&it.address));
+        self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
+    }
+
+    /// Takes what believed nodes have said of who the members are.
     pub fn learn(&mut self, answers: &[Membership]) {
         let known = self.members().map_or(Index::ZERO, |it| it.index);
         let (with_us, without): (Vec<_>, Vec<_>) =

@@ -38,8 +38,8 @@ fn hello(from: u32, membership: u64, secret: u64) -> PeerHello {
     }
 }
 
-fn yes(members: Option<Membership>) -> Option<Confirmation> {
-    Some(Confirmation { is_speaker: true, members })
+fn yes(address: &str, members: Option<Membership>) -> Option<Confirmation> {
+    Some(Confirmation { address: address.to_owned(), is_speaker: true, members })
 }
 
 fn at(node: u32) -> Result<Verdict, Refusal> {
@@ -92,7 +92,7 @@ fn s22_a_member_is_heard_once_its_own_address_has_confirmed_it() {
     let mut three = admission(1, &[1, 2, 3]);
     let true_one = hello(2, 1, 9);
     assert_eq!(three.judge(&true_one, false), at(2), "not where it says that it is");
-    assert_eq!(three.confirm(&true_one, yes(None)), Ok(()));
+    assert_eq!(three.confirm(&true_one, yes("peer:2", None)), Ok(()));
     assert_eq!(
         three.judge(&true_one, false),
         Ok(Verdict::Heard),
@@ -101,7 +101,7 @@ fn s22_a_member_is_heard_once_its_own_address_has_confirmed_it() {
     // A copy of its directory, on another machine.
     let copy = hello(2, 1, 10);
     assert_eq!(three.judge(&copy, false), at(2));
-    let no = Some(Confirmation { is_speaker: false, members: None });
+    let no = Some(Confirmation { address: "peer:2".to_owned(), is_speaker: false, members: None });
     assert_eq!(code(three.confirm(&copy, no)), Code::Forbidden);
     assert_eq!(
         code(three.confirm(&copy, None)),
@@ -149,7 +149,7 @@ fn s22_a_node_that_is_alone_hears_nobody() {
 fn s22_a_member_is_believed_about_newer_members() {
     let mut three = admission(1, &[1, 2, 3]);
     let says = |three: &mut Admission, members| {
-        three.confirm(&hello(2, 1, 9), yes(Some(members))).unwrap();
+        three.confirm(&hello(2, 1, 9), yes("peer:2", Some(members))).unwrap();
         three.members().map(|it| it.index.get())
     };
     assert_eq!(says(&mut three, members(9, &[1, 2, 4])), Some(9));
@@ -170,7 +170,7 @@ fn s22_a_node_that_lags_hears_a_leader_that_its_members_name() {
     assert_eq!(code(lags.judge(&leader, true)), Code::Forbidden, "nobody answered");
     lags.learn(&[members(1, &[1, 2, 3]), members(80, &[1, 4, 5]), members(70, &[1, 3, 4])]);
     assert_eq!(lags.judge(&leader, true), at(5));
-    assert_eq!(lags.confirm(&leader, yes(None)), Ok(()));
+    assert_eq!(lags.confirm(&leader, yes("peer:5", None)), Ok(()));
     assert_eq!(lags.judge(&hello(2, 1, 9), false), at(2), "the log names it still");
     // The log, which comes along, takes nothing away until it is as new.
     lags.follow(members(60, &[1, 3, 4]));
@@ -186,11 +186,14 @@ fn s22_who_waits_to_be_taken_in_believes_who_names_it_a_member() {
     let leader = hello(2, 5, 9);
     assert_eq!(waits.judge(&leader, false), Ok(Verdict::Confirm(vec!["claimed:2".to_owned()])));
     for nodes in [&[2, 3][..], &[1, 3]] {
-        assert_eq!(code(waits.confirm(&leader, yes(Some(members(5, nodes))))), Code::Forbidden);
+        assert_eq!(
+            code(waits.confirm(&leader, yes("claimed:2", Some(members(5, nodes))))),
+            Code::Forbidden
+        );
     }
-    assert_eq!(code(waits.confirm(&leader, yes(None))), Code::Forbidden);
+    assert_eq!(code(waits.confirm(&leader, yes("claimed:2", None))), Code::Forbidden);
     assert!(!waits.is_taken());
-    assert_eq!(waits.confirm(&leader, yes(Some(members(5, &[1, 2, 3])))), Ok(()));
+    assert_eq!(waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2, 3])))), Ok(()));
     assert!(!waits.is_formed(), "its log knows nobody yet");
     assert!(waits.is_taken(), "no other cluster may take it in");
     assert_eq!(
@@ -209,6 +212,39 @@ fn s22_who_was_taken_in_asks_at_no_address_that_a_hello_names() {
     assert_eq!(code(restarted.judge(&stranger, true)), Code::Forbidden);
     restarted.learn(&[members(5, &[1, 2, 3])]);
     assert_eq!(restarted.judge(&stranger, false), Ok(Verdict::Confirm(vec!["peer:3".to_owned()])));
+}
+
+/// Found by an adversary: a stranger held back its answer until the real cluster had come.
+#[test]
+fn s22_an_answer_counts_only_if_its_address_still_does() {
+    let mut waits = admission(0, &[]);
+    let (stranger, leader) = (hello(3, 99, 8), hello(2, 5, 9));
+    assert_eq!(waits.judge(&stranger, false), Ok(Verdict::Confirm(vec!["claimed:3".to_owned()])));
+    waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2, 3])))).unwrap();
+    for said in [None, Some(members(99, &[1, 3]))] {
+        assert_eq!(code(waits.confirm(&stranger, yes("claimed:3", said))), Code::Forbidden);
+    }
+    assert!(!waits.hears(stranger.from, stranger.secret));
+    assert_eq!(waits.members().map(|it| it.index.get()), Some(5));
+}
+
+/// Found by an adversary, who listened where a removed node had been.
+#[test]
+fn s22_a_configured_node_that_is_no_member_counts_only_without_most_voters() {
+    let newest = |known: &[u32], answering: &[u32], was_copy: bool| {
+        let mut node = admission(10, known);
+        node.configure([(NodeId::new(9).unwrap(), "other".to_owned())].into());
+        node.was_copy = was_copy;
+        let old = answering.iter().map(|it| yes(&format!("peer:{it}"), Some(members(10, known))));
+        let other = yes("other", Some(members(99, &[1, 9])));
+        node.weigh(old.chain([other]).flatten().collect());
+        node.members().unwrap().index.get()
+    };
+    assert_eq!(newest(&[1, 2, 3], &[2], false), 10);
+    assert_eq!(newest(&[1], &[], false), 10);
+    assert_eq!(newest(&[1, 2, 3], &[], false), 99, "it was away, and its members are gone");
+    assert_eq!(newest(&[1, 2, 3], &[1], false), 99, "its own answer counts once");
+    assert_eq!(newest(&[1, 2, 3], &[2, 3], true), 99, "all three were restored");
 }
 
 #[test]

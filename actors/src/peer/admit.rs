@@ -91,9 +91,10 @@ impl PeerIdentity {
         let mut answers = Vec::new();
         let gathering = async {
             while let Some(answer) = asking.next().await {
-                let members = answer.ok().and_then(|answer| answer.members);
-                let is_enough = members.as_ref().is_some_and(|it| it.index >= until);
-                answers.extend(members);
+                let Ok(answer) = answer else { continue };
+                let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
+                    && self.admission().is_members(&answer.address);
+                answers.push(answer);
                 if is_enough {
                     return;
                 }
@@ -102,7 +103,7 @@ impl PeerIdentity {
         // Who has not answered by then says nothing.
         let _ = tokio::time::timeout(ASK_WAIT, gathering).await;
         *asked = Some(Instant::now());
-        self.admission_mut().learn(&answers);
+        self.admission_mut().weigh(answers);
     }
 
     /// Asks the node of a hello whether it said that. Another node may answer at the address that
@@ -130,6 +131,7 @@ impl PeerIdentity {
         let (answer, proven) = socket::question(address, self, &question).await?;
         match answer {
             PeerMessage::Confirmed(confirmed) => Ok(Confirmation {
+                address: address.to_owned(),
                 is_speaker: confirmed.is_speaker && proven.check(speaker.node()).is_ok(),
                 members: decode_membership(&confirmed.members),
             }),

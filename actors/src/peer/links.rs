@@ -77,6 +77,11 @@ impl Links {
         self.parts.identity.set_life(life);
     }
 
+    /// This node's directory is a copy (S39).
+    pub(crate) fn note_copy(&self) {
+        self.parts.identity.admission_mut().note_copy();
+    }
+
     /// Whether there is any other node to speak to.
     #[must_use]
     pub fn is_empty(&self) -> bool {

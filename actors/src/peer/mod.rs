@@ -201,6 +201,12 @@ impl PeerIdentity {
         self.admission().members().filter(|membership| membership.index > Index::ZERO).cloned()
     }
 
+    /// Whether a node that was refused has claimed newer members than this one knows.
+    pub(crate) fn has_unknown_caller(&self) -> bool {
+        let known = self.membership_index();
+        self.admission().claimed() > known
+    }
+
     /// Where a member may be, the likeliest address first.
     pub(crate) fn addresses(&self, id: RaftId) -> Vec<String> {
         self.admission().addresses(id)

@@ -133,11 +133,8 @@ pub(crate) async fn ask_for_much(
     let mut codec = Codec::new(PEER_FRAME_BYTES_MAX);
     message.encode(&mut out);
     within(patience, socket.write_all(&out)).await?;
-    let (began, mut silence, mut first) = (Instant::now(), Silence::new(patience), None);
+    let (began, mut silence, mut first) = (Instant::now(), Silence::new(patience), None::<Instant>);
     loop {
-        if let Some(answer) = codec.decode(&mut received)? {
-            return Ok((answer, first.map_or(Duration::ZERO, |first: Instant| first.elapsed())));
-        }
         let reading = tokio::time::timeout_at(
             (began + silence.deadline()).into(),
             socket.read_buf(&mut received),
@@ -147,10 +144,16 @@ pub(crate) async fn ask_for_much(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let now = Instant::now();
-        if silence.heard(read, now - began) || first.is_none() {
+        let answer = codec.decode(&mut received)?;
+        // A leader that has lost its log refuses at once, and must not prevent an election by it.
+        let lacks_it = matches!(&answer, Some(PeerMessage::Refused(it)) if it.code != Code::Busy);
+        if (silence.heard(read, now - began) || first.is_none()) && !lacks_it {
             heard();
         }
-        first.get_or_insert(now);
+        let first = first.get_or_insert(now);
+        if let Some(answer) = answer {
+            return Ok((answer, first.elapsed()));
+        }
     }
 }
 
@@ -180,6 +183,24 @@ pub(crate) async fn within<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Found by an adversary: followers of a restored leader held no election.
+    #[tokio::test]
+    async fn a_peer_that_lacks_what_is_asked_for_gives_no_sign_of_life() {
+        for (code, is_heard) in [(Code::NotUploaded, false), (Code::Busy, true)] {
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let ours = tokio::net::TcpStream::connect(listener.local_addr().unwrap());
+            let mut ours = Socket::from(ours.await.unwrap());
+            let (mut theirs, _) = listener.accept().await.unwrap();
+            let (refusal, mut out) =
+                (PeerMessage::Refused(Refusal::new(code, "")), BytesMut::new());
+            refusal.encode(&mut out);
+            theirs.write_all(&out).await.unwrap();
+            let mut was_heard = false;
+            ask_for_much(&mut ours, &refusal, HANDSHAKE, || was_heard = true).await.unwrap();
+            assert_eq!(was_heard, is_heard, "{code:?}");
+        }
+    }
 
     #[test]
     fn patience_is_some_elections_and_some_seconds() {

@@ -56,6 +56,7 @@ pub(crate) struct Repairer {
     dir: Arc<DataDir>,
     options: OpenOptions,
     alternative: Alternative,
+    identity: SharedIdentity,
     peers: Vec<BulkSource>,
     measures: Arc<Measures>,
     /// Another node has trimmed what lies before.
@@ -106,9 +107,7 @@ impl Repairer {
             }
             _ => return None,
         }
-        let others = identity.others().into_iter();
-        let peers: Vec<_> =
-            others.map(|peer| BulkSource::new(Arc::clone(identity), peer)).collect();
+        let peers = BulkSource::all(identity);
         if peers.is_empty() {
             return None;
         }
@@ -119,6 +118,7 @@ impl Repairer {
             dir,
             options,
             alternative,
+            identity: Arc::clone(identity),
             peers,
             measures,
             trimmed: Offset::ZERO,
@@ -162,6 +162,10 @@ impl Repairer {
                         return Ok(self.trimmed);
                     }
                     actix_rt::time::sleep(rounds.wait()).await;
+                    let known = self.peers.iter().map(|source| &source.peer);
+                    if !known.eq(&self.identity.others()) {
+                        self.peers = BulkSource::all(&self.identity);
+                    }
                 }
             }
         }

@@ -133,7 +133,9 @@ impl SnapshotReceiver {
                     ReceiveError::Install(InstallError::NoSpace { needed, free }) => {
                         Some(needed - free)
                     }
-                    ReceiveError::Install(InstallError::Shortage(_)) => Some(0),
+                    ReceiveError::Install(InstallError::Shortage(failure)) => {
+                        failure.is_disk_full().then_some(0)
+                    }
                     _ => None,
                 };
                 if let Some(consensus) = self.parts.consensus.get() {

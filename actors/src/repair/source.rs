@@ -9,6 +9,7 @@
 //! been checked.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_core::chunk::Chunk;
@@ -34,7 +35,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct BulkSource {
     identity: SharedIdentity,
-    peer: Member,
+    pub(super) peer: Member,
     connection: Option<Socket>,
     window: Window,
 }
@@ -70,6 +71,11 @@ impl BulkError {
 }
 
 impl BulkSource {
+    /// Every other member that this node knows now.
+    pub(super) fn all(identity: &SharedIdentity) -> Vec<Self> {
+        identity.others().into_iter().map(|peer| Self::new(Arc::clone(identity), peer)).collect()
+    }
+
     /// The source that `peer` is; nothing is opened yet.
     #[must_use]
     pub(crate) fn new(identity: SharedIdentity, peer: Member) -> Self {

@@ -301,7 +301,8 @@ impl<T> Consensus<T> {
             if let Some(progress) = raft.mut_prs().get_mut(peer.get()) {
                 progress.recent_active = true;
             }
-        } else if raft.leader_id == peer.get() {
+        } else if raft.leader_id == peer.get() && flow == Flow::From {
+            // A node that asks for bytes is being repaired, and leads no more.
             raft.election_elapsed = 0;
         }
     }

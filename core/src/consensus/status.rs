@@ -100,7 +100,7 @@ impl ConsensusStatus {
             .then_some("this node was removed from its cluster: stop it, and delete its directory");
         let full = self.disk_full.then_some(
             "appends are refused, reads go on: the disk is nearly full here, or on so many members \
-             that no majority has room",
+             that no majority has room (check bytes and inodes)",
         );
         let silent = || {
             self.silent_voter.map(|SilentVoter { node, is_last_spare }| {

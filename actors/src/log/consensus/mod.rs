@@ -240,6 +240,9 @@ impl Actor for Consensus {
         // Before the first group is on its way: the writer may be through with it before anybody
         // else goes on.
         self.parts.own_slot.set(Some(Arc::new(ctx.this())));
+        if self.meta.is_in_doubt() {
+            self.parts.peers.links.note_copy();
+        }
         self.parts.peers.links.set_life(self.core.status().accepted.life);
         self.parts.view.publish_named_writers(self.core.named_writers());
         self.turn(ctx);
