@@ -6,7 +6,7 @@
 //! Keeps:  every request is answered exactly once while its connection lives.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use actix::Message;
 use loglog_core::Answer;
@@ -46,16 +46,16 @@ pub struct Route {
     /// When the batch was decoded; 0 where no times are taken.
     since: u64,
     state: Arc<NodeState>,
+    /// Logged with the answer, also if the client has hung up by then.
+    audit: OnceLock<AuditedChange>,
 }
 
-/// The duty to answer one request.
+/// The duty to answer one request. It is small, since it is moved with each append many times.
 #[derive(Debug)]
 pub struct Ticket {
-    route: Arc<Route>,
+    /// `None` once it is answered.
+    route: Option<Arc<Route>>,
     id: RequestId,
-    is_open: bool,
-    /// Logged with the answer, also if the client has hung up by then.
-    audit: Option<Box<AuditedChange>>,
 }
 
 impl Route {
@@ -66,13 +66,19 @@ impl Route {
         state: Arc<NodeState>,
     ) -> Arc<Self> {
         let since = state.measures.now();
-        Arc::new(Self { client, connection, held, paid: Mutex::default(), since, state })
+        let (paid, audit) = (Mutex::default(), OnceLock::new());
+        Arc::new(Self { client, connection, held, paid, since, state, audit })
+    }
+
+    /// Logs the answer of a route that has a single request.
+    pub(crate) fn audit(&self, change: AuditedChange) {
+        self.audit.get_or_init(|| change);
     }
 }
 
 impl Ticket {
     pub(crate) fn new(route: &Arc<Route>, id: RequestId) -> Self {
-        Self { route: Arc::clone(route), id, is_open: true, audit: None }
+        Self { route: Some(Arc::clone(route)), id }
     }
 
     /// A ticket for a request of the node itself, and where its answer arrives.
@@ -85,19 +91,14 @@ impl Ticket {
         (Self::new(&route, RequestId::new(0)), replies)
     }
 
-    pub(crate) fn audited(mut self, change: Option<AuditedChange>) -> Self {
-        self.audit = change.map(Box::new);
-        self
-    }
-
     /// Answers this one request.
     pub(crate) fn answer(self, answer: Answer) {
         answer_all([(self, answer)]);
     }
 
-    fn close(&mut self, answer: Answer) -> Response {
-        self.is_open = false;
-        match (self.audit.take(), &answer) {
+    fn close(&mut self, answer: Answer) -> (Arc<Route>, Response) {
+        let route = self.route.take().expect("a ticket is closed once");
+        match (route.audit.get(), &answer) {
             (Some(change), Answer::Managed(managed)) => change.answered(&managed.message),
             (Some(change), Answer::Refused(why)) => change.answered(format_args!("refused: {why}")),
             _ => {}
@@ -107,30 +108,32 @@ impl Ticket {
             Answer::Uploaded => ResponseBody::Uploaded,
             Answer::End { start, end, term } => ResponseBody::End { start, end, term: Some(term) },
             Answer::Managed(mut managed) => {
-                self.route.state.view.measure_lags(&mut managed.members);
+                route.state.view.measure_lags(&mut managed.members);
                 ResponseBody::Managed(managed)
             }
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),
         };
-        Response { id: self.id, body }
+        (route, Response { id: self.id, body })
     }
 }
 
 impl Payer for Ticket {
     fn pay(&self, bytes: usize) -> bool {
-        let credit = self.route.held.credits.as_ref().and_then(|it| it.try_take_more(bytes));
-        credit.map(|credit| lock(&self.route.paid).push(credit)).is_some()
+        let Some(route) = &self.route else { return false };
+        let credit = route.held.credits.as_ref().and_then(|it| it.try_take_more(bytes));
+        credit.map(|credit| lock(&route.paid).push(credit)).is_some()
     }
 }
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        if self.is_open {
+        if self.route.is_some() {
             let message = "the node was interrupted while it handled this request: it may have \
                 been done, so send it again";
-            let response = self.close(Answer::Refused(Refusal::new(Code::Interrupted, message)));
+            let (route, response) =
+                self.close(Answer::Refused(Refusal::new(Code::Interrupted, message)));
             // A connection that is gone needs no answer.
-            let _ = self.route.connection.tell(Replies(vec![response]));
+            let _ = route.connection.tell(Replies(vec![response]));
         }
     }
 }
@@ -140,23 +143,23 @@ pub(crate) fn answer_all(answers: impl IntoIterator<Item = (Ticket, Answer)>) {
     let mut run: Option<Run> = None;
     for (mut ticket, answer) in answers {
         let appended = u64::from(matches!(answer, Answer::Appended(_)));
-        let response = ticket.close(answer);
+        let (route, response) = ticket.close(answer);
         match &mut run {
-            Some(run) if Arc::ptr_eq(&run.route, &ticket.route) => {
+            Some(run) if Arc::ptr_eq(&run.route, &route) => {
                 run.appended += appended;
                 run.responses.push(response);
             }
-            Some(run) if run.route.client == ticket.route.client => {
+            Some(run) if run.route.client == route.client => {
                 run.measure();
-                (run.route, run.appended) = (Arc::clone(&ticket.route), appended);
+                (run.route, run.appended) = (route, appended);
                 run.responses.push(response);
             }
             _ => {
                 run.take().into_iter().for_each(Run::send);
                 // Each open request of that batch holds its route.
-                let mut responses = Vec::with_capacity(Arc::strong_count(&ticket.route));
+                let mut responses = Vec::with_capacity(Arc::strong_count(&route));
                 responses.push(response);
-                run = Some(Run { route: Arc::clone(&ticket.route), appended, responses });
+                run = Some(Run { route, appended, responses });
             }
         }
     }

@@ -18,6 +18,8 @@ const MAP_DEPTH: usize = 16;
 const SHORT_ARRAY: u8 = 0x90;
 /// Its first byte of a `bin` whose length takes one byte.
 const SHORT_BIN: u8 = 0xc4;
+/// Enough for an append without its payload.
+const STAGED_BYTES: usize = 80;
 
 /// Why bytes are not a message. The connection can continue after any of
 /// these but [`FrameError::TooLarge`].
@@ -104,16 +106,19 @@ pub fn id_of_begun(begin: &Bytes) -> Option<RequestId> {
 pub(crate) struct Writer<'a> {
     out: &'a mut BytesMut,
     start: usize,
+    /// Small fields are gathered here, since each write to `out` costs a call of `memcpy`.
+    staged: [u8; STAGED_BYTES],
+    used: usize,
 }
 
 impl<'a> Writer<'a> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn begin(out: &'a mut BytesMut, kind: u8, id: RequestId, fields: u32) -> Self {
-        let mut writer = Self { start: out.len(), out };
+        let mut writer = Self { start: out.len(), out, staged: [0; STAGED_BYTES], used: 0 };
         if let (Ok(count @ 0..16), 0..0x80) = (u8::try_from(fields + 2), kind) {
-            writer.raw(&[0, 0, 0, 0, SHORT_ARRAY | count, kind]);
+            writer.stage([0, 0, 0, 0, SHORT_ARRAY | count, kind]);
         } else {
-            writer.raw(&[0; LENGTH]);
+            writer.stage([0; LENGTH]);
             writer.put(|out| rmp::encode::write_array_len(out, fields + 2).map(drop));
             writer.uint(u64::from(kind));
         }
@@ -125,24 +130,33 @@ impl<'a> Writer<'a> {
         &mut self,
         write: impl FnOnce(&mut bytes::buf::Writer<&mut BytesMut>) -> Result<(), E>,
     ) {
+        self.flush();
         let mut out = (&mut *self.out).writer();
         write(&mut out).expect("memory takes every byte");
     }
 
-    /// Written as one slice, since this runs several million times a second.
+    #[inline(always)]
+    fn stage<const N: usize>(&mut self, bytes: [u8; N]) {
+        if self.used > STAGED_BYTES - N {
+            self.flush();
+        }
+        self.staged[self.used..][..N].copy_from_slice(&bytes);
+        self.used += N;
+    }
+
+    fn flush(&mut self) {
+        self.out.extend_from_slice(&self.staged[..std::mem::take(&mut self.used)]);
+    }
+
     #[inline(always)]
     pub(crate) fn uint(&mut self, value: u64) {
-        let [_, _, _, _, w, x, y, z] = value.to_be_bytes();
+        let [s, t, u, v, w, x, y, z] = value.to_be_bytes();
         match value {
-            0..=0x7f => self.raw(&[z]),
-            0x80..=0xff => self.raw(&[0xcc, z]),
-            0x100..=0xffff => self.raw(&[0xcd, y, z]),
-            0x1_0000..=0xffff_ffff => self.raw(&[0xce, w, x, y, z]),
-            _ => {
-                let mut bytes = [0xcf; 9];
-                bytes[1..].copy_from_slice(&value.to_be_bytes());
-                self.raw(&bytes);
-            }
+            0..=0x7f => self.stage([z]),
+            0x80..=0xff => self.stage([0xcc, z]),
+            0x100..=0xffff => self.stage([0xcd, y, z]),
+            0x1_0000..=0xffff_ffff => self.stage([0xce, w, x, y, z]),
+            _ => self.stage([0xcf, s, t, u, v, w, x, y, z]),
         }
     }
 
@@ -161,7 +175,7 @@ impl<'a> Writer<'a> {
     }
 
     pub(crate) fn nil(&mut self) {
-        self.raw(&[0xc0]);
+        self.stage([0xc0]);
     }
 
     pub(crate) fn bool(&mut self, value: bool) {
@@ -179,7 +193,7 @@ impl<'a> Writer<'a> {
     /// The header of a payload that the caller sends separately.
     pub(crate) fn payload_head(&mut self, length: usize) {
         if let Ok(length) = u8::try_from(length) {
-            return self.raw(&[SHORT_BIN, length]);
+            return self.stage([SHORT_BIN, length]);
         }
         let length = u32::try_from(length).expect("payloads are under 16 MiB");
         self.put(|out| rmp::encode::write_bin_len(out, length).map(drop));
@@ -191,17 +205,20 @@ impl<'a> Writer<'a> {
     }
 
     /// Bytes of a `bin` whose header is written.
-    #[inline(always)]
     pub(crate) fn raw(&mut self, bytes: &[u8]) {
+        self.flush();
         self.out.extend_from_slice(bytes);
     }
 
+    #[inline(always)]
     pub(crate) fn finish(self) {
         self.finish_with_payload(0);
     }
 
     /// Ends the message. The caller sends its last `behind` bytes separately.
-    pub(crate) fn finish_with_payload(self, behind: usize) {
+    #[inline(always)]
+    pub(crate) fn finish_with_payload(mut self, behind: usize) {
+        self.flush();
         let length = self.out.len() - self.start - LENGTH + behind;
         let length = u32::try_from(length).expect("messages are under 4 GiB");
         self.out[self.start..self.start + LENGTH].copy_from_slice(&length.to_be_bytes());

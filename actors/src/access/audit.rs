@@ -101,7 +101,7 @@ impl Audit {
 }
 
 impl AuditedChange {
-    pub(crate) fn answered(self, answer: impl Display) {
+    pub(crate) fn answered(&self, answer: impl Display) {
         info!(self.0, #AUDIT_TAG, "a change was asked for"; "answer" => short(answer));
     }
 }

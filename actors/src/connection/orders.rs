@@ -89,7 +89,9 @@ impl Connection {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
         }
         self.keep_to_own_writers(&mut manage.what);
-        let ticket = ticket.audited(self.audit(&manage));
+        if let Some(change) = self.audit(&manage) {
+            route.audit(change);
+        }
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
         let log = ctx.log().clone();
         let looking = async move { manage::order(manage, &services, &log).await };

@@ -397,3 +397,32 @@ impl FileSend {
         Ok(sent)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use loglog_platform::Socket;
+    use loglog_proto::error::{Code, Refusal};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    /// Found by an adversary: the last bytes of a large answer kept all its memory.
+    #[tokio::test]
+    async fn the_buffer_is_at_most_twice_what_is_paid_for() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (theirs, _) = listener.accept().await.unwrap();
+        let (_receive, send) = Socket::from(ours).into_split();
+        let mut outbox = Outbox::new(send, &Pool::new(64 << 20), watch::channel(false).0);
+        let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));
+        outbox.push(Response { id: RequestId::new(1), body });
+        let (Outbox::Socket(outbox), mut taken) = (&mut outbox, vec![0; 1 << 20]) else { return };
+        while let Flushed::Waits(socket) = outbox.flush().unwrap() {
+            assert!(outbox.open_allocation <= OWN_BYTES.max(2 * outbox.len()));
+            tokio::select! {
+                _ = theirs.readable() => drop(theirs.try_read(&mut taken)),
+                _ = socket.writable() => {}
+            }
+        }
+    }
+}

@@ -121,7 +121,7 @@ impl<T> State<T> {
                     self.failures = 0;
                     self.finish(at, Err(error));
                 }
-                None => waiting.last = Some(refusal.to_string()),
+                None => waiting.last = Some(refusal.to_string().into()),
             }
         }
         if let Link::Up { mode, .. } = &mut self.link {

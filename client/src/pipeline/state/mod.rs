@@ -153,7 +153,7 @@ impl<T> State<T> {
     /// No connection could be opened.
     pub(crate) fn connect_failed(&mut self, now: Duration, why: &str) {
         for waiting in &mut self.queue {
-            waiting.last = Some(why.to_owned());
+            waiting.last = Some(why.into());
         }
         self.go_down(now);
     }
@@ -171,7 +171,7 @@ impl<T> State<T> {
     pub(crate) fn disconnected(&mut self, now: Duration, link: LinkId) {
         if matches!(self.link, Link::Up { id, .. } if id == link) {
             for waiting in self.queue.iter_mut().filter(|waiting| waiting.stage == Stage::Out) {
-                waiting.last = Some("the connection was lost".to_owned());
+                waiting.last = Some("the connection was lost".into());
             }
             self.go_down(now);
         }
@@ -296,7 +296,7 @@ impl<T> State<T> {
         {
             let may_have_happened = front.loose || front.stage == Stage::Out;
             let (writer, sequence, last) =
-                (self.identity.writer, front.sequence, front.last.take());
+                (self.identity.writer, front.sequence, front.last.take().map(String::from));
             self.finish(
                 0,
                 Err(AppendError::TimedOut { after, may_have_happened, last, writer, sequence }),

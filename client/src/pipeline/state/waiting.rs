@@ -17,7 +17,7 @@ pub(super) struct Waiting<T> {
     /// Whether the last answer was `UnknownWriter` or `SequenceTaken`.
     pub(super) forgotten: bool,
     /// The last error of this append, for the message of a timeout.
-    pub(super) last: Option<String>,
+    pub(super) last: Option<Box<str>>,
     /// Whether it got more time because the process had been stopped.
     pub(super) excused: bool,
 }
