@@ -38,7 +38,7 @@ pub struct Admission {
     is_removed: bool,
     /// Whether `meta` had a term at the start.
     had_term: bool,
-    /// Whether the directory was a copy at a start, and may know members of long ago.
+    /// Whether the node started from a copied directory. Its members may be out of date.
     was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
@@ -304,14 +304,14 @@ impl Admission {
 
     /// Whether `address` is that of a node that this one knows as a member.
     #[must_use]
-    pub fn is_members(&self, address: &String) -> bool {
+    pub fn is_member_address(&self, address: &String) -> bool {
         self.known().any(|member| self.addresses(member.id).contains(address))
     }
 
     /// Takes what was answered at [`Admission::sources`]. Anybody may be at the address of a
     /// removed node that the configuration still names. So only members count, if most voters
     /// have answered: these would know of newer members, unless they are restored copies.
-    pub fn weigh(&mut self, answers: Vec<Confirmation>) {
+    pub fn learn_from_answers(&mut self, answers: Vec<Confirmation>) {
         let voters = self.members().map_or(&[][..], |it| &it.voters);
         let has_answered = |voter: &&Member| {
             let addresses = self.addresses(voter.id);
@@ -319,7 +319,8 @@ impl Admission {
         };
         let are_enough =
             !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len();
-        let believed = answers.into_iter().filter(|it| !are_enough || self.is_members(&it.address));
+        let believed =
+            answers.into_iter().filter(|it| !are_enough || self.is_member_address(&it.address));
         self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
     }
 

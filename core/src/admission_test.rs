@@ -237,7 +237,7 @@ fn s22_a_configured_node_that_is_no_member_counts_only_without_most_voters() {
         node.was_copy = was_copy;
         let old = answering.iter().map(|it| yes(&format!("peer:{it}"), Some(members(10, known))));
         let other = yes("other", Some(members(99, &[1, 9])));
-        node.weigh(old.chain([other]).flatten().collect());
+        node.learn_from_answers(old.chain([other]).flatten().collect());
         node.members().unwrap().index.get()
     };
     assert_eq!(newest(&[1, 2, 3], &[2], false), 10);

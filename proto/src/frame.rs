@@ -468,7 +468,8 @@ mod tests {
             cut in any::<prop::sample::Index>(),
         ) {
             let head = |body: &[u8]| u32::try_from(body.len()).unwrap().to_be_bytes();
-            let bytes: Vec<u8> = bodies.iter().flat_map(|it| [&head(it), &it[..]].concat()).collect();
+            let bytes: Vec<u8> =
+                bodies.iter().flat_map(|it| [&head(it), &it[..]].concat()).collect();
             let mut one_by_one = BytesMut::from(&bytes[..cut.index(bytes.len() + 1)]);
             let mut at_once = one_by_one.clone();
             while let Ok(Some(all)) = split_all(&mut at_once, 10) {

@@ -98,7 +98,7 @@ fn undamaged_end(report: &VerifyReport) -> Option<(Term, Offset)> {
     let read = report.last.map(|last| (last.term, report.end));
     let short_of = report.mark.filter(|mark| mark.offset > report.end && !report.is_sound());
     let marked = short_of.zip(report.state.as_ref()).map(|(mark, it)| (it.term, mark.offset));
-    read.max(report.hidden_end.or(marked))
+    read.max(report.hidden_end).max(marked)
 }
 
 /// Where the log begins, and the segments with all that lies before its first damage. If the first

@@ -23,7 +23,7 @@ use super::queue::{Need, Origin, Queue, Turn};
 const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
 
-/// A frame beyond its owner's share has so long to arrive. On a fast line the largest one does.
+/// No frame is evicted for its owner's share so soon. On a fast line the largest one arrives.
 const EVICTION_GRACE: Duration = Duration::from_millis(100);
 
 /// A frame that waits for a larger buffer may lose the one that it has after this time: otherwise

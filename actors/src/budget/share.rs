@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
 
-    /// Found by an adversary: clients that read nothing had those closed that read all.
+    /// Found by an adversary: beside clients that read nothing, the node closed one that read all.
     #[test]
     fn the_oldest_holders_are_evicted_for_one_that_insists() {
         let pool = Pool::new(90);

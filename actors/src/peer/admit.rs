@@ -93,17 +93,18 @@ impl PeerIdentity {
             while let Some(answer) = asking.next().await {
                 let Ok(answer) = answer else { continue };
                 let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
-                    && self.admission().is_members(&answer.address);
+                    && self.admission().is_member_address(&answer.address);
                 answers.push(answer);
                 if is_enough {
-                    return;
+                    // The other voters were not waited for, so they must not count as absent.
+                    return answers.retain(|it| self.admission().is_member_address(&it.address));
                 }
             }
         };
         // Who has not answered by then says nothing.
         let _ = tokio::time::timeout(ASK_WAIT, gathering).await;
         *asked = Some(Instant::now());
-        self.admission_mut().weigh(answers);
+        self.admission_mut().learn_from_answers(answers);
     }
 
     /// Asks the node of a hello whether it said that. Another node may answer at the address that
