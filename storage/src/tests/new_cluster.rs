@@ -9,7 +9,9 @@ use loglog_proto::{ClusterId, Incarnation, Term};
 use super::kit::{Chain, batch, genesis, lose, open};
 use crate::new_cluster::newest_on;
 use crate::vfs::SimVfs;
-use crate::{BackupError, Mark, NewClusterError, OpenOptions, Vfs, new_cluster_on, verify_on};
+use crate::{
+    BackupError, Mark, MetaState, NewClusterError, OpenOptions, Vfs, new_cluster_on, verify_on,
+};
 
 const FROM: &str = "/from";
 const TO: &str = "/to";
@@ -183,6 +185,25 @@ fn a_log_whose_end_is_hidden_by_damage_is_not_passed_over() {
         assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[usize::from(is_longer)]));
         assert_eq!(newest_on(&*vfs, &dirs, true).unwrap(), Some(&dirs[0]));
     }
+}
+
+/// Found by reading: the log that had committed more lost to an older one, since its file was cut.
+#[test]
+fn a_log_that_is_cut_short_counts_up_to_its_mark() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let dirs = ["/whole", "/cut"].map(PathBuf::from);
+    for (dir, count) in dirs.iter().zip([3, 4]) {
+        let (_owner, mut log) = open(&vfs, dir, 700);
+        let mut chain = Chain::new();
+        let batches: Vec<_> = (0..count).map(|_| chain.next(1, &[68])).collect();
+        let durable = log.writer.write(&batches).unwrap();
+        log.meta.save(MetaState { term: Term::new(1), ..log.meta.state().clone() }).unwrap();
+        log.meta.save_mark(Mark { index: durable.last.index, offset: durable.end }).unwrap();
+    }
+    let path = &verify_on(&*vfs, &dirs[1]).unwrap().segments[0].path;
+    sim.plant(path, &sim.contents(path).unwrap()[..HEADER + 150]);
+    assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[1]));
 }
 
 /// Found by an adversary: a tool had copied `meta` before two elections and the segments after
