@@ -39,6 +39,8 @@ impl Tell<Replies> for UnboundedSender<Replies> {
 #[derive(Debug)]
 pub struct Route {
     client: ClientId,
+    /// Stands for the client's name, or else for its address.
+    owner: u64,
     connection: Arc<dyn Tell<Replies>>,
     held: Held,
     /// For payloads that its appends got from uploads.
@@ -61,13 +63,14 @@ pub struct Ticket {
 impl Route {
     pub(crate) fn new(
         client: ClientId,
+        owner: u64,
         connection: Arc<dyn Tell<Replies>>,
         held: Held,
         state: Arc<NodeState>,
     ) -> Arc<Self> {
         let since = state.measures.now();
         let (paid, audit) = (Mutex::default(), OnceLock::new());
-        Arc::new(Self { client, connection, held, paid, since, state, audit })
+        Arc::new(Self { client, owner, connection, held, paid, since, state, audit })
     }
 
     /// Logs the answer of a route that has a single request.
@@ -87,8 +90,12 @@ impl Ticket {
         static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
         let (to, replies) = unbounded_channel();
         let client = NEXT.fetch_sub(1, Ordering::Relaxed);
-        let route = Route::new(client, Arc::new(to), Held::default(), state);
+        let route = Route::new(client, 0, Arc::new(to), Held::default(), state);
         (Self::new(&route, RequestId::new(0)), replies)
+    }
+
+    pub(crate) fn owner(&self) -> u64 {
+        self.route.as_ref().map_or(0, |route| route.owner)
     }
 
     /// Answers this one request.

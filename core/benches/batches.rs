@@ -118,7 +118,7 @@ impl Cluster {
     fn commit(&mut self, appends: Vec<Append>) -> usize {
         self.answered = 0;
         for append in appends {
-            self.nodes[0].append(0, append);
+            self.nodes[0].append(0, 0, append);
         }
         self.settle();
         self.answered

@@ -53,6 +53,12 @@ impl<A: Copy + Eq + Hash> Places<A> {
         self.max
     }
 
+    /// How many are not taken.
+    #[must_use]
+    pub fn free(&self) -> usize {
+        self.max.saturating_sub(self.taken.len())
+    }
+
     /// Which connection must go before one from `address` can have a place; `Ok(None)`: none.
     /// `silence` says for how many milliseconds a connection has asked for nothing.
     ///

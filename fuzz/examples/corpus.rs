@@ -234,7 +234,10 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         ("announced", PeerMessage::Announced(announcement)),
         ("hello", PeerMessage::Hello(hello)),
         ("confirm", PeerMessage::Confirm(confirm)),
-        ("confirmed", PeerMessage::Confirmed(Confirmed { is_speaker: true, members })),
+        (
+            "confirmed",
+            PeerMessage::Confirmed(Confirmed { is_speaker: true, members, digest: Some(7) }),
+        ),
         (
             "accepted",
             PeerMessage::Accepted(PeerAccepted { life: 6, last: log_id(3, 9), term: Term::new(4) }),

@@ -57,7 +57,11 @@ impl StandIn {
         Self::new(address, move |asked| {
             let PeerMessage::Confirm(asked) = asked else { return None };
             let is_speaker = asked.secret == secret;
-            Some(PeerMessage::Confirmed(Confirmed { is_speaker, members: Bytes::new() }))
+            Some(PeerMessage::Confirmed(Confirmed {
+                is_speaker,
+                members: Bytes::new(),
+                digest: None,
+            }))
         })
     }
 

@@ -221,7 +221,7 @@ fn appender(node: &Daemon, writer: u64, payload: usize) -> impl FnMut() {
 
 /// Has a normal client work until `attack` has returned; gives the p99 of all that it does, and
 /// those that were late.
-fn beside(node: &Daemon, attack: impl FnOnce()) -> (String, Vec<String>) {
+pub(crate) fn beside(node: &Daemon, attack: impl FnOnce()) -> (String, Vec<String>) {
     let (stop, ms) = (AtomicBool::new(false), Duration::from_millis);
     let (mut small, mut large) = (appender(node, 101, 100), appender(node, 102, 1 << 20));
     (0..6).for_each(|_| large());

@@ -18,6 +18,7 @@ mod conformance;
 mod crash;
 mod embedded;
 mod examples;
+mod floods;
 mod forks;
 mod frozen_disk;
 mod full_disk;

@@ -1,9 +1,6 @@
 //! Strangers at the peer port: nobody is believed there without a reason, and nobody keeps
 //! a member out.
 
-use std::collections::VecDeque;
-use std::io::Write as _;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
@@ -32,7 +29,7 @@ fn program() -> &'static str {
     env!("CARGO_BIN_EXE_loglogd")
 }
 
-fn append(appender: &mut Appender, count: u64) {
+pub(crate) fn append(appender: &mut Appender, count: u64) {
     for _ in 0..count {
         let payload = payload(1, appender.upcoming().get());
         appender.append(&[payload], DEADLINE);
@@ -40,7 +37,7 @@ fn append(appender: &mut Appender, count: u64) {
 }
 
 /// One who was never a member, at `address`, and goes by members that nobody has heard of.
-fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
+pub(crate) fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
     PeerHello {
         levels: LEVELS,
         cluster: CLUSTER.parse().unwrap(),
@@ -107,7 +104,7 @@ fn liar(hello: &PeerHello, members: &[RaftId]) -> StandIn {
     let membership = Membership { index: hello.membership, level: 1, voters, learners: Vec::new() };
     StandIn::new("127.0.0.1:0", move |_| {
         let members = encode_membership(Some(&membership));
-        Some(PeerMessage::Confirmed(Confirmed { is_speaker: true, members }))
+        Some(PeerMessage::Confirmed(Confirmed { is_speaker: true, members, digest: None }))
     })
 }
 
@@ -172,53 +169,6 @@ fn s22_nobody_takes_a_members_place_whether_it_is_up_or_down() {
     cluster.restart(down);
     let (end, _) = cluster.converge();
     assert_eq!(check_log(cluster.final_logs(end), &[appender]), 140);
-}
-
-#[test]
-fn a_flood_of_hellos_in_a_members_name_does_not_keep_it_out() {
-    let mut cluster = Cluster::start(program(), 3);
-    let mut appender = Appender::new(1, cluster.clients());
-    append(&mut appender, 20);
-    let victim = cluster.follower();
-    let to: Vec<u32> = cluster.ids().filter(|id| *id != victim).collect();
-    let from = raft_id(&cluster, victim);
-    let hellos: Vec<(String, PeerHello)> = to
-        .iter()
-        .map(|to| (cluster.peer(*to).to_owned(), PeerHello { from, ..stranger(&cluster, *to, "") }))
-        .collect();
-    let (is_over, said, began) = (AtomicBool::new(false), AtomicU64::new(0), Instant::now());
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            let mut last = VecDeque::new();
-            for (address, hello) in hellos.iter().cycle() {
-                let Ok(mut port) = std::net::TcpStream::connect(address) else { continue };
-                let mut out = BytesMut::new();
-                PeerMessage::Hello(hello.clone()).encode(&mut out);
-                let _ = port.write_all(&out);
-                said.fetch_add(1, Ordering::Relaxed);
-                // As many as there are places for strangers are open at a time.
-                last.push_back(port);
-                if last.len() > 32 {
-                    last.pop_front();
-                }
-                // Also where the test fails: a scope waits for its threads.
-                if is_over.load(Ordering::Relaxed) || began.elapsed() > 10 * DEADLINE {
-                    return;
-                }
-            }
-        });
-        for _ in 0..3 {
-            cluster.kill(victim);
-            append(&mut appender, 20);
-            cluster.restart(victim);
-            let (_, took) = cluster.converge();
-            println!(
-                "back among the members {took:?} after it serves, {} hellos so far",
-                said.load(Ordering::Relaxed)
-            );
-        }
-        is_over.store(true, Ordering::Relaxed);
-    });
 }
 
 #[test]
@@ -336,7 +286,11 @@ fn s22_a_removed_node_is_told_and_gives_peace() {
             && cluster.says(removed, "this node was removed")
     });
     println!("told after {took:?}");
-    let said = |id| cluster.records(id).iter().filter(|it| it["msg"] == "refused a peer").count();
+    // While the cluster formed, peers were refused for other reasons.
+    let is_about_it = |why: &str| why.contains("is no member");
+    let said = |id| {
+        cluster.records(id).iter().filter(|it| it["why"].as_str().is_some_and(is_about_it)).count()
+    };
     let began = Instant::now();
     // There is nothing to wait for: it is about what does not come.
     until("some time has passed", DEADLINE, || began.elapsed() > Duration::from_secs(4));

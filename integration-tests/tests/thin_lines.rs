@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use loglog_client::{Client, PipelineOptions, Ticket};
 use loglog_integration_tests::{Cluster, Layout, Netns, RawClient, raw, until, within};
-use loglog_proto::NodeId;
 use loglog_proto::error::Code;
 use loglog_proto::limits::PAYLOAD_BYTES_MAX;
 use loglog_proto::manage::{Change, NewMember};
-use loglog_proto::request::RequestBody;
+use loglog_proto::request::{Append, RequestBody};
 use loglog_proto::response::ResponseBody;
+use loglog_proto::{NodeId, WriterId};
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 
@@ -174,6 +174,41 @@ fn a_line_that_is_full_of_small_entries_costs_no_leader_its_place() {
     assert_eq!(cluster.status(cluster.leader().0).unwrap().term, term, "somebody was elected");
     let (end, _) = cluster.converge();
     cluster.assert_identical_files(end);
+}
+
+#[test]
+fn a_small_append_does_not_wait_for_the_backlog_of_a_bulk_writer() {
+    let Some(netns) = Netns::new(3) else { return };
+    let cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let leader = cluster.client(cluster.leader().0);
+    let (mut bulk, mut small) = (RawClient::connect(leader), RawClient::connect(leader));
+    let (count, bytes, kbit_per_second) = (400, 64 << 10, 100_000);
+    netns.narrow(kbit_per_second);
+    let needed = line_time(2 * count * bytes, kbit_per_second);
+    let mut waits = Vec::new();
+    let took = std::thread::scope(|scope| {
+        let bulk = scope.spawn(|| {
+            let (began, payload) = (Instant::now(), payload(bytes));
+            let appends = (1..=count as u64).map(|sequence| Append {
+                writer: WriterId::new(99),
+                ..raw::append(sequence, Some(payload.clone()))
+            });
+            bulk.send_together(appends.map(RequestBody::Append)).unwrap();
+            for _ in 0..count {
+                let answer = bulk.receive().unwrap().body;
+                assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
+            }
+            began.elapsed()
+        });
+        while !bulk.is_finished() {
+            waits.push(append(&mut small, waits.len() as u64 + 1, 100, 10 * needed));
+        }
+        bulk.join().unwrap()
+    });
+    let longest = waits.iter().max().unwrap();
+    println!("bulk: {took:?}, {needed:?} for two copies; a small append: {longest:?} at most");
+    assert!(*longest < Duration::from_millis(500) * crate::slack().min(3), "{waits:?}");
+    assert!(took < 2 * needed + SLACK, "the bytes need {needed:?}");
 }
 
 /// Their payloads travel in the leader's messages, and one message with all of them needs longer

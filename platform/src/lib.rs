@@ -21,6 +21,6 @@ pub use listener::{Acceptor, Listener};
 pub use names::pass_over;
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
-pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket};
+pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};
 pub use system::unix_socket;
 pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private};

@@ -71,15 +71,10 @@ impl Socket {
         }
     }
 
-    /// The other side's address as one that others can be measured by: of IPv6 the network of 64
-    /// bits, since one machine may have all of it. Zero if there is none.
+    /// The other side's [`network`]. Zero if there is none.
     #[must_use]
     pub fn source(&self) -> IpAddr {
-        match self.peer_addr().map(|address| address.ip().to_canonical()) {
-            Some(IpAddr::V6(address)) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-            Some(address) => address,
-            None => Ipv4Addr::UNSPECIFIED.into(),
-        }
+        self.peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |address| network(address.ip()))
     }
 
     /// As [`ReceiveHalf::give_up_after`].
@@ -167,6 +162,15 @@ impl ReceiveHalf {
                 Ok(())
             }
         }
+    }
+}
+
+/// What counts as one client: an address, or with IPv6 the 64 bits that one machine may have.
+#[must_use]
+pub fn network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+        address => address,
     }
 }
 

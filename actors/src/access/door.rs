@@ -25,6 +25,7 @@ use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{sleep, timeout};
 
 use super::clients::why_unknown;
+use super::lobby::Lobby;
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
@@ -33,9 +34,9 @@ use crate::runtime::thread::Thread;
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Handshakes of one port at a time. Each holds some 20 KiB.
-const HANDSHAKES_MAX: u64 = 1024;
+const HANDSHAKES_MAX: usize = 1024;
 /// They take at most one in so many file descriptors: the log needs some, too.
-const DESCRIPTORS_SHARE: u64 = 24;
+const DESCRIPTORS_SHARE: usize = 24;
 /// Connections that wait for the node after their handshake. Each holds a descriptor.
 const ARRIVALS_MAX: usize = 8;
 /// After so many accepts, handshakes get the thread.
@@ -70,15 +71,19 @@ pub(super) fn start() -> io::Result<Thread> {
 #[derive(Debug)]
 pub(crate) enum Arrivals {
     Direct(Acceptor),
+    Sorted(Lobby),
     /// From the door.
     Admitted(mpsc::Receiver<io::Result<DetachedSocket>>),
 }
 
 impl Arrivals {
     /// The next connection. This may fail because there is no file descriptor left.
-    pub(crate) async fn next(&mut self) -> io::Result<Socket> {
+    ///
+    /// The caller has descriptors for `free` more connections. So many may wait without harm.
+    pub(crate) async fn next(&mut self, free: usize) -> io::Result<Socket> {
         match self {
             Self::Direct(acceptor) => acceptor.next().await,
+            Self::Sorted(lobby) => lobby.next(free).await,
             Self::Admitted(arrivals) => match arrivals.recv().await {
                 Some(arrival) => arrival?.attach(),
                 // The node is ending.
@@ -95,11 +100,13 @@ impl Access {
         listener: &Listener,
         port: Port,
     ) -> io::Result<Arrivals> {
-        let acceptor = listener.accept()?;
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
-            return Ok(Arrivals::Direct(acceptor));
+            return match listener {
+                Listener::Tcp(tcp) => Lobby::new(tcp, waiting_max()).map(Arrivals::Sorted),
+                _ => listener.accept().map(Arrivals::Direct),
+            };
         };
-        let (to, arrivals) = mpsc::channel(ARRIVALS_MAX);
+        let (acceptor, (to, arrivals)) = (listener.accept()?, mpsc::channel(ARRIVALS_MAX));
         door.handle().spawn(admit_all(Arc::clone(self), acceptor, port, to));
         Ok(Arrivals::Admitted(arrivals))
     }
@@ -206,6 +213,12 @@ async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
     .await
 }
 
+/// How many connections of a port may be accepted and not yet be the node's.
+fn waiting_max() -> usize {
+    let descriptors = getrlimit(Resource::Nofile).current.and_then(|it| usize::try_from(it).ok());
+    (descriptors.unwrap_or(usize::MAX) / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX)
+}
+
 /// Accepts until nobody wants the connections.
 async fn admit_all(
     access: SharedAccess,
@@ -214,8 +227,7 @@ async fn admit_all(
     to: mpsc::Sender<io::Result<DetachedSocket>>,
 ) {
     let mut handshakes = Handshakes::default();
-    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let max = (descriptors / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX);
+    let max = waiting_max();
     for accepted_before in (0..ACCEPTS_PER_TURN).cycle() {
         if accepted_before == 0 {
             yield_now().await;
@@ -270,13 +282,13 @@ impl Handshakes {
     }
 
     /// Beyond `max`, the address with the most handshakes loses its oldest one.
-    fn add(&mut self, new: Handshake, max: u64) {
+    fn add(&mut self, new: Handshake, max: usize) {
         self.0.push_back(new);
-        if self.0.len() as u64 <= max {
+        if self.0.len() <= max {
             return;
         }
         self.0.retain(|handshake| !handshake.task.is_finished());
-        if self.0.len() as u64 <= max {
+        if self.0.len() <= max {
             return;
         }
         // All handshakes of an address hold its turn. On a tie, the oldest handshake goes.

@@ -2,7 +2,7 @@
 //!
 //! Owns:   which addresses there are, and what each takes.
 //! Keeps:  what is served is what `openapi.json` describes (a test compares them).
-//! Never:  waits for anything but the request's own body, and for that not long.
+//! Never:  waits for an actor, or long for a request's body.
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
@@ -18,7 +18,8 @@ use loglog_proto::certificates::Token;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::{sleep, timeout};
 
 use super::metrics::{self, Metrics};
 use super::newest::Turn;
@@ -32,6 +33,8 @@ use crate::state::NodeState;
 const BODY_BYTES_MAX: usize = 4096;
 /// How long a body may take.
 const BODY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Before each list of all actors: enough to accept, read and answer other requests.
+const LISTING_PAUSE: Duration = Duration::from_millis(2);
 
 /// What an address takes that only shows.
 const LOOK: &str = "GET, HEAD";
@@ -44,11 +47,15 @@ pub(super) struct Api {
     state: Arc<NodeState>,
     metrics: Metrics,
     turn: Turn,
+    /// Held while all actors are listed: 60 ms beside 10,000 connections. Other requests, such as
+    /// a probe of health, wait for one such list at most.
+    listing: Mutex<()>,
 }
 
 impl Api {
     pub(super) fn new(address: SocketAddr, state: Arc<NodeState>) -> Self {
-        Self { address, metrics: Metrics::new(Arc::clone(&state)), state, turn: Turn::new() }
+        let metrics = Metrics::new(Arc::clone(&state));
+        Self { address, state, metrics, turn: Turn::new(), listing: Mutex::default() }
     }
 
     /// `who` sends the request, as far as the connection tells.
@@ -126,6 +133,8 @@ impl Api {
                 inject(&self.state, caller, body).await
             }
             path => {
+                let is_list = matches!(path, "/api/actors" | "/metrics");
+                let _listing = if is_list { Some(self.wait_to_list().await) } else { None };
                 let shown = self.show(path, head.uri.query()).ok_or_else(|| {
                     Refused::not_found("nothing is here; /api/openapi.json tells what there is")
                 })?;
@@ -133,6 +142,12 @@ impl Api {
                 shown
             }
         }
+    }
+
+    async fn wait_to_list(&self) -> MutexGuard<'_, ()> {
+        let listing = self.listing.lock().await;
+        sleep(LISTING_PAUSE).await;
+        listing
     }
 
     /// What is shown at once; `None` if there is no such address.

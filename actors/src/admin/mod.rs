@@ -5,9 +5,9 @@
 //!   browser, loglog, Prometheus ──HTTP──► thread "admin" ──looks at──► NodeState
 //! ```
 //!
-//! Keeps:  whoever asks gets an answer, however many connections others hold open: the oldest gives
-//!         way. It ends with the node, and handles no signals, since the program around the node
-//!         may be another's.
+//! Keeps:  whoever asks gets an answer, however many connections others hold open: the oldest of the
+//!         address with most is closed. It ends with the node, and handles no signals, since the
+//!         program around the node may be another's.
 //! Never:  asks an actor and waits for it.
 
 mod answers;
@@ -23,13 +23,12 @@ mod process;
 mod reply;
 pub(crate) mod watch;
 
-use std::collections::VecDeque;
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use loglog_platform::Listener;
+use loglog_platform::{Listener, network};
 use slog::{Logger, error};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
@@ -37,12 +36,14 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use self::api::Api;
-use crate::access::{Arrivals, Port, SharedAccess};
+use crate::access::{Arrivals, Port, SharedAccess, oldest_of_most};
 use crate::state::NodeState;
 
 /// Connections at a time. An answer takes milliseconds, so one that is older than so many others is
 /// in no hurry.
 const CONNECTIONS_MAX: usize = 64;
+/// Connections that may wait to be accepted. A flood must not fill them while an answer is made.
+const ARRIVING_MAX: i32 = 1024;
 /// Wait after a failed accept: the process may be out of file descriptors.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a client may leave unread what it was sent.
@@ -70,7 +71,7 @@ impl Admin {
         log: Logger,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
-        listener.set_nonblocking(true)?;
+        rustix::net::listen(&listener, ARRIVING_MAX)?;
         let address = listener.local_addr()?;
         let access = Arc::clone(&state.access);
         let api = Arc::new(Api::new(address, state));
@@ -119,9 +120,9 @@ fn run(
 }
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
-    let mut connections: VecDeque<JoinHandle<()>> = VecDeque::new();
+    let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
     loop {
-        let Ok(socket) = arrivals.next().await else {
+        let Ok(socket) = arrivals.next(0).await else {
             sleep(PAUSE).await;
             continue;
         };
@@ -129,16 +130,17 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         let Some(address) = socket.peer_addr() else { continue };
         // Where it cannot be had, the client is waited for: no worse than without.
         let _ = socket.give_up_after(UNREAD_TIMEOUT);
-        connections.retain(|connection| !connection.is_finished());
+        connections.retain(|(_, connection)| !connection.is_finished());
         if connections.len() >= CONNECTIONS_MAX
-            && let Some(oldest) = connections.pop_front()
+            && let Some(at) = oldest_of_most(connections.iter().map(|(from, _)| *from))
         {
-            oldest.abort();
+            connections.remove(at).1.abort();
         }
         let api = Arc::clone(&api);
         let who = access.behind(&socket);
-        connections.push_back(tokio::spawn(async move {
+        let serving = async move {
             http::serve(socket, |request| api.answer(address, &who, request)).await;
-        }));
+        };
+        connections.push((network(address.ip()), tokio::spawn(serving)));
     }
 }

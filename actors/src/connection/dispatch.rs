@@ -28,7 +28,8 @@ impl Connection {
             self.refuse(id, refusal);
         }
         held.credits = Some(Arc::clone(&self.credits));
-        let route = Route::new(self.client, self.this(ctx), held, Arc::clone(&self.services.state));
+        let state = Arc::clone(&self.services.state);
+        let route = Route::new(self.client, self.owner(), self.this(ctx), held, state);
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {

@@ -179,28 +179,33 @@ impl Listener {
     fn listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
         if let Some(port) = &self.sockets.port {
             let arrivals = self.services.state.access.arrivals(port, Port::Clients)?;
-            ctx.add_stream(accept_all(arrivals, ClientSocket::Port));
+            ctx.add_stream(self.accept_all(arrivals, ClientSocket::Port));
         }
         if let Some(unix) = &self.sockets.unix {
             let arrivals = Arrivals::Direct(unix.listener.accept()?);
-            ctx.add_stream(accept_all(arrivals, ClientSocket::Unix));
+            ctx.add_stream(self.accept_all(arrivals, ClientSocket::Unix));
         }
         Ok(())
     }
-}
 
-/// Clients, one after the other.
-fn accept_all(
-    from: Arrivals,
-    kind: fn(Socket) -> ClientSocket,
-) -> impl Stream<Item = io::Result<ClientSocket>> {
-    futures_util::stream::unfold(from, move |mut from| async move {
-        let accepted = from.next().await;
-        if accepted.is_err() {
-            actix_rt::time::sleep(PAUSE).await;
-        }
-        Some((accepted.map(kind), from))
-    })
+    /// Clients, one after the other.
+    fn accept_all(
+        &self,
+        from: Arrivals,
+        kind: fn(Socket) -> ClientSocket,
+    ) -> impl Stream<Item = io::Result<ClientSocket>> + use<> {
+        let places = Arc::clone(&self.connections.places);
+        futures_util::stream::unfold(from, move |mut from| {
+            let free = lock(&places).port.free();
+            async move {
+                let accepted = from.next(free).await;
+                if accepted.is_err() {
+                    actix_rt::time::sleep(PAUSE).await;
+                }
+                Some((accepted.map(kind), from))
+            }
+        })
+    }
 }
 
 impl Actor for Listener {

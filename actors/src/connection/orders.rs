@@ -83,7 +83,7 @@ impl Connection {
         }
         let Some(credit) = self.open_order(id) else { return };
         let state = Arc::clone(&self.services.state);
-        let route = Route::new(self.client, self.this(ctx), credit.into(), state);
+        let route = Route::new(self.client, self.owner(), self.this(ctx), credit.into(), state);
         let ticket = Ticket::new(&route, id);
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);

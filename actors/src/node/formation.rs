@@ -212,7 +212,7 @@ pub(crate) async fn turn_away(
     let each = port.into_iter().chain(unix).map(async |arrivals| {
         let Ok(mut clients) = arrivals else { return };
         loop {
-            match clients.next().await {
+            match clients.next(0).await {
                 Ok(client) => {
                     let _ = timeout(CLIENT_WAIT, refuse(client, view)).await;
                 }

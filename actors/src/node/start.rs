@@ -56,7 +56,7 @@ use crate::tree::{self, permanent};
 use crate::view::LogView;
 
 /// Clients that may wait to be accepted: after a restart all of them come at once.
-const ARRIVING_MAX: i32 = 1024;
+const ARRIVING_MAX: i32 = 2048;
 
 /// How long an upload waits for its append.
 const UPLOAD_EXPIRY: Duration = Duration::from_secs(30);

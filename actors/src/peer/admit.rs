@@ -16,7 +16,8 @@ use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, RaftId};
 use loglog_storage::{DataDir, IoFailure};
 
-use super::{PeerIdentity, socket};
+use super::{PeerIdentity, digest, socket};
+use crate::runtime::stats::lock;
 use crate::runtime::workers;
 
 /// The members are asked who the members are no more often than this: any stranger may
@@ -35,6 +36,13 @@ impl PeerIdentity {
         let is_new = self.check_speaker(hello).await?;
         self.keep_introduction().await?;
         Ok(is_new)
+    }
+
+    /// Whether a hello seems to come from the process at its member's address. It still has to be
+    /// admitted.
+    pub(super) fn expects(&self, hello: &PeerHello) -> bool {
+        self.hears(hello.from, hello.secret)
+            || lock(&self.digests).get(&hello.from) == Some(&digest(hello.from, hello.secret))
     }
 
     /// At the start of a node whose log names no members: reads who has taken it in, if anybody.
@@ -91,7 +99,7 @@ impl PeerIdentity {
         let mut answers = Vec::new();
         let gathering = async {
             while let Some(answer) = asking.next().await {
-                let Ok(answer) = answer else { continue };
+                let Ok((answer, _)) = answer else { continue };
                 let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
                     && self.admission().is_member_address(&answer.address);
                 answers.push(answer);
@@ -111,8 +119,12 @@ impl PeerIdentity {
     /// it had before.
     async fn ask_speaker(&self, addresses: &[String], hello: &PeerHello) -> Option<Confirmation> {
         for address in addresses {
-            let Ok(answer) = self.ask(address, hello.from, hello.secret).await else { continue };
+            let asked = self.ask(address, hello.from, hello.secret).await;
+            let Ok((answer, digest)) = asked else { continue };
             if answer.is_speaker || self.is_at(hello.from, address).await {
+                let mut digests = lock(&self.digests);
+                digests.extend(digest.map(|digest| (hello.from, digest)));
+                digests.retain(|id, _| self.member(*id).is_some());
                 return Some(answer);
             }
         }
@@ -125,17 +137,23 @@ impl PeerIdentity {
     }
 
     /// Asks whoever is at `address` whether it said hello as `speaker` with that secret, and who
-    /// the members are.
-    async fn ask(&self, address: &str, speaker: RaftId, secret: u64) -> io::Result<Confirmation> {
+    /// the members are. Returns its digest, too.
+    async fn ask(
+        &self,
+        address: &str,
+        speaker: RaftId,
+        secret: u64,
+    ) -> io::Result<(Confirmation, Option<u64>)> {
         let (levels, cluster) = (self.levels(), self.cluster);
         let question = PeerMessage::Confirm(Confirm { levels, cluster, speaker, secret });
         let (answer, proven) = socket::question(address, self, &question).await?;
         match answer {
-            PeerMessage::Confirmed(confirmed) => Ok(Confirmation {
-                address: address.to_owned(),
-                is_speaker: confirmed.is_speaker && proven.check(speaker.node()).is_ok(),
-                members: decode_membership(&confirmed.members),
-            }),
+            PeerMessage::Confirmed(confirmed) => {
+                let is_speaker = confirmed.is_speaker && proven.check(speaker.node()).is_ok();
+                let (address, members) =
+                    (address.to_owned(), decode_membership(&confirmed.members));
+                Ok((Confirmation { address, is_speaker, members }, confirmed.digest))
+            }
             other => Err(socket::unexpected(other)),
         }
     }

@@ -285,8 +285,11 @@ impl PeerConnection {
     /// Finds out whether the speaker is believed, and opens the link then.
     fn judge(&mut self, hello: PeerHello, ctx: &mut Ctx<Self>) {
         self.stage = Stage::Judged;
-        let member = self.identity.member(hello.from).map(|it| it.id);
-        if !self.places.change(&self.place, Row::Greeted(member)) {
+        let row = match self.identity.member(hello.from) {
+            Some(member) if self.identity.expects(&hello) => Row::Copies(member.id),
+            member => Row::Greeted(member.map(|it| it.id)),
+        };
+        if !self.places.change(&self.place, row) {
             return ctx.stop();
         }
         let (identity, turn) = (Arc::clone(&self.identity), self.turn());

@@ -69,7 +69,7 @@ impl PeerListener {
         ctx.add_stream(futures_util::stream::unfold(
             (self.parts.identity.access.arrivals(&self.socket, Port::Peers)?, 1),
             |(mut arrivals, count)| async move {
-                let accepted = arrivals.next().await;
+                let accepted = arrivals.next(0).await;
                 if accepted.is_err() {
                     actix_rt::time::sleep(PAUSE).await;
                 } else if count % TURN == 0 {
@@ -100,7 +100,10 @@ impl StreamHandler<io::Result<Socket>> for PeerListener {
     fn handle(&mut self, accepted: io::Result<Socket>, ctx: &mut Self::Context) {
         match accepted {
             Ok(socket) => self.accept(socket),
-            Err(error) => warn!(ctx.log(), "cannot accept a peer"; "error" => %error),
+            Err(error) if self.parts.refusals.may_log("cannot accept").is_some() => {
+                warn!(ctx.log(), "cannot accept a peer"; "error" => %error);
+            }
+            Err(_) => {}
         }
     }
 }

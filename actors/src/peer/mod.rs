@@ -43,6 +43,7 @@ use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
 use loglog_storage::{DataDir, Member, Membership};
+use sha2::{Digest as _, Sha256};
 
 use crate::access::{Access, SharedAccess};
 
@@ -70,6 +71,9 @@ pub struct PeerIdentity {
     secret: u64,
     /// Who is believed, and who the members are.
     admission: RwLock<Admission>,
+    /// The digest that was last answered at each member's address. It gives a hello a place among
+    /// a flood of false ones, and proves nothing.
+    digests: Mutex<BTreeMap<RaftId, u64>>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
     /// The directory for `introduction`, until that file is saved. Locked during the write.
@@ -105,6 +109,7 @@ impl PeerIdentity {
             // 0 is nobody's.
             secret: rand::random::<u64>().max(1),
             admission: RwLock::new(Admission::new(cluster, id)),
+            digests: Mutex::default(),
             asked: tokio::sync::Mutex::default(),
             introduction: tokio::sync::Mutex::default(),
             looking: tokio::sync::Mutex::default(),
@@ -171,6 +176,7 @@ impl PeerIdentity {
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
             members: encode_membership(self.admission().members()),
+            digest: Some(digest(self.raft_id(), self.secret)),
         })
     }
 
@@ -336,6 +342,12 @@ impl PeerIdentity {
             )),
         }
     }
+}
+
+/// Tells the hello of a process from false ones, and does not give its secret away.
+fn digest(speaker: RaftId, secret: u64) -> u64 {
+    let hash = Sha256::digest([speaker.get().to_be_bytes(), secret.to_be_bytes()].as_flattened());
+    u64::from_be_bytes(*hash.first_chunk().expect("a hash has 32 bytes"))
 }
 
 /// Shared by everything that speaks to peers.

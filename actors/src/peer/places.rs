@@ -6,21 +6,25 @@
 //!         many gives way before one with few.
 //! Never:  reads a byte.
 
-use std::collections::HashMap;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use loglog_core::control::MEMBERS_MAX;
+use loglog_platform::network;
 use loglog_proto::RaftId;
 
+use crate::access::oldest_of_most;
 use crate::runtime::handle::Life;
 
 /// All connections together.
 pub(super) const CONNECTIONS_MAX: usize =
-    2 * STRANGERS_MAX + MEMBERS_MAX * (STRANGERS_MAX + COPIES_MAX + LINKS_MAX);
-/// Strangers that have said nothing. As many may wait for an answer to a hello in the name of each
-/// member, and in all other names together.
+    2 * STRANGERS_MAX + MEMBERS_MAX * (HELLOS_MAX + COPIES_MAX + LINKS_MAX);
+/// Strangers that have said nothing. As many may wait for an answer to a hello in a name that is no
+/// member's.
 pub(super) const STRANGERS_MAX: usize = 32;
+/// Unexpected hellos in one member's name: its link and two copies. It is asked about each, so
+/// more would pass a flood on to it.
+const HELLOS_MAX: usize = 4;
 /// Of one member: a dozen for payloads, others for searches, and those that a broken network
 /// has left behind.
 const COPIES_MAX: usize = 32;
@@ -53,7 +57,7 @@ pub(super) enum Row {
     /// Strangers that wait for an answer to a hello in the name of this member, or, with `None`, in
     /// any other name. If the member hangs, that takes seconds.
     Greeted(Option<RaftId>),
-    /// What a member copies.
+    /// What a member copies, and its hellos once they are expected.
     Copies(RaftId),
     /// What brings a member's Raft messages.
     Link(RaftId),
@@ -62,7 +66,8 @@ pub(super) enum Row {
 impl Row {
     const fn places(self) -> usize {
         match self {
-            Self::Silent | Self::Greeted(_) => STRANGERS_MAX,
+            Self::Silent | Self::Greeted(None) => STRANGERS_MAX,
+            Self::Greeted(Some(_)) => HELLOS_MAX,
             Self::Copies(_) => COPIES_MAX,
             Self::Link(_) => LINKS_MAX,
         }
@@ -94,19 +99,20 @@ impl PeerPlaces {
     /// A connection has shown what it is for. True if it has a place there; another may have to
     /// end for it.
     ///
-    /// One that has said hello is judged soon, and then leaves its place. So where many come from
-    /// one network, the next of them finds none: if it took the oldest's, none of them would live
-    /// long enough to be judged.
+    /// A hello takes no place from one of its own network, or from one in a member's name:
+    /// otherwise none of a flood would live long enough to be judged. Judging a false hello tells
+    /// this node which one to expect from the member, whose next attempt then finds a place.
     pub(super) fn change(&self, place: &PeerPlace, row: Row) -> bool {
         if *place.row() == row {
             return true;
         }
         let mut living = self.lock();
         if let Some(at) = in_the_way(living.iter().map(|it| &it.place), row, row.places()) {
-            if matches!(row, Row::Greeted(_)) && living[at].place.network == place.network {
-                return false;
+            match row {
+                Row::Greeted(Some(_)) => return false,
+                Row::Greeted(None) if living[at].place.network == place.network => return false,
+                _ => living.remove(at).life.kill(),
             }
-            living.remove(at).life.kill();
         }
         *place.row() = row;
         true
@@ -136,23 +142,7 @@ fn in_the_way<'a>(
     if theirs.len() < max {
         return None;
     }
-    let mut counts = HashMap::new();
-    theirs.iter().for_each(|(_, place)| *counts.entry(place.network).or_insert(0) += 1);
-    let most = counts.values().copied().max();
-    theirs
-        .into_iter()
-        .find(|(_, place)| counts.get(&place.network).copied() == most)
-        .map(|(at, _)| at)
-}
-
-/// What one machine may have many addresses of: with IPv6 a network of 64 bits.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => {
-            Ipv6Addr::from_bits(address.to_bits() & !u128::from(u64::MAX)).into()
-        }
-        address => address,
-    }
+    oldest_of_most(theirs.iter().map(|(_, place)| place.network)).map(|at| theirs[at].0)
 }
 
 #[cfg(test)]

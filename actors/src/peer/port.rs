@@ -20,9 +20,9 @@ use crate::log::consensus::Peers;
 use crate::repair::snapshot::{self as receiver, ReceiverParts, SnapshotReceiver};
 use crate::tree::permanent;
 
-/// Connections that may wait to be accepted. Few: strangers may flood the port, and a member that
-/// asks back behind them has two seconds.
-const ARRIVING_MAX: i32 = 128;
+/// Connections that may wait to be accepted. A flood must not fill them while the network's thread
+/// is busy, and a member that asks back behind all of them has two seconds.
+const ARRIVING_MAX: i32 = 1024;
 
 /// The port, open or not.
 pub(crate) struct PeerPort {

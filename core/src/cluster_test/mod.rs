@@ -280,7 +280,7 @@ impl Cluster {
             .leader()
             .filter(|_| self.rng.random_bool(0.9))
             .unwrap_or_else(|| self.rng.random_range(0..self.nodes.len()));
-        self.nodes[at].consensus.append(token, append);
+        self.nodes[at].consensus.append(token, 0, append);
     }
 
     fn deliver(&mut self) {

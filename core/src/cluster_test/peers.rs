@@ -150,7 +150,7 @@ fn s37_no_room_on_a_quorum_refuses_appends() {
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };
-        cluster.nodes[at].consensus.append(0, append);
+        cluster.nodes[at].consensus.append(0, 0, append);
         let (node, mut is_full) = (&mut cluster.nodes[at], false);
         for effect in node.consensus.effects() {
             match effect {

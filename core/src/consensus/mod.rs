@@ -38,6 +38,7 @@ mod standing;
 mod state;
 mod status;
 mod turn;
+mod window;
 
 use std::time::Duration;
 
@@ -58,6 +59,7 @@ pub use self::state::{Consensus, Role};
 use self::state::{Proposed, own_id};
 pub use self::status::{ConsensusStatus, MemberRole, PeerProgress};
 use self::turn::Turn;
+use self::window::Window;
 use crate::append::Append;
 use crate::effects::Answer;
 use crate::payloads::inline;
@@ -105,9 +107,10 @@ impl<T> Consensus<T> {
     }
 
     /// Takes an append; it is decided and proposed in a later [`Consensus::turn`]: those of one
-    /// writer in the order of the calls.
-    pub fn append(&mut self, token: T, append: Append) {
-        self.queue.push(token, append);
+    /// writer in the order of the calls. Clients take turns by `owner`, which stands for a name or
+    /// an address.
+    pub fn append(&mut self, token: T, owner: u64, append: Append) {
+        self.queue.push(token, owner, append);
     }
 
     /// Takes an append that cannot be proposed, and why: whether another node leads comes first.
@@ -160,6 +163,7 @@ impl<T> Consensus<T> {
         self.role = role;
         self.role_since = self.ticks;
         self.refused_bytes = 0;
+        self.window = Window::new();
         self.recent = inline::Recent::new(self.settings.recent_bytes_max);
         if role == Role::Leader {
             self.gate.clear(Term::new(self.raw.raft.term));

@@ -39,7 +39,7 @@ impl<T> Consensus<T> {
         self.give_up_orders(&refusal, turn);
     }
 
-    /// Decides and proposes what waits, as long as the writer has room.
+    /// Decides and proposes what waits, as long as the writer and the majority keep up.
     pub(super) fn propose(&mut self, turn: &mut Turn<T>) {
         if self.role != Role::Leader {
             let refusal = self.not_leader();
@@ -49,13 +49,17 @@ impl<T> Consensus<T> {
             return;
         }
         let mut room = self.settings.group_bytes.get();
-        while room > 0 && self.write.has_room() && self.queue.next().is_some() {
+        while room > 0 && self.may_propose() && self.queue.next().is_some() {
             self.tell_time(turn);
             self.keep_names(turn);
             let bytes = self.propose_batch(turn);
             room = room.saturating_sub(bytes.get());
             self.drain(turn);
         }
+    }
+
+    fn may_propose(&self) -> bool {
+        self.write.has_room() && self.window.is_open()
     }
 
     /// Writes a time mark, if one has to stand before the next append or change of names.
@@ -80,7 +84,10 @@ impl<T> Consensus<T> {
         );
         let log_id = LogId { term: Term::new(self.raw.raft.term), index: last.index.next() };
         let mut end = begin;
-        let count = self.queue.expected_in(BATCH_BYTES).min(ENTRIES_PROPOSED_MAX);
+        // The only voter waits for nothing but its own disk.
+        let is_paced = !self.is_sole_voter();
+        let batch_bytes = if is_paced { self.window.batch_bytes() } else { BATCH_BYTES };
+        let count = self.queue.expected_in(batch_bytes).min(ENTRIES_PROPOSED_MAX);
         let mut references = Vec::with_capacity(count);
         let mut entries = Vec::with_capacity(count);
         let mut waiting = Vec::with_capacity(count);
@@ -89,7 +96,7 @@ impl<T> Consensus<T> {
         let is_disk_full = self.disk_full(0);
         while let Some(next) = self.queue.next() {
             let length = next.entry_len();
-            let full = (end - begin + length).get() > BATCH_BYTES as u64
+            let full = (end - begin + length).get() > batch_bytes as u64
                 || references.len() == ENTRIES_PROPOSED_MAX;
             if full && !references.is_empty() {
                 break;
@@ -160,6 +167,9 @@ impl<T> Consensus<T> {
         );
         self.available = self.available.saturating_sub((end - begin).get());
         self.proposed.push_back(Proposed { log_id, entries, waiting });
+        if is_paced {
+            self.window.proposed(begin, end, self.clocks.now.steady_ms);
+        }
         end - begin
     }
 

@@ -147,6 +147,7 @@ impl<T> Consensus<T> {
         self.raw.mut_store().release(index);
         self.raw.advance_apply_to(index.get());
         self.writers.commit(offset);
+        self.window.committed(offset, self.clocks.now.steady_ms);
         self.answer_orders(index, turn);
         while self.proposed.front().is_some_and(|batch| batch.log_id.index <= index) {
             let batch = self.proposed.pop_front().expect("there is a front");

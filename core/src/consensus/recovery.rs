@@ -18,6 +18,7 @@ use super::messages::{changes_members, entry};
 use super::promises::Promises;
 use super::queue::Queue;
 use super::read_index::ReadIndexQueue;
+use super::window::Window;
 use super::{Consensus, Role, Settings, own_id};
 use crate::batch::{Content, recovered_content};
 use crate::control::Control;
@@ -97,6 +98,7 @@ impl<T> Consensus<T> {
             writers,
             times,
             queue: Queue::new(),
+            window: Window::new(),
             proposed: VecDeque::new(),
             gate: Gate::new(settings.gate_bytes_max),
             recent: inline::Recent::new(settings.recent_bytes_max),

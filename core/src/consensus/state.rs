@@ -19,6 +19,7 @@ use super::promises::Promises;
 use super::queue::Queue;
 use super::read_index::ReadIndexQueue;
 use super::settings::Settings;
+use super::window::Window;
 use crate::effects::{Answer, Committed, Install};
 use crate::membership::Reached;
 use crate::payloads::gate::Gate;
@@ -39,6 +40,7 @@ pub struct Consensus<T> {
     pub(super) writers: Writers,
     pub(super) times: Times,
     pub(super) queue: Queue<T>,
+    pub(super) window: Window,
     pub(super) proposed: VecDeque<Proposed<T>>,
     pub(super) gate: Gate,
     /// While it leads others.

@@ -63,9 +63,10 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
-                let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, 2);
+                let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, 3);
                 to.bool(confirmed.is_speaker);
                 to.payload(&confirmed.members);
+                to.optional(confirmed.digest);
                 to.finish();
             }
             Self::Accepted(accepted) => {
@@ -170,7 +171,9 @@ impl PeerMessage {
             }),
             kind::CONFIRMED => {
                 let is_speaker = from.bool("is speaker")?;
-                Self::Confirmed(Confirmed { is_speaker, members: from.payload("members")? })
+                let members = from.payload("members")?;
+                let digest = if from.left() > 0 { from.optional("digest")? } else { None };
+                Self::Confirmed(Confirmed { is_speaker, members, digest })
             }
             kind::ACCEPTED => {
                 let life = from.uint("life")?;

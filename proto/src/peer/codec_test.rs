@@ -63,7 +63,8 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         speaker: id(1),
         secret: 9,
     };
-    let confirmed = Confirmed { is_speaker: true, members: Bytes::from_static(b"xy") };
+    let confirmed =
+        Confirmed { is_speaker: true, members: Bytes::from_static(b"xy"), digest: Some(7) };
     let last = LogId { term: Term::new(3), index: Index::new(9) };
     let (content, inline) = (Bytes::from_static(b"xy"), Bytes::from_static(b"z"));
     let entry = RaftEntry { log_id: last, content, inline };
@@ -102,7 +103,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
              a3613a32",
         ),
         (PeerMessage::Confirm(confirm), "00000011 97 2c 00 01 01 ccab cf0000000700000001 09"),
-        (PeerMessage::Confirmed(confirmed), "00000008 94 2d 00 c3 c402 7879"),
+        (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
         (
             PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),
             "00000007 96 23 00 06 03 09 04",

@@ -119,6 +119,9 @@ pub struct Confirmed {
     pub is_speaker: bool,
     /// The members that it knows, encoded by `core::control`; empty if it knows none.
     pub members: Bytes,
+    /// The first 8 bytes of the SHA-256 of its Raft id and its secret, all big-endian. Older
+    /// programs leave it out.
+    pub digest: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

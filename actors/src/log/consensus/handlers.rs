@@ -17,7 +17,8 @@ impl Handler<Appends> for Consensus {
 
     fn handle(&mut self, Appends(appends): Appends, ctx: &mut Self::Context) {
         for (ticket, append) in appends {
-            self.core.append(ticket, append);
+            let owner = ticket.owner();
+            self.core.append(ticket, owner, append);
         }
         self.turn_soon(ctx);
     }

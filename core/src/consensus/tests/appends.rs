@@ -103,7 +103,7 @@ fn large_appends_are_spread_over_batches_and_groups() {
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };
-        shell.consensus.append(token, append);
+        shell.consensus.append(token, 0, append);
     }
     shell.turn();
     assert!(shell.unsynced.iter().all(|group| group.batches.len() <= 6));

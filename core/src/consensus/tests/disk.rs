@@ -19,7 +19,7 @@ fn the_mark_is_synced_every_so_many_bytes_though_the_disk_is_never_idle() {
             payload_crc,
             payload: payload.clone(),
         };
-        shell.consensus.append(sequence, append);
+        shell.consensus.append(sequence, 0, append);
         shell.settle();
         let unsynced = shell.mark.offset - shell.synced_mark.offset;
         assert!(unsynced.get() < 40 << 20, "{unsynced}");

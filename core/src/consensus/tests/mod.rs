@@ -152,7 +152,7 @@ impl Shell {
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };
-        self.consensus.append(token, append);
+        self.consensus.append(token, 0, append);
     }
 
     fn answer(&self, token: u64) -> Option<&Answer> {

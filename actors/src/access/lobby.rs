@@ -1,0 +1,190 @@
+//! Lobby: connections that the kernel has handed over, and that the node has not taken yet.
+//!
+//! The kernel's queue serves connections in order, and once it is full, a newcomer loses a second.
+//! To accept and close takes a small part of the time that it takes to serve a connection. So the
+//! lobby empties that queue, and lets the addresses take turns.
+//!
+//! Keeps:  a flood from one address delays a connection from another by one of its own.
+
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
+use std::io;
+use std::net::{IpAddr, TcpListener, TcpStream};
+
+use loglog_platform::{Socket, network};
+use tokio::task::yield_now;
+
+/// After so much work, in accepts, the thread's other tasks have a turn: a few milliseconds.
+const WORK_PER_TURN: usize = 512;
+/// To begin to serve a connection takes as long as so many accepts.
+const SERVING_WORK: usize = 16;
+/// So many connections are served from a full lobby before it closes any. A burst waits in the
+/// kernel's queue meanwhile, and a flood does not end.
+const BURST_MAX: usize = 128;
+/// So many addresses are compared with a newcomer's. All would take too long in a flood from many.
+const COMPARED_MAX: usize = 16;
+
+#[derive(Debug)]
+pub(crate) struct Lobby {
+    /// Accepts without the cost of entering each socket into the runtime.
+    listener: TcpListener,
+    /// The same socket, to wait for it.
+    watched: tokio::net::TcpListener,
+    waiting: ByAddress<TcpStream>,
+    /// How many may always wait.
+    places: usize,
+    /// Connections that were served from a full lobby since it was last empty.
+    served_full: usize,
+    work: usize,
+}
+
+impl Lobby {
+    pub(super) fn new(listener: &TcpListener, places: usize) -> io::Result<Self> {
+        let listener = listener.try_clone()?;
+        listener.set_nonblocking(true)?;
+        let watched = tokio::net::TcpListener::from_std(listener.try_clone()?)?;
+        Ok(Self { listener, watched, waiting: ByAddress::new(), places, served_full: 0, work: 0 })
+    }
+
+    /// The next connection. Beyond the lobby's own places, `free` more may wait.
+    pub(super) async fn next(&mut self, free: usize) -> io::Result<Socket> {
+        loop {
+            if self.work >= WORK_PER_TURN {
+                self.work = 0;
+                yield_now().await;
+            }
+            if self.waiting.len == 0 {
+                self.served_full = 0;
+                let (socket, from) = self.watched.accept().await?;
+                self.waiting.push(network(from.ip()), socket.into_std()?, self.places);
+            }
+            self.accept_all(self.places + free);
+            while let Some(socket) = self.waiting.pop() {
+                // A connection that was reset meanwhile has no address.
+                if socket.peer_addr().is_ok() {
+                    self.work += SERVING_WORK;
+                    socket.set_nonblocking(true)?;
+                    return tokio::net::TcpStream::from_std(socket).map(Socket::from);
+                }
+                self.work += 1;
+                if self.work >= WORK_PER_TURN {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Takes what the kernel has, as far as this turn allows.
+    fn accept_all(&mut self, places: usize) {
+        while self.work < WORK_PER_TURN {
+            if self.waiting.len >= places && self.served_full < BURST_MAX {
+                self.served_full += 1;
+                break;
+            }
+            // An error that lasts is reported once the lobby is empty.
+            let Ok((socket, from)) = self.listener.accept() else { break };
+            self.work += 1;
+            self.waiting.push(network(from.ip()), socket, places);
+        }
+    }
+}
+
+/// A queue in which addresses take turns.
+#[derive(Debug)]
+struct ByAddress<S> {
+    queues: HashMap<IpAddr, VecDeque<S>>,
+    turns: VecDeque<IpAddr>,
+    len: usize,
+}
+
+impl<S> ByAddress<S> {
+    fn new() -> Self {
+        Self { queues: HashMap::new(), turns: VecDeque::new(), len: 0 }
+    }
+
+    /// Beyond `max`, the address with most loses its oldest connection.
+    fn push(&mut self, from: IpAddr, socket: S, max: usize) {
+        let queue = self.queues.entry(from).or_default();
+        if queue.is_empty() {
+            self.turns.push_back(from);
+        }
+        queue.push_back(socket);
+        self.len += 1;
+        if self.len <= max {
+            return;
+        }
+        let own = queue.len();
+        let next = self.turns.iter().take(COMPARED_MAX).map(|it| self.queues[it].len());
+        let (at, most) = next.enumerate().rev().max_by_key(|(_, len)| *len).unwrap_or_default();
+        if own > most {
+            self.queues.get_mut(&from).and_then(VecDeque::pop_front);
+            self.len -= 1;
+        } else {
+            self.take(at);
+        }
+    }
+
+    fn pop(&mut self) -> Option<S> {
+        self.take(0)
+    }
+
+    /// Takes the oldest connection of the address whose turn is at `at`, which then is last.
+    fn take(&mut self, at: usize) -> Option<S> {
+        let from = self.turns.remove(at)?;
+        let Entry::Occupied(mut queue) = self.queues.entry(from) else { return None };
+        let socket = queue.get_mut().pop_front();
+        if queue.get().is_empty() {
+            queue.remove();
+        } else {
+            self.turns.push_back(from);
+        }
+        self.len -= 1;
+        socket
+    }
+}
+
+/// Given the addresses of connections, the oldest first: which one is closed for a newcomer.
+pub(crate) fn oldest_of_most(mut all: impl Iterator<Item = IpAddr> + Clone) -> Option<usize> {
+    let mut counts = HashMap::new();
+    all.clone().for_each(|from| *counts.entry(from).or_insert(0) += 1);
+    let most = counts.values().max();
+    all.position(|from| counts.get(&from) == most)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use super::*;
+
+    #[test]
+    fn a_flood_loses_its_own_connections_and_delays_others_by_one() {
+        let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
+        let mut queue = ByAddress::new();
+        (0..1000).for_each(|number| queue.push(flood, number, 8));
+        (5000..5002).for_each(|number| queue.push(other, number, 8));
+        (1000..2000).for_each(|number| queue.push(flood, number, 8));
+        let served: Vec<_> = std::iter::from_fn(|| queue.pop()).collect();
+        assert_eq!(served, [5000, 1994, 5001, 1995, 1996, 1997, 1998, 1999]);
+        assert!(queue.len == 0 && queue.queues.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_burst_is_served_whole_and_more_than_that_only_with_free_places() {
+        for (count, free, served) in [(100, 0, 100), (400, 400, 400), (400, 0, BURST_MAX + 4)] {
+            let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+            rustix::net::listen(&listener, 1024).unwrap();
+            let connect = |_| TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            let clients: Vec<_> = (0..count).map(connect).collect();
+            let mut lobby = Lobby::new(&listener, 4).unwrap();
+            for _ in 0..served {
+                drop(lobby.next(free).await.unwrap());
+            }
+            assert_eq!(lobby.waiting.len, 0);
+            for mut client in clients {
+                client.set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
+                assert_eq!(client.read(&mut [0]).unwrap(), 0, "none waits any more");
+            }
+        }
+    }
+}
