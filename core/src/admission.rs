@@ -44,7 +44,10 @@ pub struct Admission {
     claimed: Index,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
+    /// An address goes once it is seen to be out of date, since anybody may listen there then.
     configured: BTreeMap<NodeId, String>,
+    /// The peer addresses of the cluster that is about to take this node in.
+    reserved_for: Option<BTreeSet<String>>,
     predecessor: Option<Predecessor>,
 }
 
@@ -95,6 +98,7 @@ impl Admission {
             was_copy: false,
             claimed: Index::ZERO,
             configured: BTreeMap::new(),
+            reserved_for: None,
             predecessor: None,
         }
     }
@@ -139,6 +143,26 @@ impl Admission {
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.is_formed() || self.told.is_some() || self.had_term
+    }
+
+    /// A cluster whose nodes are at `addresses` is about to take this node in. From now on no other
+    /// node is believed. Anybody can say this, so it can only narrow what was said before.
+    ///
+    /// # Errors
+    /// Another has come first: that cluster must not take this node in.
+    pub fn reserve<'a>(&mut self, addresses: impl Iterator<Item = &'a str>) -> Result<(), Refusal> {
+        let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned);
+        let left: BTreeSet<_> = left.collect();
+        if left.is_empty() {
+            let message = "it has believed another cluster: it must begin in an empty directory";
+            return Err(Refusal::new(Code::BadRequest, message));
+        }
+        self.reserved_for = Some(left);
+        Ok(())
+    }
+
+    fn may_be_taken_by(&self, address: &str) -> bool {
+        !self.is_taken() && self.reserved_for.as_ref().is_none_or(|it| it.contains(address))
     }
 
     /// Whether the members say that this node is none any more. Its log may never hear of that.
@@ -214,9 +238,11 @@ impl Admission {
         if self.hears(hello.from, hello.secret) {
             return Ok(Verdict::Heard);
         }
-        if !self.is_taken() {
-            // It waits to be taken in: who knows its Raft id was told it by an operator.
+        if self.may_be_taken_by(&hello.address) {
             return Ok(Verdict::Confirm(vec![hello.address.clone()]));
+        }
+        if !self.is_taken() {
+            return refuse(Code::Unavailable, "this node waits to be taken in by other nodes");
         }
         let is_newer = hello.membership > members.index;
         if is_newer && !has_asked {
@@ -258,9 +284,9 @@ impl Admission {
         let forbidden = |message| Err(Refusal::new(Code::Forbidden, message));
         // The members may have changed while the answer was awaited.
         let is_in_place = |it: &Confirmation| {
-            !self.is_taken() || self.addresses(hello.from).contains(&it.address)
+            self.may_be_taken_by(&it.address) || self.addresses(hello.from).contains(&it.address)
         };
-        let Some(Confirmation { is_speaker, members, .. }) = answer.filter(is_in_place) else {
+        let Some(Confirmation { is_speaker, members, address }) = answer.filter(is_in_place) else {
             return forbidden(format!(
                 "node {node} does not answer where the members know it to be. If it has moved, \
                  `loglog members replace {node} --peer …` \
@@ -289,6 +315,9 @@ impl Admission {
                 hello.from
             ));
         }
+        if self.address(hello.from) == Some(&address) {
+            self.configured.retain(|named, at| *named != node || *at == address);
+        }
         self.confirmed.insert(hello.from, hello.secret);
         Ok(())
     }
@@ -298,24 +327,28 @@ impl Admission {
         if names(&members, self.own) {
             self.is_removed = false;
         }
+        for gone in self.logged.iter().flat_map(all) {
+            if !all(&members).any(|it| it.peer_address == gone.peer_address) {
+                self.configured.retain(|_, address| *address != gone.peer_address);
+            }
+        }
         let told = self.told.clone().filter(|told| told.index > members.index);
         self.change(told, Some(members));
     }
 
-    /// Whether `address` is that of a node that this one knows as a member.
+    /// Whether the members know one of them to be at `address`.
     #[must_use]
     pub fn is_member_address(&self, address: &String) -> bool {
-        self.known().any(|member| self.addresses(member.id).contains(address))
+        self.known().any(|member| member.peer_address == *address)
     }
 
     /// Takes what was answered at [`Admission::sources`]. Anybody may be at the address of a
-    /// removed node that the configuration still names. So only members count, if most voters
+    /// former node that the configuration still names. So only members count, if most voters
     /// have answered: these would know of newer members, unless they are restored copies.
     pub fn learn_from_answers(&mut self, answers: Vec<Confirmation>) {
         let voters = self.members().map_or(&[][..], |it| &it.voters);
         let has_answered = |voter: &&Member| {
-            let addresses = self.addresses(voter.id);
-            voter.id == self.own || answers.iter().any(|it| addresses.contains(&it.address))
+            voter.id == self.own || answers.iter().any(|it| it.address == voter.peer_address)
         };
         let are_enough =
             !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len();

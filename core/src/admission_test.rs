@@ -228,6 +228,40 @@ fn s22_an_answer_counts_only_if_its_address_still_does() {
     assert_eq!(waits.members().map(|it| it.index.get()), Some(5));
 }
 
+/// Found by an adversary: a stranger came between the leader's look at the node and its hello.
+#[test]
+fn s22_a_node_that_is_reserved_for_a_cluster_believes_no_other() {
+    let mut waits = admission(0, &[]);
+    let (stranger, leader) = (hello(3, 99, 8), hello(2, 5, 9));
+    waits.judge(&stranger, false).unwrap();
+    waits.reserve(["claimed:2", "peer:4"].into_iter()).unwrap();
+    let answer = yes("claimed:3", Some(members(99, &[1, 3])));
+    assert_eq!(code(waits.confirm(&stranger, answer)), Code::Forbidden);
+    assert_eq!(code(waits.reserve(["claimed:3"].into_iter())), Code::BadRequest);
+    waits.reserve(["claimed:2", "claimed:3"].into_iter()).unwrap();
+    assert_eq!(code(waits.judge(&stranger, false)), Code::Unavailable);
+    waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2])))).unwrap();
+    assert_eq!(code(waits.reserve(["claimed:2"].into_iter())), Code::BadRequest, "it is taken");
+}
+
+/// Found by an adversary, who listened where a replaced node had been.
+#[test]
+fn s22_a_configured_address_does_not_count_once_its_member_is_elsewhere() {
+    let configured = |address: &str| [(id(3).node(), address.to_owned())].into();
+    let mut restarted = admission(10, &[1, 2, 3]);
+    restarted.configure(configured("former:3"));
+    let answers = [yes("former:3", Some(members(99, &[1, 9]))), yes("peer:2", None)];
+    restarted.learn_from_answers(answers.into_iter().flatten().collect());
+    assert_eq!(restarted.members().unwrap().index.get(), 10);
+    restarted.confirm(&hello(3, 10, 9), yes("peer:3", None)).unwrap();
+    assert_eq!(restarted.addresses(id(3)), ["peer:3"]);
+
+    let mut running = admission(10, &[1, 2, 3]);
+    running.configure(configured("peer:3"));
+    running.follow(members(11, &[1, 2]));
+    assert!(running.sources().iter().eq(["peer:2"]));
+}
+
 /// Found by an adversary, who listened where a removed node had been.
 #[test]
 fn s22_a_configured_node_that_is_no_member_counts_only_without_most_voters() {

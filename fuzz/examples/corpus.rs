@@ -198,7 +198,13 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         address: member.peer_address,
         admin_address: "127.0.0.1:19196".to_owned(),
     };
-    let confirm = Confirm { levels: LEVELS, cluster: cluster(), speaker: member.id, secret: 9 };
+    let confirm = Confirm {
+        levels: LEVELS,
+        cluster: cluster(),
+        speaker: member.id,
+        secret: 9,
+        reserved_for: "a:1 b:2".to_owned(),
+    };
     let members = encode_membership(Some(&state.membership));
     let raft = |kind, context: bytes::Bytes, entries| {
         PeerMessage::Raft(Box::new(RaftMessage {

@@ -137,8 +137,15 @@ impl RawClient {
     /// # Errors
     /// As the socket, also if the node does not welcome us.
     pub fn open(address: &str, patience: Duration) -> io::Result<Self> {
-        let socket =
-            TcpStream::connect_timeout(&address.parse().map_err(io::Error::other)?, patience)?;
+        let address = address.parse().map_err(io::Error::other)?;
+        Self::greet(TcpStream::connect_timeout(&address, patience)?, patience)
+    }
+
+    /// Says hello on a socket that is connected.
+    ///
+    /// # Errors
+    /// As [`RawClient::open`].
+    pub fn greet(socket: TcpStream, patience: Duration) -> io::Result<Self> {
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(patience))?;
         socket.set_write_timeout(Some(patience))?;

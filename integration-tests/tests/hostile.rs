@@ -1,11 +1,11 @@
 //! Hostile clients: beside each of them a normal client is served within half a second, and the
 //! node's memory stays within what docs/protocol.md says, "What a client may hold".
 //!
-//! `LOGLOG_HOSTILE=10000` has each attack made by so many connections; it needs `ulimit -n`
-//! twice as high.
+//! `LOGLOG_HOSTILE=10000` has each attack made by so many connections, from an address of their
+//! own; it needs `ulimit -n` twice as high.
 
 use std::io::{ErrorKind, Write as _};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -16,6 +16,7 @@ use loglog_proto::manage::{Change, Manage};
 use loglog_proto::request::{Append, Read, Request, RequestBody};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId, WriterId};
+use rustix::net::{AddressFamily, SocketFlags, SocketType};
 
 use crate::{daemon, slack};
 
@@ -31,7 +32,7 @@ const THREADS: usize = 20;
 /// share at this `upload.bytes_max`, and what each has of its own.
 const BASE_MIB: u64 = 30 + 32;
 const BUDGET: &str = "upload.bytes_max=64 MiB";
-const SHARED_MIB: u64 = (40 + 48) + 32 + 2 * 64 + 32 + 10;
+const SHARED_MIB: u64 = (40 + 48 + 20) + 32 + 2 * 64 + 32 + 10;
 const EACH_KIB: u64 = 32;
 
 /// One way to do harm.
@@ -106,7 +107,19 @@ fn attacks() -> Vec<Attack> {
 /// A connection that has said hello, and sent what the node takes of `bytes` within a moment.
 /// `None` if it was turned away.
 fn begin(node: &Daemon, bytes: &[u8]) -> Option<TcpStream> {
-    let mut socket = RawClient::open(node.address(), DEADLINE).ok()?.socket().try_clone().ok()?;
+    let socket = rustix::net::socket_with(
+        AddressFamily::INET,
+        SocketType::STREAM,
+        SocketFlags::CLOEXEC,
+        None,
+    )
+    .ok()?;
+    // A client waits for a round of all connections of its own address (docs/decisions.md).
+    if std::env::var_os("LOGLOG_HOSTILE").is_some() {
+        rustix::net::bind(&socket, &SocketAddr::from(([127, 0, 0, 9], 0))).ok()?;
+    }
+    rustix::net::connect(&socket, &node.address().parse::<SocketAddr>().ok()?).ok()?;
+    let mut socket = RawClient::greet(socket.into(), DEADLINE).ok()?.socket().try_clone().ok()?;
     // What waits to be sent lies with the attacker, who has another machine: this one's memory for
     // TCP is not to end there.
     rustix::net::sockopt::set_socket_send_buffer_size(&socket, 16 << 10).ok()?;

@@ -300,8 +300,9 @@ fn s22_a_removed_node_is_told_and_gives_peace() {
     append(&mut appender, 5);
 }
 
-/// A node that says that it waits to be taken in, and does nothing else.
-fn waiting(node: u32) -> StandIn {
+/// A node that says that it waits to be taken in, and does nothing else. It is reserved for the
+/// cluster that asks, if it `is_free`.
+fn waiting(node: u32, is_free: bool) -> StandIn {
     let announcement = Announcement {
         levels: LEVELS,
         cluster: CLUSTER.parse().unwrap(),
@@ -312,15 +313,32 @@ fn waiting(node: u32) -> StandIn {
     };
     StandIn::new("127.0.0.1:0", move |asked| match asked {
         PeerMessage::Announce(_) => Some(PeerMessage::Announced(announcement)),
+        PeerMessage::Confirm(asked) if !is_free && !asked.reserved_for.is_empty() => {
+            Some(PeerMessage::Refused(Refusal::new(Code::BadRequest, "a stranger came first")))
+        }
+        PeerMessage::Confirm(_) => Some(PeerMessage::Confirmed(Confirmed {
+            is_speaker: false,
+            members: Bytes::new(),
+            digest: None,
+        })),
         _ => None,
     })
+}
+
+#[test]
+fn s22_a_node_that_a_stranger_takes_after_the_leaders_look_is_not_added() {
+    let cluster = Cluster::start(program(), 1);
+    let (node, port) = (NodeId::new(2).unwrap(), waiting(2, false));
+    let (peer, client) = (Some(port.address().to_owned()), Some("127.0.0.1:2".to_owned()));
+    let refused = cluster.manage(&Change::Add(NewMember { node, peer, client })).unwrap_err();
+    assert!(format!("{refused:?}").contains("a stranger came first"), "{refused:?}");
 }
 
 #[test]
 fn a_node_that_saw_many_come_and_go_follows_a_leader_that_came_while_it_was_away() {
     let mut cluster = Cluster::start(program(), 3);
     for id in 10..45 {
-        let (node, port) = (NodeId::new(id).unwrap(), waiting(id));
+        let (node, port) = (NodeId::new(id).unwrap(), waiting(id, true));
         let (peer, client) = (Some(port.address().to_owned()), Some(format!("127.0.0.1:{id}")));
         cluster.manage(&Change::Add(NewMember { node, peer, client })).unwrap();
         cluster.manage(&Change::Remove(node)).unwrap();

@@ -6,6 +6,7 @@ use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
@@ -25,7 +26,7 @@ use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{sleep, timeout};
 
 use super::clients::why_unknown;
-use super::lobby::Lobby;
+use super::lobby::{FEW, Lobby};
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
@@ -33,9 +34,9 @@ use crate::runtime::thread::Thread;
 
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Handshakes of one port at a time. Each holds some 20 KiB.
+/// Handshakes of one port at a time, and places of its lobby. A handshake holds some 20 KiB.
 const HANDSHAKES_MAX: usize = 1024;
-/// They take at most one in so many file descriptors: the log needs some, too.
+/// Each of the two takes at most one in so many file descriptors: the log needs some, too.
 const DESCRIPTORS_SHARE: usize = 24;
 /// Connections that wait for the node after their handshake. Each holds a descriptor.
 const ARRIVALS_MAX: usize = 8;
@@ -72,8 +73,8 @@ pub(super) fn start() -> io::Result<Thread> {
 pub(crate) enum Arrivals {
     Direct(Acceptor),
     Sorted(Lobby),
-    /// From the door.
-    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>),
+    /// From the door, which is told how many places are free.
+    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>, Arc<AtomicUsize>),
 }
 
 impl Arrivals {
@@ -84,11 +85,14 @@ impl Arrivals {
         match self {
             Self::Direct(acceptor) => acceptor.next().await,
             Self::Sorted(lobby) => lobby.next(free).await,
-            Self::Admitted(arrivals) => match arrivals.recv().await {
-                Some(arrival) => arrival?.attach(),
-                // The node is ending.
-                None => std::future::pending().await,
-            },
+            Self::Admitted(arrivals, told) => {
+                told.store(free, Ordering::Relaxed);
+                match arrivals.recv().await {
+                    Some(arrival) => arrival?.attach(),
+                    // The node is ending.
+                    None => std::future::pending().await,
+                }
+            }
         }
     }
 }
@@ -100,15 +104,14 @@ impl Access {
         listener: &Listener,
         port: Port,
     ) -> io::Result<Arrivals> {
+        let Listener::Tcp(tcp) = listener else { return listener.accept().map(Arrivals::Direct) };
+        let lobby = Lobby::new(tcp, waiting_max())?;
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
-            return match listener {
-                Listener::Tcp(tcp) => Lobby::new(tcp, waiting_max()).map(Arrivals::Sorted),
-                _ => listener.accept().map(Arrivals::Direct),
-            };
+            return Ok(Arrivals::Sorted(lobby));
         };
-        let (acceptor, (to, arrivals)) = (listener.accept()?, mpsc::channel(ARRIVALS_MAX));
-        door.handle().spawn(admit_all(Arc::clone(self), acceptor, port, to));
-        Ok(Arrivals::Admitted(arrivals))
+        let ((to, arrivals), free) = (mpsc::channel(ARRIVALS_MAX), Arc::default());
+        door.handle().spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
+        Ok(Arrivals::Admitted(arrivals, free))
     }
 
     /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
@@ -213,7 +216,7 @@ async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
     .await
 }
 
-/// How many connections of a port may be accepted and not yet be the node's.
+/// How many connections of a port may wait in its lobby, and how many may shake hands.
 fn waiting_max() -> usize {
     let descriptors = getrlimit(Resource::Nofile).current.and_then(|it| usize::try_from(it).ok());
     (descriptors.unwrap_or(usize::MAX) / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX)
@@ -222,7 +225,8 @@ fn waiting_max() -> usize {
 /// Accepts until nobody wants the connections.
 async fn admit_all(
     access: SharedAccess,
-    acceptor: Acceptor,
+    mut lobby: Lobby,
+    free: Arc<AtomicUsize>,
     port: Port,
     to: mpsc::Sender<io::Result<DetachedSocket>>,
 ) {
@@ -233,7 +237,7 @@ async fn admit_all(
             yield_now().await;
         }
         let accepted = tokio::select! {
-            accepted = acceptor.next() => accepted,
+            accepted = lobby.next(free.load(Ordering::Relaxed)) => accepted,
             () = to.closed() => return,
         };
         let socket = match accepted {
@@ -291,8 +295,8 @@ impl Handshakes {
         if self.0.len() <= max {
             return;
         }
-        // All handshakes of an address hold its turn. On a tie, the oldest handshake goes.
-        let most = self.0.iter().rev().max_by_key(|it| Arc::strong_count(&it.turn));
+        // All handshakes of an address hold its turn twice. On a tie, the oldest handshake goes.
+        let most = self.0.iter().rev().max_by_key(|it| Arc::strong_count(&it.turn).max(2 * FEW));
         let most = most.map(|it| it.from);
         if let Some(at) = self.0.iter().position(|it| Some(it.from) == most)
             && let Some(oldest) = self.0.remove(at)

@@ -23,6 +23,9 @@ const SERVING_WORK: usize = 16;
 const BURST_MAX: usize = 128;
 /// So many addresses are compared with a newcomer's. All would take too long in a flood from many.
 const COMPARED_MAX: usize = 16;
+/// An address with up to so many connections counts like one with a single one. A member opens
+/// several at once, and would always lose them in a flood that has an address for each.
+pub(super) const FEW: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct Lobby {
@@ -114,7 +117,7 @@ impl<S> ByAddress<S> {
             return;
         }
         let own = queue.len();
-        let next = self.turns.iter().take(COMPARED_MAX).map(|it| self.queues[it].len());
+        let next = self.turns.iter().take(COMPARED_MAX).map(|it| self.queues[it].len().max(FEW));
         let (at, most) = next.enumerate().rev().max_by_key(|(_, len)| *len).unwrap_or_default();
         if own > most {
             self.queues.get_mut(&from).and_then(VecDeque::pop_front);
@@ -147,8 +150,8 @@ impl<S> ByAddress<S> {
 pub(crate) fn oldest_of_most(mut all: impl Iterator<Item = IpAddr> + Clone) -> Option<usize> {
     let mut counts = HashMap::new();
     all.clone().for_each(|from| *counts.entry(from).or_insert(0) += 1);
-    let most = counts.values().max();
-    all.position(|from| counts.get(&from) == most)
+    let most = counts.values().copied().max().filter(|most| *most > FEW);
+    all.position(|from| most.is_none_or(|most| counts[&from] == most))
 }
 
 #[cfg(test)]
@@ -161,12 +164,25 @@ mod tests {
     fn a_flood_loses_its_own_connections_and_delays_others_by_one() {
         let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
         let mut queue = ByAddress::new();
-        (0..1000).for_each(|number| queue.push(flood, number, 8));
-        (5000..5002).for_each(|number| queue.push(other, number, 8));
-        (1000..2000).for_each(|number| queue.push(flood, number, 8));
+        (0..1000).for_each(|number| queue.push(flood, number, 20));
+        (5000..5002).for_each(|number| queue.push(other, number, 20));
+        (1000..2000).for_each(|number| queue.push(flood, number, 20));
         let served: Vec<_> = std::iter::from_fn(|| queue.pop()).collect();
-        assert_eq!(served, [5000, 1994, 5001, 1995, 1996, 1997, 1998, 1999]);
+        assert_eq!((served.len(), &served[..4]), (20, &[5000, 1982, 5001, 1983][..]));
         assert!(queue.len == 0 && queue.queues.is_empty());
+    }
+
+    /// Found by an adversary: no member could open the two connections of its link.
+    #[test]
+    fn a_few_connections_of_one_address_outlive_older_ones_of_many() {
+        let mut all: Vec<_> = (0..20).map(|number| IpAddr::from([10, 0, 1, number])).collect();
+        all.extend([IpAddr::from([10, 0, 0, 1]); FEW]);
+        assert_eq!(oldest_of_most(all.iter().copied()), Some(0));
+        let mut queue = ByAddress::new();
+        all.iter().enumerate().for_each(|(at, from)| queue.push(*from, at, 20));
+        assert_eq!(std::iter::from_fn(|| queue.pop()).min(), Some(FEW));
+        all.push(IpAddr::from([10, 0, 0, 1]));
+        assert_eq!(oldest_of_most(all.into_iter()), Some(20), "more than a few");
     }
 
     #[tokio::test]

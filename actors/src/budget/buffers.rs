@@ -10,6 +10,9 @@
 //! has, so frames cannot wait for each other in a circle. If no buffer of 16 MiB is free, a frame
 //! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. `room.rs`
 //! decides which frames give way if a room is full.
+//!
+//! A whole frame cannot give way, and its append may wait for long. So each room has a small spare
+//! one beside it, for owners that have little of the full one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +35,8 @@ const SIZES: [(usize, usize); 4] =
     [(32 << 10, 1), (256 << 10, 1), (2 << 20, 1), (LENGTH + FRAME_BYTES_MAX, 3)];
 /// Each room holds at least so many of its largest buffers, however small the budget.
 const LEAST: usize = 3;
+/// A spare room has so many bytes, or one of its largest buffers: 20 MiB for all.
+const SPARE_BYTES: usize = 1 << 20;
 
 /// Receive buffers of a node.
 #[derive(Clone, Debug)]
@@ -40,6 +45,7 @@ pub struct Buffers(Arc<Rooms>);
 #[derive(Debug)]
 struct Rooms {
     frames: [Arc<Room>; SIZES.len()],
+    spares: [Arc<Room>; SIZES.len()],
     streams: Arc<Room>,
 }
 
@@ -84,7 +90,12 @@ impl Buffers {
     pub fn new(bytes: usize) -> Self {
         let share = |eighths| bytes / SHARES * eighths;
         let frames = SIZES.map(|(most, eighths)| Room::new(share(eighths).max(LEAST * most)));
-        Self(Arc::new(Rooms { frames, streams: Room::new(share(STREAM_SHARE).max(STREAM_BYTES)) }))
+        let spares = SIZES.map(|(most, _)| Room::new(most.max(SPARE_BYTES)));
+        Self(Arc::new(Rooms {
+            frames,
+            spares,
+            streams: Room::new(share(STREAM_SHARE).max(STREAM_BYTES)),
+        }))
     }
 
     /// How large a buffer a frame of `frame` bytes gets when `received` of them are here.
@@ -114,10 +125,17 @@ impl Buffers {
         let growth = held.map_or(known.growth, |held| held.arrival.growth());
         let time = growth.time_for(frame - received, Duration::ZERO);
         let is_stranger = known.bytes == 0 || size_of(known.bytes) < size;
-        let room = &self.0.frames[size];
         let origin = Origin { owner: known.owner, is_stranger };
-        let paying = room.pay(bytes, time, line_time(frame), origin);
-        let paid = match held {
+        let (room, spare) = (&self.0.frames[size], &self.0.spares[size]);
+        let paying = async {
+            tokio::select! {
+                biased;
+                paid = room.pay(bytes, time, line_time(frame), origin) => (room, paid),
+                paid = spare.pay(bytes, time, line_time(frame), origin),
+                    if room.has_little(known.owner) => (spare, paid),
+            }
+        };
+        let (room, paid) = match held {
             Some(held) => held.arrival.wait(For::Room, paying).await?,
             None => paying.await,
         };
@@ -220,6 +238,19 @@ mod tests {
         assert!(get(&buffers, stranger).is_some());
         let _stream = buffers.stream().expect("the same for streams");
         assert!(buffers.stream().is_none());
+    }
+
+    /// Found by an adversary, whose appends waited in the queue with a whole room.
+    #[tokio::test]
+    async fn an_owner_that_holds_a_whole_room_keeps_no_other_out() {
+        let buffers = Buffers::new(0);
+        let of = |owner| get(&buffers, Known { owner, ..Known::default() }).map(|it| it.paid());
+        let requests: Vec<_> = std::iter::from_fn(|| of(1)).collect();
+        assert_eq!(requests.len(), LEAST);
+        let other = of(2).expect("the spare room");
+        assert!(of(3).is_none(), "it is bounded");
+        drop(other);
+        assert!(of(1).is_none() && of(3).is_some());
     }
 
     /// Found by reading: beside others, a client far away never got a second large frame in. From

@@ -9,6 +9,7 @@
 //! frames seem to come. It keeps at least as much as the other one then has.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -30,6 +31,9 @@ const EVICTION_GRACE: Duration = Duration::from_millis(100);
 /// such frames would fill the small ones.
 const HELD_WHILE_WAITING: Duration = Duration::from_millis(250);
 
+/// An owner has little of a room if it has at most one in so many bytes.
+const LITTLE_SHARE: usize = 8;
+
 #[derive(Debug)]
 pub(super) struct Room(Mutex<State>);
 
@@ -37,6 +41,8 @@ pub(super) struct Room(Mutex<State>);
 struct State {
     free: usize,
     total: usize,
+    /// The bytes of each owner that has some.
+    paid: BTreeMap<u64, usize>,
     /// Numbers frames; later ones are greater.
     next: u64,
     arriving: BTreeMap<u64, Arc<Pulse>>,
@@ -48,6 +54,7 @@ struct State {
 pub struct Payment {
     room: Arc<Room>,
     bytes: usize,
+    owner: u64,
 }
 
 /// A frame that is being received into some of a room.
@@ -94,8 +101,8 @@ pub(super) enum For {
 
 impl Room {
     pub(super) fn new(total: usize) -> Arc<Self> {
-        let (arriving, waiting) = (BTreeMap::new(), Queue::default());
-        Arc::new(Self(Mutex::new(State { free: total, total, next: 0, arriving, waiting })))
+        let (paid, arriving, waiting) = (BTreeMap::new(), BTreeMap::new(), Queue::default());
+        Arc::new(Self(Mutex::new(State { free: total, total, paid, next: 0, arriving, waiting })))
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -108,6 +115,17 @@ impl Room {
         bytes <= state.free && state.waiting.is_empty()
     }
 
+    /// Whether an owner has little of this room, or nothing.
+    pub(super) fn has_little(&self, owner: u64) -> bool {
+        let state = self.lock();
+        state.paid.get(&owner).is_none_or(|bytes| *bytes <= state.total / LITTLE_SHARE)
+    }
+
+    fn payment(self: &Arc<Self>, state: &mut State, bytes: usize, owner: u64) -> Payment {
+        *state.paid.entry(owner).or_default() += bytes;
+        Payment { room: Arc::clone(self), bytes, owner }
+    }
+
     /// Takes `bytes` if they are free. If not, tells frames that have stopped to give way: a later
     /// call may succeed.
     pub(super) fn try_pay(self: &Arc<Self>, bytes: usize) -> Option<Payment> {
@@ -116,7 +134,7 @@ impl Room {
             state.make_way(std::iter::once((bytes, Duration::ZERO)), Instant::now());
             return None;
         }
-        Some(Payment { room: Arc::clone(self), bytes })
+        Some(self.payment(&mut state, bytes, 0))
     }
 
     /// Takes `bytes` for a frame that needs `time` until it is whole. Waits for them if need be:
@@ -132,7 +150,7 @@ impl Room {
         let turn = {
             let mut state = self.lock();
             if state.take(bytes) {
-                return Payment { room: Arc::clone(self), bytes };
+                return self.payment(&mut state, bytes, origin.owner);
             }
             let number = state.number();
             state.waiting.push(origin, Need { bytes, time, later, grant }, number)
@@ -149,7 +167,7 @@ impl Room {
             };
             if timeout(look, &mut granted).await.is_ok() {
                 waiting.is_over = true;
-                return Payment { room: Arc::clone(self), bytes };
+                return self.payment(&mut self.lock(), bytes, origin.owner);
             }
         }
     }
@@ -352,6 +370,12 @@ impl Drop for Arrival {
 impl Drop for Payment {
     fn drop(&mut self) {
         let mut state = self.room.lock();
+        if let Entry::Occupied(mut paid) = state.paid.entry(self.owner) {
+            *paid.get_mut() -= self.bytes;
+            if *paid.get() == 0 {
+                paid.remove();
+            }
+        }
         state.free += self.bytes;
         state.serve();
     }

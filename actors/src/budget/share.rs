@@ -7,6 +7,9 @@ use tokio::sync::Notify;
 
 use crate::runtime::stats::lock;
 
+/// An owner that holds more than one in so many units is evicted before all others.
+const MUCH_SHARE: usize = 8;
+
 /// Something that all connections share: bytes, or places.
 #[derive(Clone, Debug)]
 pub struct Pool(Arc<Mutex<Holders>>);
@@ -21,6 +24,7 @@ struct Holders {
 
 #[derive(Debug)]
 struct Holder {
+    owner: u64,
     taken: usize,
     evicted: Arc<Notify>,
 }
@@ -29,6 +33,8 @@ struct Holder {
 #[derive(Debug)]
 pub struct Share {
     pool: Pool,
+    /// Stands for the client's name, or else for its address.
+    pub owner: u64,
     /// How much is its own, and never taken from the pool.
     own: usize,
     /// Its key among the holders. It was evicted if the pool lacks this key.
@@ -48,7 +54,14 @@ impl Pool {
     /// A connection's share, of which `own` is always there.
     #[must_use]
     pub fn share(&self, own: usize) -> Share {
-        Share { pool: self.clone(), own, key: None, evicted: Arc::default(), of_name: None }
+        Share {
+            pool: self.clone(),
+            owner: 0,
+            own,
+            key: None,
+            evicted: Arc::default(),
+            of_name: None,
+        }
     }
 }
 
@@ -57,18 +70,34 @@ impl Holders {
         key.and_then(|key| self.all.get(&key)).map_or(0, |holder| holder.taken)
     }
 
-    /// Frees `lacking` more by evicting holders older than `key`, the oldest first. Evicts none if
-    /// that would not be enough.
-    fn evict(&mut self, lacking: usize, key: Option<u64>) {
-        let mut freed = 0;
-        let last = self.all.range(..key.unwrap_or(u64::MAX)).find(|(_, holder)| {
-            freed += holder.taken;
-            freed >= lacking
-        });
-        let Some((&last, _)) = last else { return };
-        let kept = self.all.split_off(&(last + 1));
-        std::mem::replace(&mut self.all, kept).values().for_each(|it| it.evicted.notify_one());
-        self.free += freed;
+    /// The owner that holds the most, if that is much.
+    fn greediest(&self) -> Option<u64> {
+        let mut held = BTreeMap::<u64, usize>::new();
+        self.all.values().for_each(|it| *held.entry(it.owner).or_default() += it.taken);
+        let total = self.free + held.values().sum::<usize>();
+        let (owner, most) = held.into_iter().max_by_key(|(_, held)| *held)?;
+        (most > total / MUCH_SHARE).then_some(owner)
+    }
+
+    /// Frees `lacking` more for a holder of `owner`. It evicts holders of the greediest owner, or
+    /// else of all, the oldest first. Those younger than `key` go only if they are another, greedy
+    /// owner's. Evicts none if that would not be enough.
+    fn evict(&mut self, lacking: usize, key: Option<u64>, owner: u64) {
+        let greediest = self.greediest();
+        let before = key.filter(|_| greediest.is_none_or(|it| it == owner)).unwrap_or(u64::MAX);
+        let (mut freed, mut evicted) = (0, Vec::new());
+        for (key, holder) in self.all.range(..before) {
+            if greediest.is_none_or(|it| it == holder.owner) {
+                freed += holder.taken;
+                evicted.push(*key);
+            }
+            if freed >= lacking {
+                let evicted = evicted.iter().filter_map(|key| self.all.remove(key));
+                evicted.for_each(|holder| holder.evicted.notify_one());
+                self.free += freed;
+                return;
+            }
+        }
     }
 }
 
@@ -96,7 +125,7 @@ impl Share {
         (wanted <= self.own || wanted <= self.room()) && self.insist(wanted)
     }
 
-    /// As [`Share::resize`], but evicts shares that have held something for longer, if need be.
+    /// As [`Share::resize`], but evicts other shares if need be.
     #[must_use]
     pub fn insist(&mut self, wanted: usize) -> bool {
         if self.of_name.as_mut().is_some_and(|it| !it.insist(wanted)) {
@@ -113,7 +142,7 @@ impl Share {
         let taken = holders.taken(self.key);
         if wanted > taken + holders.free {
             let lacking = wanted - taken - holders.free;
-            holders.evict(lacking, self.key);
+            holders.evict(lacking, self.key, self.owner);
         }
         let Some(free) = (taken + holders.free).checked_sub(wanted) else { return false };
         let key = self.key.unwrap_or(holders.next);
@@ -121,7 +150,10 @@ impl Share {
         self.key = (wanted > 0).then_some(key);
         match wanted {
             0 => holders.all.remove(&key),
-            taken => holders.all.insert(key, Holder { taken, evicted: Arc::clone(&self.evicted) }),
+            taken => holders.all.insert(
+                key,
+                Holder { owner: self.owner, taken, evicted: Arc::clone(&self.evicted) },
+            ),
         };
         true
     }
@@ -160,6 +192,21 @@ mod tests {
         assert!(!all[0].resize(0) && all[2].resize(69) && !all[2].resize(70));
         drop(all);
         assert_eq!(pool.share(0).room(), 90);
+    }
+
+    /// Found by an adversary, who was always younger than its victims: it connected again.
+    #[test]
+    fn the_owner_that_holds_most_is_evicted_first() {
+        let pool = Pool::new(100);
+        let mut all = [1, 2, 2, 2, 2].map(|owner| {
+            let mut share = pool.share(0);
+            share.owner = owner;
+            share
+        });
+        assert!(all[..4].iter_mut().all(|share| share.resize(25)));
+        assert!(all[4].insist(25) && all[0].insist(26));
+        let evicted = all.each_ref().map(|share| share.eviction().now_or_never().is_some());
+        assert_eq!(evicted, [false, true, true, false, false]);
     }
 
     #[test]

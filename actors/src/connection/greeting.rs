@@ -77,7 +77,9 @@ impl Connection {
         self.owner.store(Holder::Name(budgets.number).owner(), Ordering::Relaxed);
         ctx.take_turns(self.services.turns.share(self.owner()));
         self.reads.limit_by(&budgets.waiting_reads);
+        let owner = self.owner();
         if let Some(outbox) = &mut self.outbox {
+            outbox.count_for(owner);
             outbox.limit_by(&budgets.answers);
         }
         self.writer_prefix = Some(writer_prefix(name));

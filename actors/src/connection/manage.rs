@@ -53,13 +53,13 @@ pub(crate) async fn order(
                 let message = "a node that is taken in needs a peer address and a client address";
                 return Err(Refusal::new(Code::BadRequest, message));
             };
-            Order::Members(MemberChange::Add(find(new.node, (peer, client), identity, log).await?))
+            let found = find(new.node, (peer, client), identity, log).await?;
+            Order::Members(MemberChange::Add(reserve(found, manage.dry_run, identity).await?))
         }
         Change::Replace(new) => {
             let (peer, client) = addresses(&new, identity)?;
-            Order::Members(MemberChange::Replace(
-                find(new.node, (peer, client), identity, log).await?,
-            ))
+            let found = find(new.node, (peer, client), identity, log).await?;
+            Order::Members(MemberChange::Replace(reserve(found, manage.dry_run, identity).await?))
         }
     })
 }
@@ -161,6 +161,21 @@ fn addresses(new: &NewMember, identity: &SharedIdentity) -> Result<(String, Stri
     let or =
         |given: &Option<String>, before: &String| given.clone().unwrap_or_else(|| before.clone());
     Ok((or(&new.peer, &old.peer_address), or(&new.client, &old.client_address)))
+}
+
+/// Makes sure that no stranger can take a new node between this look and the members' hello (S22).
+async fn reserve(new: Member, is_dry: bool, identity: &SharedIdentity) -> Result<Member, Refusal> {
+    if !is_dry && identity.member(new.id).is_none() {
+        identity.reserve(&new.peer_address).await.map_err(
+            |Refusal { code, message, .. }| {
+                Refusal::new(
+                    code,
+                    format!("node {} at {}: {message}", new.id.node(), new.peer_address),
+                )
+            },
+        )?;
+    }
+    Ok(new)
 }
 
 /// The node at a peer address, with the incarnation that it tells.

@@ -182,7 +182,9 @@ impl Connection {
                 let (receive, send) = socket.into_split();
                 let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
-                self.outbox = Some(Outbox::new(send, &budgets.answers, choke));
+                let mut outbox = Outbox::new(send, &budgets.answers, choke);
+                outbox.count_for(self.owner());
+                self.outbox = Some(outbox);
                 let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
                 let (awake, owner) = (Arc::clone(&self.awake), Arc::clone(&self.owner));
                 let reader = RequestReader::new(receive, memory, is_choked, awake, owner);

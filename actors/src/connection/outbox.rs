@@ -114,6 +114,13 @@ impl Outbox {
         })
     }
 
+    /// Unsent answers count for this owner from now on.
+    pub(crate) fn count_for(&mut self, owner: u64) {
+        if let Self::Socket(outbox) = self {
+            outbox.share.owner = owner;
+        }
+    }
+
     /// Unsent answers are also taken from `pool` from now on.
     pub(crate) fn limit_by(&mut self, pool: &Pool) {
         if let Self::Socket(outbox) = self {

@@ -38,6 +38,22 @@ impl PeerIdentity {
         Ok(is_new)
     }
 
+    /// Tells the node at `address`, which waits to be taken in, to believe only our members.
+    ///
+    /// # Errors
+    /// It has believed a stranger meanwhile, or does not answer.
+    pub(crate) async fn reserve(&self, address: &str) -> Result<(), Refusal> {
+        let others = self.others().into_iter().map(|member| member.peer_address);
+        let reserved_for = others.fold(self.address.clone(), |all, other| all + " " + &other);
+        let (levels, cluster, speaker) = (self.levels(), self.cluster, self.raft_id());
+        let question = Confirm { levels, cluster, speaker, secret: 0, reserved_for };
+        match socket::question(address, self, &PeerMessage::Confirm(question)).await {
+            Ok((PeerMessage::Confirmed(_), _)) => Ok(()),
+            Ok((PeerMessage::Refused(refusal), _)) => Err(refusal),
+            _ => Err(Refusal::new(Code::Unavailable, "it stopped answering: try again")),
+        }
+    }
+
     /// Whether a hello seems to come from the process at its member's address. It still has to be
     /// admitted.
     pub(super) fn expects(&self, hello: &PeerHello) -> bool {
@@ -131,7 +147,7 @@ impl PeerIdentity {
         None
     }
 
-    async fn is_at(&self, node: RaftId, address: &str) -> bool {
+    pub(super) async fn is_at(&self, node: RaftId, address: &str) -> bool {
         matches!(socket::announce(address, self).await, Ok(PeerMessage::Announced(theirs))
             if RaftId::new(theirs.node, theirs.incarnation) == node)
     }
@@ -145,7 +161,9 @@ impl PeerIdentity {
         secret: u64,
     ) -> io::Result<(Confirmation, Option<u64>)> {
         let (levels, cluster) = (self.levels(), self.cluster);
-        let question = PeerMessage::Confirm(Confirm { levels, cluster, speaker, secret });
+        let reserved_for = String::new();
+        let question =
+            PeerMessage::Confirm(Confirm { levels, cluster, speaker, secret, reserved_for });
         let (answer, proven) = socket::question(address, self, &question).await?;
         match answer {
             PeerMessage::Confirmed(confirmed) => {

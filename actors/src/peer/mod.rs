@@ -173,6 +173,9 @@ impl PeerIdentity {
     /// The refusal to answer with.
     pub fn confirm(&self, asked: &Confirm) -> Result<Confirmed, Refusal> {
         self.admission().check(asked.levels, asked.cluster)?;
+        if !asked.reserved_for.is_empty() {
+            self.admission_mut().reserve(asked.reserved_for.split(' '))?;
+        }
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
             members: encode_membership(self.admission().members()),

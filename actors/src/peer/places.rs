@@ -157,15 +157,15 @@ mod tests {
 
     #[test]
     fn the_network_with_most_gives_way_and_only_to_its_like() {
-        let places =
-            places(&["10.0.0.1", "10.0.0.9", "fe80::1", "10.0.0.9", "fe80::2", "::ffff:10.0.0.9"]);
+        let many = ["fe80::1", "fe80::2", "fe80::3"].repeat(3);
+        let places = places(&[&["10.0.0.1"][..], &many].concat());
         let of = |row, max| in_the_way(places.iter(), row, max);
-        assert_eq!(of(Row::Silent, 7), None);
-        assert_eq!(of(Row::Silent, 6), Some(1), "the oldest of three");
+        assert_eq!(of(Row::Silent, 11), None);
+        assert_eq!(of(Row::Silent, 10), Some(1), "the oldest of one network");
         let member = RaftId::new(NodeId::new(7).unwrap(), Incarnation::new(1).unwrap());
         *places[1].row() = Row::Link(member);
         *places[3].row() = Row::Copies(member);
-        assert_eq!(of(Row::Silent, 4), Some(2), "one network of two");
+        assert_eq!(of(Row::Silent, 8), Some(0), "none has many");
         assert_eq!((of(Row::Copies(member), 2), of(Row::Copies(member), 1)), (None, Some(3)));
         assert_eq!(of(Row::Greeted(None), 1), None);
     }

@@ -48,11 +48,16 @@ pub(crate) async fn open_link(
     identity: &PeerIdentity,
     peer: RaftId,
 ) -> io::Result<(Socket, PeerAccepted)> {
+    let addresses = &identity.addresses(peer);
     let at = |(place, address): (u32, String)| async move {
         tokio::time::sleep(NEXT_ADDRESS * place).await;
+        // A hello gives this node's secret away, and a configured address may be out of date.
+        if place > 0 && identity.is_at(peer, &addresses[0]).await {
+            return Err(io::ErrorKind::AddrNotAvailable.into());
+        }
         open_at(&address, identity, peer).await
     };
-    let mut tries: FuturesUnordered<_> = (0..).zip(identity.addresses(peer)).map(at).collect();
+    let mut tries: FuturesUnordered<_> = (0..).zip(addresses.clone()).map(at).collect();
     let mut error = io::Error::other(format!("{peer} is no member"));
     let mut is_refused = false;
     while let Some(tried) = tries.next().await {

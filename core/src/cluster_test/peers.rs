@@ -139,7 +139,8 @@ fn s37_no_room_on_a_quorum_refuses_appends() {
         );
     };
     let append = |cluster: &mut Cluster, sequence: u64| {
-        let payload = Bytes::from_static(b"x");
+        // The first one fills the leader's window, and is not committed.
+        let payload = Bytes::from(vec![0; 300 << 10]);
         let append = Append {
             writer: WriterId::new(77),
             previous: (sequence > 1).then(|| Sequence::new(sequence - 1)),

@@ -59,7 +59,8 @@ impl<T> Consensus<T> {
     }
 
     fn may_propose(&self) -> bool {
-        self.write.has_room() && self.window.is_open()
+        // With full disks nothing is committed, and appends must still be refused (S37).
+        self.write.has_room() && (self.window.is_open() || self.disk_full(0))
     }
 
     /// Writes a time mark, if one has to stand before the next append or change of names.

@@ -55,11 +55,12 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Confirm(confirm) => {
-                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 5);
+                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 6);
                 to.versions(confirm.levels);
                 to.uint(confirm.cluster.get());
                 to.uint(confirm.speaker.get());
                 to.uint(confirm.secret);
+                to.text(&confirm.reserved_for);
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
@@ -168,6 +169,10 @@ impl PeerMessage {
                 cluster: cluster(&mut from)?,
                 speaker: raft_id(&mut from, "speaker")?,
                 secret: from.uint("secret")?,
+                reserved_for: match from.left() {
+                    0 => String::new(),
+                    _ => from.text("reserved for")?.to_owned(),
+                },
             }),
             kind::CONFIRMED => {
                 let is_speaker = from.bool("is speaker")?;

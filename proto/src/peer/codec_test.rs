@@ -62,6 +62,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         cluster: hello.cluster,
         speaker: id(1),
         secret: 9,
+        reserved_for: "a".to_owned(),
     };
     let confirmed =
         Confirmed { is_speaker: true, members: Bytes::from_static(b"xy"), digest: Some(7) };
@@ -102,7 +103,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
             "00000024 9c 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 a3613a31 \
              a3613a32",
         ),
-        (PeerMessage::Confirm(confirm), "00000011 97 2c 00 01 01 ccab cf0000000700000001 09"),
+        (PeerMessage::Confirm(confirm), "00000013 98 2c 00 01 01 ccab cf0000000700000001 09 a161"),
         (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
         (
             PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),

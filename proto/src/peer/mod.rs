@@ -103,7 +103,7 @@ pub struct PeerHello {
 }
 
 /// Asks the process at a member's address about a hello in that member's name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Confirm {
     /// The cluster levels that the speaker knows, none below that of its cluster.
     pub levels: Versions,
@@ -111,6 +111,9 @@ pub struct Confirm {
     pub speaker: RaftId,
     /// The secret in the hello, or 0 to ask for the members only.
     pub secret: u64,
+    /// Peer addresses, with spaces between. If there are any, the listener is about to be taken in,
+    /// and is to believe nodes at these only, or to refuse. Older programs ignore it.
+    pub reserved_for: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
