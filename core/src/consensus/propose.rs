@@ -59,8 +59,9 @@ impl<T> Consensus<T> {
     }
 
     fn may_propose(&self) -> bool {
+        let is_open = self.window.is_open(self.clocks.now.steady_ms);
         // With full disks nothing is committed, and appends must still be refused (S37).
-        self.write.has_room() && (self.window.is_open() || self.disk_full(0))
+        self.write.has_room() && (is_open || self.disk_full(0))
     }
 
     /// Writes a time mark, if one has to stand before the next append or change of names.

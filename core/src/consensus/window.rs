@@ -16,9 +16,12 @@ const BYTES_MIN: u64 = 256 << 10;
 /// How much longer than a lone batch any batch may take. Syncs vary by less than this.
 const DELAY_MS: u64 = 50;
 /// A larger lone batch takes long by its own bytes, which says nothing about the distance.
-const LONE_BYTES_MAX: u64 = 2 * BATCH_BYTES as u64;
+const LONE_BYTES_MAX: u64 = BATCH_BYTES as u64 + (4 << 10);
 /// After so long a lone batch is measured again: the last one may have met a stall.
 const LONE_VALID_MS: u64 = 10_000;
+/// No batch follows so many small ones while the first is late. Followers copy only a few batches
+/// in a round trip, however small these are.
+const LATE_BATCHES_MAX: usize = 16;
 
 /// The window of one term. Times are of a steady clock.
 #[derive(Debug)]
@@ -56,8 +59,17 @@ impl Window {
     }
 
     /// Whether one more batch may be proposed, of any size.
-    pub(super) fn is_open(&self) -> bool {
-        self.batches.is_empty() || (!self.is_measuring && self.uncommitted() < self.bytes)
+    pub(super) fn is_open(&self, now_ms: u64) -> bool {
+        let Some(first) = self.batches.front() else { return true };
+        let is_jammed = self.batches.len() >= LATE_BATCHES_MAX
+            && self.uncommitted() / BYTES_MIN < self.batches.len() as u64
+            && now_ms.saturating_sub(first.at_ms) > self.allowed_ms();
+        !self.is_measuring && !is_jammed && self.uncommitted() < self.bytes
+    }
+
+    /// A batch that takes longer is late.
+    const fn allowed_ms(&self) -> u64 {
+        self.lone_ms + self.lone_ms / 4 + DELAY_MS
     }
 
     /// The most bytes of a batch that has several entries.
@@ -82,16 +94,16 @@ impl Window {
                 }
                 (self.lone_at_ms, self.is_measuring) = (now_ms, false);
             }
-            let allowed_ms = self.lone_ms + self.lone_ms / 4 + DELAY_MS;
+            let allowed_ms = self.allowed_ms();
             let taken = batch.behind_bytes.saturating_mul(allowed_ms) / took_ms;
             // A batch that was in time does not say that no more would have been.
             let is_late = took_ms > allowed_ms;
             self.bytes = taken.max(if is_late { BYTES_MIN } else { self.bytes });
-            if !is_lone && batch.behind_bytes >= BYTES_MIN {
-                // If even the smallest window is late, the majority may be further away now.
-                self.is_measuring |= (is_late && self.bytes == BYTES_MIN)
-                    || now_ms.saturating_sub(self.lone_at_ms) > LONE_VALID_MS;
-            }
+            let is_bulk = batch.behind_bytes >= BYTES_MIN;
+            let is_stale = now_ms.saturating_sub(self.lone_at_ms) > LONE_VALID_MS;
+            // If even the smallest window is late, the majority may be further away now.
+            let is_too_small = is_bulk && is_late && self.bytes == BYTES_MIN;
+            self.is_measuring |= !is_lone && (is_too_small || (is_stale && (is_bulk || is_late)));
         }
     }
 }
@@ -136,7 +148,7 @@ mod tests {
         fn run(&mut self, entry: u64, bytes_per_ms: u64, round_trip_ms: u64) -> (u64, u64) {
             let (began_ms, began, mut took_ms) = (self.now_ms, self.end, 0);
             while self.now_ms < began_ms + 30_000 {
-                while self.window.is_open() {
+                while self.window.is_open(self.now_ms) {
                     let bytes = entry.max(self.window.batch_bytes() as u64);
                     self.propose(bytes, bytes_per_ms, round_trip_ms);
                 }
@@ -178,6 +190,16 @@ mod tests {
     fn batches_that_are_committed_together_do_not_widen_it() {
         let (percent, took_ms) = Bulk { commits_together: true, ..Bulk::new() }.run(100, 12_500, 1);
         assert!(percent >= 90 && took_ms <= 300, "{percent} %, {took_ms} ms");
+    }
+
+    /// Found by an adversary: an append of 2,100 bytes every 2 ms made all wait 14 round trips.
+    #[test]
+    fn many_small_batches_close_it_once_the_first_is_late() {
+        let mut bulk = Bulk::new();
+        (1..LATE_BATCHES_MAX).for_each(|_| bulk.propose(2100, 125_000, 50));
+        assert!(bulk.window.is_open(1000));
+        bulk.propose(2100, 125_000, 50);
+        assert!(bulk.window.is_open(DELAY_MS) && !bulk.window.is_open(DELAY_MS + 1));
     }
 
     #[test]
