@@ -34,10 +34,12 @@ use crate::runtime::thread::Thread;
 
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Handshakes of one port at a time, and places of its lobby. A handshake holds some 20 KiB.
+/// Handshakes of one port at a time, each of some 20 KiB. Without TLS, places of its lobby.
 const HANDSHAKES_MAX: usize = 1024;
-/// Each of the two takes at most one in so many file descriptors: the log needs some, too.
+/// They take at most one in so many file descriptors: the log needs some, too.
 const DESCRIPTORS_SHARE: usize = 24;
+/// A lobby before handshakes is small, so that all ports together leave the log its descriptors.
+const HANDSHAKES_PER_LOBBY_PLACE: usize = 4;
 /// Connections that wait for the node after their handshake. Each holds a descriptor.
 const ARRIVALS_MAX: usize = 8;
 /// After so many accepts, handshakes get the thread.
@@ -105,10 +107,10 @@ impl Access {
         port: Port,
     ) -> io::Result<Arrivals> {
         let Listener::Tcp(tcp) = listener else { return listener.accept().map(Arrivals::Direct) };
-        let lobby = Lobby::new(tcp, waiting_max())?;
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
-            return Ok(Arrivals::Sorted(lobby));
+            return Lobby::new(tcp, waiting_max()).map(Arrivals::Sorted);
         };
+        let lobby = Lobby::new(tcp, waiting_max().div_ceil(HANDSHAKES_PER_LOBBY_PLACE))?;
         let ((to, arrivals), free) = (mpsc::channel(ARRIVALS_MAX), Arc::default());
         door.handle().spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
         Ok(Arrivals::Admitted(arrivals, free))
@@ -216,7 +218,7 @@ async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
     .await
 }
 
-/// How many connections of a port may wait in its lobby, and how many may shake hands.
+/// How many connections of a port may shake hands, or without TLS wait in its lobby.
 fn waiting_max() -> usize {
     let descriptors = getrlimit(Resource::Nofile).current.and_then(|it| usize::try_from(it).ok());
     (descriptors.unwrap_or(usize::MAX) / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX)
@@ -285,7 +287,7 @@ impl Handshakes {
         other.map_or_else(|| Arc::new(Semaphore::new(1)), |other| Arc::clone(&other.turn))
     }
 
-    /// Beyond `max`, the address with the most handshakes loses its oldest one.
+    /// Beyond `max`, the oldest handshake goes: that of the address with most, if above [`FEW`].
     fn add(&mut self, new: Handshake, max: usize) {
         self.0.push_back(new);
         if self.0.len() <= max {

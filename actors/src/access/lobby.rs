@@ -18,8 +18,8 @@ use tokio::task::yield_now;
 const WORK_PER_TURN: usize = 512;
 /// To begin to serve a connection takes as long as so many accepts.
 const SERVING_WORK: usize = 16;
-/// So many connections are served from a full lobby before it closes any. A burst waits in the
-/// kernel's queue meanwhile, and a flood does not end.
+/// So many connections are served from a full lobby before it closes any. A burst ends within this
+/// count; a flood does not.
 const BURST_MAX: usize = 128;
 /// So many addresses are compared with a newcomer's. All would take too long in a flood from many.
 const COMPARED_MAX: usize = 16;
@@ -146,7 +146,8 @@ impl<S> ByAddress<S> {
     }
 }
 
-/// Given the addresses of connections, the oldest first: which one is closed for a newcomer.
+/// Given the addresses of connections, the oldest first: which one is closed for a newcomer. That
+/// is the oldest of the address with most, or of all if none has more than [`FEW`].
 pub(crate) fn oldest_of_most(mut all: impl Iterator<Item = IpAddr> + Clone) -> Option<usize> {
     let mut counts = HashMap::new();
     all.clone().for_each(|from| *counts.entry(from).or_insert(0) += 1);

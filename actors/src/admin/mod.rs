@@ -5,8 +5,8 @@
 //!   browser, loglog, Prometheus ──HTTP──► thread "admin" ──looks at──► NodeState
 //! ```
 //!
-//! Keeps:  whoever asks gets an answer, however many connections others hold open: the oldest of the
-//!         address with most is closed. It ends with the node, and handles no signals, since the
+//! Keeps:  whoever asks gets an answer, however many connections others hold open: an old one
+//!         is closed for it. It ends with the node, and handles no signals, since the
 //!         program around the node may be another's.
 //! Never:  asks an actor and waits for it.
 

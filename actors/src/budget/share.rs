@@ -7,7 +7,7 @@ use tokio::sync::Notify;
 
 use crate::runtime::stats::lock;
 
-/// An owner that holds more than one in so many units is evicted before all others.
+/// An owner that holds more than one in so many units is the only one that is evicted.
 const MUCH_SHARE: usize = 8;
 
 /// Something that all connections share: bytes, or places.

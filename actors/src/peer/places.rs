@@ -2,8 +2,7 @@
 //!
 //! Owns:   the list of connections that live.
 //! Keeps:  a member always finds a place, whatever strangers do, and its link whatever else it
-//!         does: each kind of connection has places of its own, and among its like an address with
-//!         many gives way before one with few.
+//!         does: each kind of connection has places of its own.
 //! Never:  reads a byte.
 
 use std::net::IpAddr;
@@ -99,7 +98,7 @@ impl PeerPlaces {
     /// A connection has shown what it is for. True if it has a place there; another may have to
     /// end for it.
     ///
-    /// A hello takes no place from one of its own network, or from one in a member's name:
+    /// A hello never evicts one from its own network or one that names a member:
     /// otherwise none of a flood would live long enough to be judged. Judging a false hello tells
     /// this node which one to expect from the member, whose next attempt then finds a place.
     pub(super) fn change(&self, place: &PeerPlace, row: Row) -> bool {
@@ -131,8 +130,7 @@ impl PeerPlaces {
     }
 }
 
-/// Which place of a row must be given up before there is another, if there may be `max`: the oldest
-/// of the network that has most.
+/// Which place of a row must be given up before there is another, if there may be `max`.
 fn in_the_way<'a>(
     places: impl Iterator<Item = &'a PeerPlace>,
     row: Row,
