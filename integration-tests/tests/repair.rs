@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use loglog_integration_tests::appender::{Appender, check_log, payload};
-use loglog_integration_tests::{Cluster, RawClient, until};
+use loglog_integration_tests::{Cluster, Layout, RawClient, until};
 use loglog_proto::header::HEADER;
 use loglog_proto::manage::Change;
 use loglog_proto::request::{Append, RequestBody};
@@ -348,9 +348,13 @@ fn s10_damage_that_the_others_have_trimmed_keeps_no_node_out() {
 
 #[test]
 fn s10_what_the_others_disproved_is_cut() {
-    let mut cluster = start();
+    // A leader proposes little without its majority, so segments are small.
+    let layout = Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).segment_bytes_max("64 KiB");
+    let mut cluster = Cluster::form(layout);
     let mut appender = Appender::new(1, cluster.clients());
     fill(&mut appender, 1, 100, 100_000);
+    // After a lone batch the leader's window is open for several.
+    fill(&mut appender, 1, 1, 1);
     let (end, _) = cluster.converge();
     let (leader, _) = cluster.leader();
     let others: Vec<u32> = cluster.ids().filter(|id| *id != leader).collect();
@@ -359,7 +363,7 @@ fn s10_what_the_others_disproved_is_cut() {
     }
     // Several segments that nobody else ever holds.
     let mut client = RawClient::connect(cluster.client(leader));
-    for sequence in 1..=50 {
+    for sequence in 1..=3 {
         let append = Append {
             writer: WriterId::new(99),
             previous: (sequence > 1).then(|| Sequence::new(sequence - 1)),
@@ -368,9 +372,12 @@ fn s10_what_the_others_disproved_is_cut() {
             known_end: Some(end),
             expect_end: None,
             crc: None,
-            payload: Some(Bytes::from(vec![b'x'; 100_000])),
+            payload: Some(Bytes::from(vec![b'x'; 70_000])),
         };
         client.send(RequestBody::Append(append)).unwrap();
+        until("it is a batch of its own", DEADLINE, || {
+            cluster.status(leader).is_some_and(|it| it.durable > end.get() + sequence * 70_000)
+        });
     }
     let uncommitted = |cluster: &Cluster| {
         segments(cluster, leader)
