@@ -149,7 +149,7 @@ impl Admission {
     /// node is believed. Anybody can say this, so it can only narrow what was said before.
     ///
     /// # Errors
-    /// Another has come first: that cluster must not take this node in.
+    /// This node is already taken, or reserved for other addresses.
     pub fn reserve<'a>(&mut self, addresses: impl Iterator<Item = &'a str>) -> Result<(), Refusal> {
         let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned);
         let left: BTreeSet<_> = left.collect();

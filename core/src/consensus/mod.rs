@@ -107,8 +107,8 @@ impl<T> Consensus<T> {
     }
 
     /// Takes an append; it is decided and proposed in a later [`Consensus::turn`]: those of one
-    /// writer in the order of the calls. Clients take turns by `owner`, which stands for a name or
-    /// an address.
+    /// writer and owner in the order of the calls. Clients take turns by `owner`, which stands for
+    /// a name or an address.
     pub fn append(&mut self, token: T, owner: u64, append: Append) {
         self.queue.push(token, owner, append);
     }

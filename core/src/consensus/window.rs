@@ -96,7 +96,7 @@ impl Window {
             }
             let allowed_ms = self.allowed_ms();
             let taken = batch.behind_bytes.saturating_mul(allowed_ms) / took_ms;
-            // A batch that was in time does not say that no more would have been.
+            // Only a late batch shrinks the window.
             let is_late = took_ms > allowed_ms;
             self.bytes = taken.max(if is_late { BYTES_MIN } else { self.bytes });
             let is_bulk = batch.behind_bytes >= BYTES_MIN;
