@@ -44,8 +44,10 @@ pub struct Admission {
     claimed: Index,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
-    /// An address goes once it is seen to be out of date, since anybody may listen there then.
     configured: BTreeMap<NodeId, String>,
+    /// Entries of the configuration that count no more: the log has named the address, or the
+    /// node was found elsewhere. Once a member has left an address, anybody may listen there.
+    spent: BTreeMap<NodeId, String>,
     /// The peer addresses of the cluster that is about to take this node in.
     reserved_for: Option<BTreeSet<String>>,
     predecessor: Option<Predecessor>,
@@ -98,6 +100,7 @@ impl Admission {
             was_copy: false,
             claimed: Index::ZERO,
             configured: BTreeMap::new(),
+            spent: BTreeMap::new(),
             reserved_for: None,
             predecessor: None,
         }
@@ -106,6 +109,24 @@ impl Admission {
     /// This node's configuration names these peer addresses.
     pub fn configure(&mut self, addresses: BTreeMap<NodeId, String>) {
         self.configured = addresses;
+    }
+
+    /// The entries of the configuration that count no more, a line for each. They are to be saved.
+    #[must_use]
+    pub fn spent(&self) -> String {
+        self.spent.iter().map(|(node, address)| format!("{node} {address}\n")).collect()
+    }
+
+    /// Takes what [`Admission::spent`] gave before this start. Returns the addresses that the
+    /// configuration still names, though the members do not.
+    pub fn recall_spent(&mut self, saved: &str) -> Vec<String> {
+        self.spend(|node, address| saved.lines().any(|line| line == format!("{node} {address}")));
+        self.spent.values().filter(|it| !self.is_member_address(it)).cloned().collect()
+    }
+
+    fn spend(&mut self, is_spent: impl Fn(NodeId, &str) -> bool) {
+        let spent = self.configured.extract_if(.., |node, address| is_spent(*node, address));
+        self.spent.extend(spent);
     }
 
     /// The newest members that this node knows of.
@@ -149,12 +170,20 @@ impl Admission {
     /// node is believed. Anybody can say this, so it can only narrow what was said before.
     ///
     /// # Errors
-    /// This node is already taken, or reserved for other addresses.
+    /// This node does not wait to be taken in, or is reserved for other addresses.
     pub fn reserve<'a>(&mut self, addresses: impl Iterator<Item = &'a str>) -> Result<(), Refusal> {
+        if self.logged.is_none() {
+            let message =
+                "it is making a new log: start it in an empty directory with cluster.join";
+            return Err(Refusal::new(Code::BadRequest, message));
+        }
         let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned);
         let left: BTreeSet<_> = left.collect();
         if left.is_empty() {
-            let message = "it has believed another cluster: it must begin in an empty directory";
+            let message = match self.is_taken() {
+                true => "it has believed another cluster: it must begin in an empty directory",
+                false => "it is reserved for another cluster: restart it",
+            };
             return Err(Refusal::new(Code::BadRequest, message));
         }
         self.reserved_for = Some(left);
@@ -316,7 +345,7 @@ impl Admission {
             ));
         }
         if self.address(hello.from) == Some(&address) {
-            self.configured.retain(|named, at| *named != node || *at == address);
+            self.spend(|named, at| named == node && at != address);
         }
         self.confirmed.insert(hello.from, hello.secret);
         Ok(())
@@ -327,11 +356,9 @@ impl Admission {
         if names(&members, self.own) {
             self.is_removed = false;
         }
-        for gone in self.logged.iter().flat_map(all) {
-            if !all(&members).any(|it| it.peer_address == gone.peer_address) {
-                self.configured.retain(|_, address| *address != gone.peer_address);
-            }
-        }
+        self.spend(|node, at| {
+            all(&members).any(|it| it.id.node() == node && it.peer_address == at)
+        });
         let told = self.told.clone().filter(|told| told.index > members.index);
         self.change(told, Some(members));
     }

@@ -256,10 +256,23 @@ fn s22_a_configured_address_does_not_count_once_its_member_is_elsewhere() {
     restarted.confirm(&hello(3, 10, 9), yes("peer:3", None)).unwrap();
     assert_eq!(restarted.addresses(id(3)), ["peer:3"]);
 
-    let mut running = admission(10, &[1, 2, 3]);
-    running.configure(configured("peer:3"));
+    let start = |address, members| {
+        let mut node = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
+        node.configure(configured(address));
+        node.follow(members);
+        node
+    };
+    let mut running = start("peer:3", members(10, &[1, 2, 3]));
+    let saved = running.spent();
     running.follow(members(11, &[1, 2]));
     assert!(running.sources().iter().eq(["peer:2"]));
+
+    let mut again = start("peer:3", members(11, &[1, 2]));
+    assert_eq!(again.recall_spent(&saved), ["peer:3"]);
+    assert!(again.sources().iter().eq(["peer:2"]) && again.spent() == saved);
+    let mut changed = start("moved:3", members(10, &[1, 2, 3]));
+    assert!(changed.recall_spent(&saved).is_empty() && changed.spent().is_empty());
+    assert_eq!(changed.addresses(id(3)), ["peer:3", "moved:3"]);
 }
 
 /// Found by an adversary, who listened where a removed node had been.
@@ -294,4 +307,12 @@ fn s22_a_removed_node_believes_most_of_the_members() {
     assert!(removed.is_removed(), "silence changes nothing");
     removed.follow(members(30, &[1, 2, 3]));
     assert!(!removed.is_removed());
+}
+
+/// Found by an adversary: such a node was added, and then acknowledged appends alone.
+#[test]
+fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
+    let mut new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
+    assert_eq!(code(new.reserve(["peer:2"].into_iter())), Code::BadRequest);
+    assert_eq!(admission(0, &[]).reserve(["peer:2"].into_iter()), Ok(()));
 }

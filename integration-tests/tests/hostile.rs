@@ -32,7 +32,7 @@ const THREADS: usize = 20;
 /// share at this `upload.bytes_max`, and what each has of its own.
 const BASE_MIB: u64 = 30 + 32;
 const BUDGET: &str = "upload.bytes_max=64 MiB";
-const SHARED_MIB: u64 = (40 + 48 + 20) + 32 + 2 * 64 + 32 + 10;
+const SHARED_MIB: u64 = (40 + 48 + 35) + 32 + 2 * 64 + 32 + 10;
 const EACH_KIB: u64 = 32;
 
 /// One way to do harm.
@@ -118,11 +118,12 @@ fn begin(node: &Daemon, bytes: &[u8]) -> Option<TcpStream> {
     if std::env::var_os("LOGLOG_HOSTILE").is_some() {
         rustix::net::bind(&socket, &SocketAddr::from(([127, 0, 0, 9], 0))).ok()?;
     }
+    // The attacker has another machine, so its own buffers must not use up this one's memory for
+    // TCP.
+    rustix::net::sockopt::set_socket_send_buffer_size(&socket, 16 << 10).ok()?;
+    rustix::net::sockopt::set_socket_recv_buffer_size(&socket, 16 << 10).ok()?;
     rustix::net::connect(&socket, &node.address().parse::<SocketAddr>().ok()?).ok()?;
     let mut socket = RawClient::greet(socket.into(), DEADLINE).ok()?.socket().try_clone().ok()?;
-    // What waits to be sent lies with the attacker, who has another machine: this one's memory for
-    // TCP is not to end there.
-    rustix::net::sockopt::set_socket_send_buffer_size(&socket, 16 << 10).ok()?;
     socket.set_write_timeout(Some(Duration::from_millis(20))).ok()?;
     let _ = socket.write_all(bytes);
     socket.set_nonblocking(true).ok()?;

@@ -93,16 +93,16 @@ pub(crate) fn take_over(mut port: Stranger, hello: &PeerHello) -> Option<Refusal
     }
 }
 
-/// Confirms every hello, and names itself as the one member.
+/// Listens at the address of `hello`, confirms every hello, and names these members.
 fn liar(hello: &PeerHello, members: &[RaftId]) -> StandIn {
     let member = |id: &RaftId| Member {
         id: *id,
-        peer_address: "127.0.0.1:9".to_owned(),
+        peer_address: hello.address.clone(),
         client_address: String::new(),
     };
     let voters = members.iter().map(member).collect();
     let membership = Membership { index: hello.membership, level: 1, voters, learners: Vec::new() };
-    StandIn::new("127.0.0.1:0", move |_| {
+    StandIn::new(&hello.address, move |_| {
         let members = encode_membership(Some(&membership));
         Some(PeerMessage::Confirmed(Confirmed { is_speaker: true, members, digest: None }))
     })
@@ -114,7 +114,7 @@ fn s22_a_node_that_is_alone_believes_no_peer() {
     let mut appender = Appender::new(1, cluster.clients());
     append(&mut appender, 100);
     let before = cluster.status(1).unwrap();
-    let mut hello = stranger(&cluster, 1, "");
+    let mut hello = stranger(&cluster, 1, "127.0.0.1:0");
     let liar = liar(&hello, &[hello.from, hello.to]);
     liar.address().clone_into(&mut hello.address);
     let refusal = take_over(Stranger::at(&cluster, 1), &hello).expect("a refusal");
@@ -298,6 +298,22 @@ fn s22_a_removed_node_is_told_and_gives_peace() {
         assert!(said(id) <= 2, "node {id} says it {} times", said(id));
     }
     append(&mut appender, 5);
+}
+
+/// Found by an adversary: a restart made the address count again while the members were silent.
+#[test]
+fn s22_a_stranger_where_a_removed_node_was_is_not_believed_after_a_restart() {
+    let mut cluster = Cluster::start(program(), 3);
+    let (leader, removed) = (cluster.leader().0, cluster.follower());
+    cluster.manage(&Change::Remove(NodeId::new(removed).unwrap())).unwrap();
+    let hello = stranger(&cluster, leader, cluster.peer(removed));
+    cluster.ids().for_each(|id| cluster.stop(id));
+    let _liar = liar(&hello, &[hello.from, hello.to]);
+    cluster.launch(leader);
+    until("it listens", DEADLINE, || std::net::TcpStream::connect(cluster.peer(leader)).is_ok());
+    let refusal = take_over(Stranger::at(&cluster, leader), &hello).expect("a refusal");
+    assert_eq!(refusal.code, Code::Forbidden, "{refusal}");
+    until("it warns", DEADLINE, || cluster.says(leader, "cluster.nodes names an outdated"));
 }
 
 /// A node that says that it waits to be taken in, and does nothing else. It is reserved for the

@@ -7,6 +7,7 @@ mod linux;
 mod listener;
 pub mod machine;
 mod names;
+mod options;
 #[cfg(not(target_os = "linux"))]
 mod other_unix;
 mod simulated;

@@ -40,6 +40,10 @@ pub(crate) fn give_up_sending_after(socket: impl AsFd, patience: Duration) -> io
     Ok(sockopt::set_tcp_user_timeout(socket, millis)?)
 }
 
+pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
+    socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
+}
+
 /// A Unix socket that does not wait, not yet connected.
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;

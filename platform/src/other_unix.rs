@@ -45,6 +45,11 @@ pub(crate) fn give_up_sending_after(_: impl AsFd, _: Duration) -> io::Result<()>
     Ok(())
 }
 
+/// `socket2` can set this only on Linux.
+pub(crate) fn limit_unsent(_: impl AsFd, _: u32) -> io::Result<()> {
+    Ok(())
+}
+
 /// A Unix socket that does not wait, not yet connected.
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let socket = socket(AddressFamily::UNIX, SocketType::STREAM, None)?;

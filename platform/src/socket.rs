@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::{TcpStream, UnixStream, tcp, unix};
 
@@ -21,9 +20,6 @@ use crate::simulated::{SimulatedReceiveHalf, SimulatedSendHalf, SimulatedSocket}
 use crate::system;
 use crate::tls::certificate::Certificate;
 use crate::tls::session::Session;
-
-/// How often an idle connection is probed, once it has been idle for half of its patience.
-const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub struct Socket {
@@ -146,25 +142,6 @@ impl Socket {
     }
 }
 
-impl ReceiveHalf {
-    /// Closes the connection if the other side acknowledges nothing, not even a probe, for
-    /// `patience`. Otherwise a network that drops packets would hold it for a quarter of an hour,
-    /// or delay the next attempt for minutes after it works again.
-    ///
-    /// A process that is only stopped still acknowledges, until its window is full. This has no
-    /// effect on a Unix socket.
-    pub fn give_up_after(&self, patience: Duration) -> io::Result<()> {
-        match self {
-            Self::Tcp(half) | Self::Tls(half, _) => give_up_after(half.as_ref(), patience),
-            Self::Unix(_) => Ok(()),
-            Self::Simulated(half) => {
-                half.0.give_up_after(patience);
-                Ok(())
-            }
-        }
-    }
-}
-
 /// What counts as one client: an address, or with IPv6 the 64 bits that one machine may have.
 #[must_use]
 pub fn network(address: IpAddr) -> IpAddr {
@@ -172,16 +149,6 @@ pub fn network(address: IpAddr) -> IpAddr {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address => address,
     }
-}
-
-fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
-    // The kernel counts these in whole seconds.
-    sockopt::set_tcp_keepidle(socket, (patience / 2).max(PROBE_INTERVAL))?;
-    sockopt::set_tcp_keepintvl(socket, PROBE_INTERVAL)?;
-    let probes = u32::try_from((patience / 2).as_secs().clamp(1, 100)).unwrap_or(1);
-    sockopt::set_tcp_keepcnt(socket, probes)?;
-    sockopt::set_socket_keepalive(socket, true)?;
-    system::give_up_sending_after(socket, patience)
 }
 
 impl DetachedSocket {

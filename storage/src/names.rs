@@ -17,12 +17,16 @@ pub(crate) const FORMING: &str = "forming";
 pub(crate) const FORMING_TEMPORARY: &str = "forming.tmp";
 /// The members that have taken a new node in.
 pub(crate) const INTRODUCTION: &str = "introduction";
+/// The entries of `cluster.nodes` that count no more.
+pub(crate) const SPENT: &str = "spent";
+/// Becomes one of these two. Recovery leaves it alone, since it may be written meanwhile.
+pub(crate) const NOTE_TEMPORARY: &str = "note.new";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Name {
     Lock,
     Meta,
-    Introduction,
+    Note,
     /// With its base offset.
     Segment(Offset),
     /// An unfinished file, useless after a crash.
@@ -39,7 +43,7 @@ impl Name {
         let Some(name) = name.to_str() else { return Self::Foreign };
         match name {
             LOCK => return Self::Lock,
-            INTRODUCTION => return Self::Introduction,
+            INTRODUCTION | SPENT | NOTE_TEMPORARY => return Self::Note,
             META => return Self::Meta,
             META_TEMPORARY | REPAIR_TEMPORARY | FORMING | FORMING_TEMPORARY => {
                 return Self::Temporary;

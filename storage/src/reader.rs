@@ -208,6 +208,12 @@ impl LogReader {
     }
 
     #[must_use]
+    pub fn segment_count(&self) -> usize {
+        self.shared.table().segments.len()
+    }
+
+    /// A copy of the whole table, which is long in a large log.
+    #[must_use]
     pub fn segments(&self) -> Vec<SegmentInfo> {
         let table = self.shared.table();
         let count = table.segments.len();

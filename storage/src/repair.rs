@@ -276,7 +276,8 @@ fn keep_aside(
             created => break (path.clone(), created.meant("create", &path)?),
         }
     };
-    salvage(ours, &*side, 0..len, &path)?;
+    // On a full disk each try would leave another part, and nothing reads these.
+    salvage(ours, &*side, 0..len, &path).inspect_err(|_| drop(vfs.remove(&path)))?;
     side.sync_all().meant("sync", &path)?;
     vfs.sync_dir(dir).meant("sync", dir)?;
     Ok(path)

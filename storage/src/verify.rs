@@ -125,7 +125,7 @@ pub fn verify_with(
             Name::Temporary | Name::Install(_) => {
                 report.find(&path, None, false, "temporary: the next start removes it".to_owned());
             }
-            Name::Lock | Name::Meta | Name::Introduction => {}
+            Name::Lock | Name::Meta | Name::Note => {}
         }
     }
     files.sort_by_key(|file| file.base);

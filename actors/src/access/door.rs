@@ -108,9 +108,10 @@ impl Access {
     ) -> io::Result<Arrivals> {
         let Listener::Tcp(tcp) = listener else { return listener.accept().map(Arrivals::Direct) };
         let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
-            return Lobby::new(tcp, waiting_max()).map(Arrivals::Sorted);
+            return Lobby::new(tcp, waiting_max(), self.reached.clone()).map(Arrivals::Sorted);
         };
-        let lobby = Lobby::new(tcp, waiting_max().div_ceil(HANDSHAKES_PER_LOBBY_PLACE))?;
+        let places = waiting_max().div_ceil(HANDSHAKES_PER_LOBBY_PLACE);
+        let lobby = Lobby::new(tcp, places, self.reached.clone())?;
         let ((to, arrivals), free) = (mpsc::channel(ARRIVALS_MAX), Arc::default());
         door.handle().spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
         Ok(Arrivals::Admitted(arrivals, free))

@@ -4,15 +4,19 @@
 //! To accept and close takes a small part of the time that it takes to serve a connection. So the
 //! lobby empties that queue, and lets the addresses take turns.
 //!
-//! Keeps:  a flood from one address delays a connection from another by one of its own.
+//! Keeps:  a flood from one address delays a connection from another by one of its own. A flood from
+//!         many closes no connection of a peer's address, as long as that has only a few.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
 
 use loglog_platform::{Socket, network};
 use tokio::task::yield_now;
+
+use crate::runtime::stats::lock;
 
 /// After so much work, in accepts, the thread's other tasks have a turn: a few milliseconds.
 const WORK_PER_TURN: usize = 512;
@@ -26,6 +30,21 @@ const COMPARED_MAX: usize = 16;
 /// An address with up to so many connections counts like one with a single one. A member opens
 /// several at once, and would always lose them in a flood that has an address for each.
 pub(super) const FEW: usize = 8;
+
+/// The addresses of the peers that this node has reached last. They connect from there, too, unless
+/// addresses are translated. This decides only an order, and never who is believed.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reached(Arc<Mutex<VecDeque<IpAddr>>>);
+
+impl Reached {
+    pub(super) fn note(&self, address: IpAddr) {
+        let mut all = lock(&self.0);
+        all.retain(|it| *it != address);
+        // Fewer than are compared, so that another address can always be chosen.
+        all.truncate(COMPARED_MAX - 2);
+        all.push_front(address);
+    }
+}
 
 #[derive(Debug)]
 pub(crate) struct Lobby {
@@ -42,11 +61,18 @@ pub(crate) struct Lobby {
 }
 
 impl Lobby {
-    pub(super) fn new(listener: &TcpListener, places: usize) -> io::Result<Self> {
+    pub(super) fn new(listener: &TcpListener, places: usize, peers: Reached) -> io::Result<Self> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
         let watched = tokio::net::TcpListener::from_std(listener.try_clone()?)?;
-        Ok(Self { listener, watched, waiting: ByAddress::new(), places, served_full: 0, work: 0 })
+        Ok(Self {
+            listener,
+            watched,
+            waiting: ByAddress::new(peers),
+            places,
+            served_full: 0,
+            work: 0,
+        })
     }
 
     /// The next connection. Beyond the lobby's own places, `free` more may wait.
@@ -98,11 +124,12 @@ struct ByAddress<S> {
     queues: HashMap<IpAddr, VecDeque<S>>,
     turns: VecDeque<IpAddr>,
     len: usize,
+    peers: Reached,
 }
 
 impl<S> ByAddress<S> {
-    fn new() -> Self {
-        Self { queues: HashMap::new(), turns: VecDeque::new(), len: 0 }
+    fn new(peers: Reached) -> Self {
+        Self { queues: HashMap::new(), turns: VecDeque::new(), len: 0, peers }
     }
 
     /// Beyond `max`, the address with most loses its oldest connection.
@@ -117,8 +144,11 @@ impl<S> ByAddress<S> {
             return;
         }
         let own = queue.len();
-        let next = self.turns.iter().take(COMPARED_MAX).map(|it| self.queues[it].len().max(FEW));
-        let (at, most) = next.enumerate().rev().max_by_key(|(_, len)| *len).unwrap_or_default();
+        let peers = lock(&self.peers.0);
+        let weight = |it| (self.queues[it].len().max(FEW), !peers.contains(it));
+        let next = self.turns.iter().take(COMPARED_MAX).map(weight).enumerate();
+        let (at, (most, _)) = next.rev().max_by_key(|(_, weight)| *weight).unwrap_or_default();
+        drop(peers);
         if own > most {
             self.queues.get_mut(&from).and_then(VecDeque::pop_front);
             self.len -= 1;
@@ -164,7 +194,7 @@ mod tests {
     #[test]
     fn a_flood_loses_its_own_connections_and_delays_others_by_one() {
         let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let mut queue = ByAddress::new();
+        let mut queue = ByAddress::new(Reached::default());
         (0..1000).for_each(|number| queue.push(flood, number, 20));
         (5000..5002).for_each(|number| queue.push(other, number, 20));
         (1000..2000).for_each(|number| queue.push(flood, number, 20));
@@ -179,11 +209,24 @@ mod tests {
         let mut all: Vec<_> = (0..20).map(|number| IpAddr::from([10, 0, 1, number])).collect();
         all.extend([IpAddr::from([10, 0, 0, 1]); FEW]);
         assert_eq!(oldest_of_most(all.iter().copied()), Some(0));
-        let mut queue = ByAddress::new();
+        let mut queue = ByAddress::new(Reached::default());
         all.iter().enumerate().for_each(|(at, from)| queue.push(*from, at, 20));
         assert_eq!(std::iter::from_fn(|| queue.pop()).min(), Some(FEW));
         all.push(IpAddr::from([10, 0, 0, 1]));
         assert_eq!(oldest_of_most(all.into_iter()), Some(20), "more than a few");
+    }
+
+    /// Found by an adversary: 20,000 connects a second kept a restarted member out.
+    #[test]
+    fn a_peer_outlives_a_flood_from_many_addresses_and_is_served_next() {
+        let (peer, peers) = (IpAddr::from([10, 0, 0, 1]), Reached::default());
+        peers.note(peer);
+        let mut queue = ByAddress::new(peers);
+        for number in 0..1000 {
+            let from = if number == 500 { peer } else { IpAddr::V4(number.into()) };
+            queue.push(from, number, 50);
+        }
+        assert_eq!(queue.pop(), Some(500_u32));
     }
 
     #[tokio::test]
@@ -193,7 +236,7 @@ mod tests {
             rustix::net::listen(&listener, 1024).unwrap();
             let connect = |_| TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let clients: Vec<_> = (0..count).map(connect).collect();
-            let mut lobby = Lobby::new(&listener, 4).unwrap();
+            let mut lobby = Lobby::new(&listener, 4, Reached::default()).unwrap();
             for _ in 0..served {
                 drop(lobby.next(free).await.unwrap());
             }

@@ -51,6 +51,7 @@ pub(crate) struct Access {
     /// The cluster whose certificates are those of nodes.
     cluster: OnceLock<ClusterId>,
     members: RwLock<Vec<NodeId>>,
+    reached: lobby::Reached,
     /// Signals that a client may have lost a right.
     changes: watch::Sender<()>,
     /// Why newer files are not used.
@@ -78,6 +79,7 @@ impl Access {
             is_open: AtomicBool::new(false),
             cluster: OnceLock::new(),
             members: RwLock::default(),
+            reached: lobby::Reached::default(),
             changes: watch::Sender::new(()),
             file_error: Mutex::default(),
             log,

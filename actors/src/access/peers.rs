@@ -53,6 +53,7 @@ impl Access {
             encrypted => encrypted?,
         };
         let proven = Proven::by(&socket, cluster).map_err(io::Error::other)?;
+        self.reached.note(socket.source());
         Ok((socket, proven))
     }
 

@@ -11,8 +11,8 @@
 //! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. `room.rs`
 //! decides which frames give way if a room is full.
 //!
-//! A whole frame cannot give way, and its append may wait for long. So each room has a small spare
-//! one beside it, for owners that have little of the full one.
+//! A whole frame cannot give way, and its append may wait for long. So each room has small spare
+//! ones beside it, for owners that have little of the full one. An owner uses only one of them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,8 +35,10 @@ const SIZES: [(usize, usize); 4] =
     [(32 << 10, 1), (256 << 10, 1), (2 << 20, 1), (LENGTH + FRAME_BYTES_MAX, 3)];
 /// Each room holds at least so many of its largest buffers, however small the budget.
 const LEAST: usize = 3;
-/// A spare room has so many bytes, or one of its largest buffers: 20 MiB for all.
-const SPARE_BYTES: usize = 1 << 20;
+/// A spare room has so many bytes, or one of its largest buffers.
+const SPARE_BYTES: usize = 128 << 10;
+/// Spare rooms of each size: 35 MiB for all.
+const SPARES: [usize; SIZES.len()] = [8, 8, 8, 1];
 
 /// Receive buffers of a node.
 #[derive(Clone, Debug)]
@@ -45,7 +47,7 @@ pub struct Buffers(Arc<Rooms>);
 #[derive(Debug)]
 struct Rooms {
     frames: [Arc<Room>; SIZES.len()],
-    spares: [Arc<Room>; SIZES.len()],
+    spares: [Vec<Arc<Room>>; SIZES.len()],
     streams: Arc<Room>,
 }
 
@@ -90,7 +92,9 @@ impl Buffers {
     pub fn new(bytes: usize) -> Self {
         let share = |eighths| bytes / SHARES * eighths;
         let frames = SIZES.map(|(most, eighths)| Room::new(share(eighths).max(LEAST * most)));
-        let spares = SIZES.map(|(most, _)| Room::new(most.max(SPARE_BYTES)));
+        let spares = std::array::from_fn(|size| {
+            (0..SPARES[size]).map(|_| Room::new(SIZES[size].0.max(SPARE_BYTES))).collect()
+        });
         Self(Arc::new(Rooms {
             frames,
             spares,
@@ -126,13 +130,16 @@ impl Buffers {
         let time = growth.time_for(frame - received, Duration::ZERO);
         let is_stranger = known.bytes == 0 || size_of(known.bytes) < size;
         let origin = Origin { owner: known.owner, is_stranger };
-        let (room, spare) = (&self.0.frames[size], &self.0.spares[size]);
+        let room = &self.0.frames[size];
+        let of_spare = async {
+            let spare = self.spare(size, known.owner);
+            (spare, spare.pay(bytes, time, line_time(frame), origin).await)
+        };
         let paying = async {
             tokio::select! {
                 biased;
                 paid = room.pay(bytes, time, line_time(frame), origin) => (room, paid),
-                paid = spare.pay(bytes, time, line_time(frame), origin),
-                    if room.has_little(known.owner) => (spare, paid),
+                paid = of_spare, if room.has_little(known.owner) => paid,
             }
         };
         let (room, paid) = match held {
@@ -141,6 +148,16 @@ impl Buffers {
         };
         let arrival = room.arrive(bytes, growth, known.owner);
         Some(Buffer { bytes, is_stream: false, paid: Arc::new(paid), arrival })
+    }
+
+    /// The spare room that `owner` uses, or else the one with the fewest owners.
+    fn spare(&self, size: usize, owner: u64) -> &Arc<Room> {
+        let spares = self.0.spares[size].iter();
+        let rank = |spare: &&Arc<Room>| {
+            let users = spare.owners();
+            (!users.contains(&owner), users.len())
+        };
+        spares.min_by_key(rank).expect("each size has a spare room")
     }
 
     /// A buffer for many small frames, if there is one.
@@ -251,6 +268,20 @@ mod tests {
         assert!(of(3).is_none(), "it is bounded");
         drop(other);
         assert!(of(1).is_none() && of(3).is_some());
+    }
+
+    /// Found by an adversary, whose second address held the one spare room.
+    #[tokio::test]
+    async fn a_few_owners_that_hold_all_they_can_keep_no_other_out() {
+        let buffers = Buffers::new(0);
+        let of = |owner| {
+            let known = Known { owner, ..Known::default() };
+            buffers.frame((300 << 10, 1 << 20), None, known).now_or_never().flatten()
+        };
+        let all = |owner| std::iter::from_fn(|| of(owner)).map(|it| it.paid()).collect();
+        let held: Vec<Vec<_>> = (0..10).map(all).collect();
+        let counts: Vec<_> = held.iter().map(Vec::len).collect();
+        assert_eq!(counts, [6, 2, 2, 2, 2, 2, 2, 2, 2, 0]);
     }
 
     /// Found by reading: beside others, a client far away never got a second large frame in. From

@@ -3,10 +3,17 @@
 //! A connection takes credit for a batch of requests before it hands them on, and it returns with
 //! the last answer. A client that sends more is held back by the kernel's socket buffers. So memory
 //! is bounded however deep the mailboxes are.
+//!
+//! An owner that holds shared credit gets more only if as much stays free as it holds. So one owner
+//! gets about half, and two leave a third (dynamic thresholds: Choudhury and Hahne, 1998).
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 
-use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore};
+
+use super::owners::{ByOwner, OfOwner};
 
 /// A connection's own bytes: for requests that are being received, for those that are not answered,
 /// and for answers that are not sent. Enough for a hello, for reads and for small appends.
@@ -19,22 +26,29 @@ pub const APPEND_COST: usize = 1 << 10;
 /// The same for other requests that consensus answers, which take longer.
 pub const QUESTION_COST: usize = 3 << 10;
 
-/// Owners wait for shared credit in so many queues, by their hash. Only the first of each queue
-/// waits at the budget, so an owner gains nothing by many connections.
-const QUEUES: usize = 256;
-
 /// The node's budget, shared by its connections.
 #[derive(Clone, Debug)]
 pub struct NodeCredits {
     all: Budget,
-    queues: Arc<[Mutex<()>]>,
+    /// The own bytes of all connections. Requests may outlive their connection, and its place.
+    all_own: Budget,
+    accounts: Arc<ByOwner<Account>>,
     connection_bytes_max: u32,
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Budget {
+struct Budget {
     bytes: Arc<Semaphore>,
     max: u32,
+}
+
+/// What one owner has of the shared budget.
+#[derive(Debug, Default)]
+struct Account {
+    held: AtomicUsize,
+    returned: Notify,
+    /// Only one connection waits for the budget, so an owner gains nothing by many.
+    turn: Mutex<()>,
 }
 
 /// One connection's budget, within the node's.
@@ -42,11 +56,12 @@ pub(super) struct Budget {
 pub struct Credits {
     /// What nobody else can use up.
     own: Budget,
+    all_own: Budget,
     /// What all connections share.
     shared: Budget,
-    queues: Arc<[Mutex<()>]>,
-    /// The part of it that the connections of the client's name may have, once that is known.
-    of_name: Arc<OnceLock<Budget>>,
+    accounts: Arc<ByOwner<Account>>,
+    /// It changes at the hello, if the client has a name.
+    owner: Arc<AtomicU64>,
     /// The most that this connection may have of both.
     connection: Budget,
 }
@@ -55,12 +70,26 @@ pub struct Credits {
 #[derive(Debug)]
 pub struct Credit {
     _connection: OwnedSemaphorePermit,
-    _own_or_shared: OwnedSemaphorePermit,
-    _of_name: Option<OwnedSemaphorePermit>,
+    bytes: OwnedSemaphorePermit,
+    source: Source,
+}
+
+#[derive(Debug)]
+enum Source {
+    Own { _of_all: OwnedSemaphorePermit },
+    Shared(OfOwner<Account>),
+}
+
+impl Drop for Credit {
+    fn drop(&mut self) {
+        let Source::Shared(account) = &self.source else { return };
+        account.held.fetch_sub(self.bytes.num_permits(), Relaxed);
+        account.returned.notify_one();
+    }
 }
 
 impl Budget {
-    pub(super) fn new(bytes: usize) -> Self {
+    fn new(bytes: usize) -> Self {
         let max = u32::try_from(bytes).unwrap_or(u32::MAX);
         Self { bytes: Arc::new(Semaphore::new(max as usize)), max }
     }
@@ -80,32 +109,28 @@ impl Budget {
 }
 
 impl NodeCredits {
-    /// A node's budget of `bytes`; one connection may have `connection_bytes_max` at a time.
+    /// A budget of `bytes` for so many connections. Each may have `connection_bytes_max` at a time.
     #[must_use]
-    pub fn new(bytes: usize, connection_bytes_max: u32) -> Self {
-        let queues = (0..QUEUES).map(|_| Mutex::new(())).collect();
-        Self { all: Budget::new(bytes), queues, connection_bytes_max }
+    pub fn new(bytes: usize, connection_bytes_max: u32, connections: usize) -> Self {
+        let all_own = Budget::new(OWN_BYTES.saturating_mul(connections));
+        Self { all: Budget::new(bytes), all_own, accounts: Arc::default(), connection_bytes_max }
     }
 
-    /// The budget of a new connection.
+    /// The budget of a new connection. `owner` hashes the client's name or address.
     #[must_use]
-    pub fn connection(&self) -> Credits {
-        let connection = Budget::new(self.connection_bytes_max as usize);
+    pub fn connection(&self, owner: &Arc<AtomicU64>) -> Credits {
         Credits {
             own: Budget::new(OWN_BYTES),
+            all_own: self.all_own.clone(),
             shared: self.all.clone(),
-            queues: Arc::clone(&self.queues),
-            of_name: Arc::default(),
-            connection,
+            accounts: Arc::clone(&self.accounts),
+            owner: Arc::clone(owner),
+            connection: Budget::new(self.connection_bytes_max as usize),
         }
     }
 }
 
 impl Credits {
-    pub(super) fn limit_by(&self, of_name: &Budget) {
-        self.of_name.get_or_init(|| of_name.clone());
-    }
-
     /// Bytes that this connection's requests hold.
     #[must_use]
     pub fn held(&self) -> usize {
@@ -122,68 +147,94 @@ impl Credits {
     pub fn try_take(&self, bytes: usize) -> Option<Credit> {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.try_take(bytes)?;
-        if let Some(own) = self.own.try_take(bytes) {
-            return Some(Credit { _connection: connection, _own_or_shared: own, _of_name: None });
+        if let Some(own) = self.own.try_take(bytes)
+            && let Some(of_all) = self.all_own.try_take(bytes)
+        {
+            let source = Source::Own { _of_all: of_all };
+            return Some(Credit { _connection: connection, bytes: own, source });
         }
-        let of_name = match self.of_name.get() {
-            Some(budget) => Some(budget.try_take(bytes.min(budget.max))?),
-            None => None,
-        };
-        let shared = self.shared.try_take(bytes.min(self.shared.max))?;
-        Some(Credit { _connection: connection, _own_or_shared: shared, _of_name: of_name })
+        let (account, bytes) = (self.account(), bytes.min(self.shared.max));
+        if account.turn.try_lock().is_err() || !self.may_have(&account, bytes) {
+            return None;
+        }
+        let taken = self.shared.try_take(bytes)?;
+        account.held.fetch_add(bytes as usize, Relaxed);
+        Some(Credit { _connection: connection, bytes: taken, source: Source::Shared(account) })
     }
 
-    /// Takes `bytes`, waiting for them if need be. `owner` hashes the client's name or address.
-    pub async fn take(&self, bytes: usize, owner: u64) -> Credit {
+    /// Takes `bytes`, waiting for them if need be.
+    pub async fn take(&self, bytes: usize) -> Credit {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;
-        let of_name = match self.of_name.get() {
-            Some(budget) => Some(budget.take(bytes.min(budget.max)).await),
-            None => None,
-        };
-        let _first = self.queues[usize::from(owner.to_le_bytes()[0]) % QUEUES].lock().await;
-        Credit {
-            _connection: connection,
-            _of_name: of_name,
-            _own_or_shared: self.shared.take(bytes.min(self.shared.max)).await,
+        let (account, bytes) = (self.account(), bytes.min(self.shared.max));
+        let turn = account.turn.lock().await;
+        while !self.may_have(&account, bytes) {
+            account.returned.notified().await;
         }
+        let taken = self.shared.take(bytes).await;
+        account.held.fetch_add(bytes as usize, Relaxed);
+        drop(turn);
+        Credit { _connection: connection, bytes: taken, source: Source::Shared(account) }
+    }
+
+    fn account(&self) -> OfOwner<Account> {
+        self.accounts.of(self.owner.load(Relaxed))
+    }
+
+    fn may_have(&self, account: &Account, bytes: u32) -> bool {
+        let left = self.shared.bytes.available_permits().saturating_sub(bytes as usize);
+        account.held.load(Relaxed) <= left
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use futures_util::FutureExt;
+
+    use super::*;
+
+    fn of(node: &NodeCredits, owner: u64) -> Credits {
+        node.connection(&Arc::new(owner.into()))
+    }
 
     #[test]
     fn a_greedy_connection_waits_and_others_go_on() {
-        let node = NodeCredits::new(20_000, 10_000);
-        let (greedy, modest) = (node.connection(), node.connection());
-        let held = greedy.take(100_000, 0).now_or_never().expect("all that it may have");
-        assert!(greedy.try_take(1).is_none() && greedy.take(1, 0).now_or_never().is_none());
-        assert!(modest.take(10_000, 0).now_or_never().is_some(), "the rest is left for others");
+        let node = NodeCredits::new(20_000, 10_000, 10);
+        let (greedy, modest) = (of(&node, 1), of(&node, 2));
+        let held = greedy.take(100_000).now_or_never().expect("all that it may have");
+        assert!(greedy.try_take(1).is_none() && greedy.take(1).now_or_never().is_none());
+        assert!(modest.take(10_000).now_or_never().is_some(), "the rest is left for others");
         drop(held);
-        assert!(greedy.take(10_000, 0).now_or_never().is_some());
+        assert!(greedy.take(10_000).now_or_never().is_some());
     }
 
     #[test]
     fn a_little_is_there_for_each_connection_when_all_is_taken() {
-        let node = NodeCredits::new(10_000, 10_000);
-        let _all = node.connection().take(10_000, 0).now_or_never().expect("the budget is free");
-        let modest = node.connection();
+        let node = NodeCredits::new(10_000, 10_000, 10);
+        let _all = of(&node, 1).take(10_000).now_or_never().expect("the budget is free");
+        let modest = of(&node, 1);
         let _own = modest.try_take(OWN_BYTES).expect("its own");
         assert!(modest.try_take(1).is_none());
         assert_eq!(modest.held(), OWN_BYTES);
     }
 
+    /// Found by an adversary, whose appends waited long after their connections had ended.
+    #[test]
+    fn requests_of_connections_that_have_ended_are_bounded() {
+        let node = NodeCredits::new(4 * OWN_BYTES, 100_000, 10);
+        let held: Vec<_> = (0..100).map_while(|_| of(&node, 1).try_take(OWN_BYTES)).collect();
+        assert_eq!(held.len(), 10 + 2);
+        assert!(of(&node, 2).try_take(OWN_BYTES).is_some());
+    }
+
     /// Found by an adversary: 9,000 connections of one address made every other one wait 1.5 s.
     #[test]
     fn an_owner_waits_behind_one_connection_of_another() {
-        let node = NodeCredits::new(10_000, 100_000);
-        let all = node.connection().try_take(10_000);
+        let node = NodeCredits::new(10_000, 100_000, 10);
+        let all = of(&node, 0).try_take(10_000);
         let take = |owner| {
-            let credits = node.connection();
-            Box::pin(async move { credits.take(10_000, owner).await })
+            let credits = of(&node, owner);
+            Box::pin(async move { credits.take(10_000).await })
         };
         let mut waiting = [1, 1, 1, 2].map(take);
         assert!(waiting.iter_mut().all(|it| it.now_or_never().is_none()));
@@ -193,5 +244,22 @@ mod tests {
         assert!(second.now_or_never().is_none());
         drop(credit);
         assert!(other.now_or_never().is_some());
+    }
+
+    /// Found by an adversary, who held all credit and asked for 16 MB more.
+    #[test]
+    fn owners_that_take_all_they_can_and_wait_for_more_hold_up_no_other() {
+        let node = NodeCredits::new(640_000, 640_000, 10);
+        let all =
+            |owner| std::iter::from_fn(|| of(&node, owner).try_take(10_000)).collect::<Vec<_>>();
+        let (mut first, second) = (all(1), all(2));
+        assert_eq!((first.len(), second.len()), (32, 16));
+        let greedy = of(&node, 1);
+        let mut large = Box::pin(greedy.take(170_000));
+        assert!((&mut large).now_or_never().is_none());
+        assert!(of(&node, 3).try_take(160_000).is_some());
+        first.truncate(15);
+        assert!(greedy.try_take(10_000).is_none(), "small requests do not pass the large one");
+        assert!(large.now_or_never().is_some());
     }
 }

@@ -3,41 +3,50 @@
 //! Each connection has [`OWN_BYTES`] of its own for whatever it does, which nobody can take from
 //! it. What it needs beyond comes from budgets that all connections share, and is taken before the
 //! memory is. So a client that holds all that there is to share slows down only those that need as
-//! much as it does. Where clients have names, one name gets at most half of a budget.
+//! much as it does. One name gets about half of a budget.
 //!
 //! The table for users: docs/protocol.md, "What a client may hold".
 
 pub mod buffers;
 pub mod credits;
 mod growth;
+pub(crate) mod owners;
 mod queue;
 mod room;
 pub mod share;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
-use self::credits::{Budget, Credits, NodeCredits, QUESTION_COST};
+use self::credits::{Credits, NodeCredits, QUESTION_COST};
 use self::share::Pool;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
 /// some 10 MB.
 const WAITING_READS_MAX: usize = 1 << 16;
 
-/// Open orders and checks of all connections, beyond one for each. Appends wait behind them in the
-/// mailbox of consensus.
+/// Open orders of all connections, beyond one for each. Appends wait behind them in the mailbox of
+/// consensus.
 const ORDERS_MAX: usize = 512;
 /// Those of one connection, so that it leaves most of them to others.
 const CONNECTION_ORDERS_MAX: usize = 128;
+
+/// What the kernel may hold unsent for a connection that begins as one of so many. For 10,000 that
+/// adds up to 350 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
+#[must_use]
+pub fn unsent_bytes_max(connections: u64) -> u32 {
+    ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
+}
 
 /// A node's budgets.
 #[derive(Debug)]
 pub struct Budgets {
     /// For requests until they are answered.
     credits: NodeCredits,
-    /// For orders and checks until they are answered.
+    /// For orders until they are answered.
     pub orders: NodeCredits,
     /// For requests that are being received.
     pub buffers: Buffers,
@@ -56,22 +65,21 @@ pub struct Budgets {
 pub struct NameBudgets {
     /// Tells this name from others.
     pub number: usize,
-    credits: Budget,
     pub answers: Pool,
     pub waiting_reads: Pool,
 }
 
 impl Budgets {
-    /// Budgets of a node whose clients may have `bytes` of payload on their way, one connection
+    /// Budgets of a node whose `connections` may have `bytes` of payload on their way, each
     /// `connection_bytes` of them.
     #[must_use]
-    pub fn new(bytes: usize, connection_bytes: u32) -> Self {
+    pub fn new(bytes: usize, connection_bytes: u32, connections: usize) -> Self {
         let shared_bytes = bytes / 2;
         let of_connection =
             u32::try_from(CONNECTION_ORDERS_MAX * QUESTION_COST).expect("it is small");
         Self {
-            credits: NodeCredits::new(shared_bytes, connection_bytes),
-            orders: NodeCredits::new(ORDERS_MAX * QUESTION_COST, of_connection),
+            credits: NodeCredits::new(shared_bytes, connection_bytes, connections),
+            orders: NodeCredits::new(ORDERS_MAX * QUESTION_COST, of_connection, connections),
             buffers: Buffers::new(bytes),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),
@@ -82,23 +90,21 @@ impl Budgets {
 
     /// What the requests of a new connection are paid from.
     #[must_use]
-    pub fn connection(&self) -> Credits {
-        self.credits.connection()
+    pub fn connection(&self, owner: &Arc<AtomicU64>) -> Credits {
+        self.credits.connection(owner)
     }
 
-    /// The budgets of `name`, which limit a connection's `credits` from now on.
-    pub fn join(&self, name: &str, credits: &Credits) -> Arc<NameBudgets> {
+    /// The budgets of `name`.
+    pub fn join(&self, name: &str) -> Arc<NameBudgets> {
         let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
         let number = names.len();
         let budgets = names.entry(name.to_owned()).or_insert_with(|| {
             Arc::new(NameBudgets {
                 number,
-                credits: Budget::new(self.shared_bytes / 2),
                 answers: Pool::new(self.shared_bytes / 2),
                 waiting_reads: Pool::new(WAITING_READS_MAX / 2),
             })
         });
-        credits.limit_by(&budgets.credits);
         Arc::clone(budgets)
     }
 }
@@ -112,13 +118,14 @@ mod tests {
     #[test]
     fn all_connections_of_one_name_leave_half_to_other_names() {
         const MIB: usize = 1 << 20;
-        let budgets = Budgets::new(16 * MIB, 1 << 20);
+        let budgets = Budgets::new(16 * MIB, 1 << 20, 100);
         let mut held = Vec::new();
         let mut take = |name| {
-            let credits = budgets.connection();
+            let of_name = budgets.join(name);
+            let credits = budgets.connection(&Arc::new((of_name.number as u64).into()));
             let mut answers = budgets.answers.share(0);
-            answers.limit_by(&budgets.join(name, &credits).answers);
-            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB, 0).now_or_never());
+            answers.limit_by(&of_name.answers);
+            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB).now_or_never());
             let is_taken = answers.resize(MIB);
             assert_eq!(credit.is_some(), is_taken);
             held.push((credit, answers));

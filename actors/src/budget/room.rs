@@ -8,8 +8,8 @@
 //! **The owner that holds the most gives way** to a frame of another owner, however fast its own
 //! frames seem to come. It keeps at least as much as the other one then has.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -119,6 +119,13 @@ impl Room {
     pub(super) fn has_little(&self, owner: u64) -> bool {
         let state = self.lock();
         state.paid.get(&owner).is_none_or(|bytes| *bytes <= state.total / LITTLE_SHARE)
+    }
+
+    /// The owners that have some of this room, or wait for it.
+    pub(super) fn owners(&self) -> BTreeSet<u64> {
+        let state = self.lock();
+        let waiting = state.waiting.firsts().map(|(origin, _)| origin.owner);
+        state.paid.keys().copied().chain(waiting).collect()
     }
 
     fn payment(self: &Arc<Self>, state: &mut State, bytes: usize, owner: u64) -> Payment {

@@ -107,9 +107,9 @@ impl Admission {
     }
 
     /// Appends that had to wait, once there is credit for them.
-    pub(super) async fn waited(&mut self, owner: u64) -> Option<Batch> {
+    pub(super) async fn waited(&mut self) -> Option<Batch> {
         let mut batch = self.waiting.take()?;
-        batch.held.credit = Some(Box::pin(self.credits.take(batch.cost(), owner)).await);
+        batch.held.credit = Some(Box::pin(self.credits.take(batch.cost())).await);
         Some(batch)
     }
 }
@@ -175,9 +175,13 @@ mod tests {
 
     #[test]
     fn nothing_waits_behind_appends_that_wait_for_credit() {
-        let node = NodeCredits::new(10_000, 20_000);
-        let all = node.connection().take(10_000, 0).now_or_never().expect("the budget is free");
-        let mut admission = Admission::new(node.connection());
+        let node = NodeCredits::new(10_000, 20_000, 10);
+        let all = node
+            .connection(&Arc::default())
+            .take(10_000)
+            .now_or_never()
+            .expect("the budget is free");
+        let mut admission = Admission::new(node.connection(&Arc::default()));
         let (ask, look) = (RequestBody::End { linearizable: true }, RequestBody::Status);
         let first =
             admission.admit(batch([append(5000), ask.clone(), look.clone(), append(1)])).unwrap();
@@ -186,14 +190,14 @@ mod tests {
             (vec![2, 3], 0),
             "there is some credit of its own"
         );
-        assert!(admission.waited(0).now_or_never().is_none());
+        assert!(admission.waited().now_or_never().is_none());
 
-        let mut admission = Admission::new(node.connection());
+        let mut admission = Admission::new(node.connection(&Arc::default()));
         let _own = admission.admit(batch([append(OWN_BYTES - APPEND_COST)])).unwrap();
         let second = admission.admit(batch([append(1), ask, look])).unwrap();
         assert_eq!((ids(&second), second.refused[0].1.code), (vec![3], Code::Busy));
         drop(all);
-        assert_eq!(ids(&admission.waited(0).now_or_never().unwrap().unwrap()), [1]);
-        assert!(admission.waited(0).now_or_never().unwrap().is_none());
+        assert_eq!(ids(&admission.waited().now_or_never().unwrap().unwrap()), [1]);
+        assert!(admission.waited().now_or_never().unwrap().is_none());
     }
 }

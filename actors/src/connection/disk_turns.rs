@@ -4,13 +4,12 @@
 //! every 30 of its own. Behind thousands of finished reads, the segment writer's report of a sync
 //! would wait for seconds.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
-use super::places::lock;
+use crate::budget::owners::ByOwner;
 use crate::runtime::workers::{self, Panicked};
 
 /// Jobs in flight. A disk gains little from more.
@@ -21,15 +20,16 @@ const OWNER_JOBS_MAX: usize = 8;
 #[derive(Debug)]
 pub(crate) struct DiskTurns {
     all: Semaphore,
-    /// The owners that have jobs.
-    owners: Mutex<HashMap<u64, Arc<Semaphore>>>,
+    owners: ByOwner<OwnerTurns>,
 }
 
-/// An owner's entry in [`DiskTurns`], which goes with its last job.
-struct OwnerTurns {
-    turns: Arc<DiskTurns>,
-    owner: u64,
-    own: Arc<Semaphore>,
+#[derive(Debug)]
+struct OwnerTurns(Semaphore);
+
+impl Default for OwnerTurns {
+    fn default() -> Self {
+        Self(Semaphore::new(OWNER_JOBS_MAX))
+    }
 }
 
 /// Ends a job's wait when its connection ends.
@@ -37,7 +37,7 @@ struct Job<T>(JoinHandle<T>);
 
 impl Default for DiskTurns {
     fn default() -> Self {
-        Self { all: Semaphore::new(JOBS_MAX), owners: Mutex::default() }
+        Self { all: Semaphore::new(JOBS_MAX), owners: ByOwner::default() }
     }
 }
 
@@ -53,13 +53,10 @@ impl DiskTurns {
         owner: u64,
         work: W,
     ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
-        let new = || Arc::new(Semaphore::new(OWNER_JOBS_MAX));
-        let own = Arc::clone(lock(&self.owners).entry(owner).or_insert_with(new));
-        let entry = OwnerTurns { turns: Arc::clone(self), owner, own };
+        let (turns, own) = (Arc::clone(self), self.owners.of(owner));
         // A task of its own: the connection may wait for its turn, and must hold no permit then.
         let mut job = Job(actix_rt::spawn(async move {
-            let entry = entry;
-            let _permits = (entry.own.acquire().await, entry.turns.all.acquire().await);
+            let _permits = (own.0.acquire().await, turns.all.acquire().await);
             workers::run(work).await
         }));
         async move { job.outcome().await }
@@ -75,16 +72,6 @@ impl<T> Job<Result<T, Panicked>> {
 impl<T> Drop for Job<T> {
     fn drop(&mut self) {
         self.0.abort();
-    }
-}
-
-impl Drop for OwnerTurns {
-    fn drop(&mut self) {
-        let mut owners = lock(&self.turns.owners);
-        // The other reference is the map's.
-        if Arc::strong_count(&self.own) == 2 {
-            owners.remove(&self.owner);
-        }
     }
 }
 
@@ -115,6 +102,6 @@ mod tests {
         assert!(begun.load(SeqCst) <= OWNER_JOBS_MAX);
         drop(hang);
         join_all(many).await;
-        assert!(begun.load(SeqCst) == 100 && lock(&turns.owners).is_empty());
+        assert_eq!(begun.load(SeqCst), 100);
     }
 }

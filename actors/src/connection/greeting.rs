@@ -72,7 +72,7 @@ impl Connection {
 
     /// Counts what this connection holds for the client's name.
     fn count_for(&mut self, name: &str, ctx: &mut Ctx<Self>) {
-        let budgets = self.services.budgets.join(name, &self.credits);
+        let budgets = self.services.budgets.join(name);
         self.place.greeted_as(budgets.number);
         self.owner.store(Holder::Name(budgets.number).owner(), Ordering::Relaxed);
         ctx.take_turns(self.services.turns.share(self.owner()));

@@ -36,7 +36,7 @@ impl LocalReader {
     /// The next requests; `None` when the client is gone.
     pub(super) async fn next(&mut self) -> Option<Batch> {
         loop {
-            if let Some(waited) = self.admission.waited(0).await {
+            if let Some(waited) = self.admission.waited().await {
                 return Some(waited);
             }
             let batch = self.take_requests().await?;

@@ -46,7 +46,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
 use serde_json::{Value, json};
 use slog::{debug, warn};
-use tokio::sync::{Mutex, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::admission::Batch;
@@ -58,6 +58,7 @@ use self::reader::RequestReader;
 use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
 use crate::budget::credits::Credits;
+use crate::budget::unsent_bytes_max;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
@@ -103,22 +104,14 @@ pub struct Connection {
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     usage: Usage,
-    searches: Option<Arc<Searches>>,
+    /// Ends its searches by time: a client that has hung up must not keep others waiting.
+    searches: Option<CancellationToken>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
     is_draining: bool,
     count: Arc<AtomicU64>,
     place: ClientPlace,
-}
-
-/// Shared by the searches by time of one connection.
-#[derive(Default)]
-struct Searches {
-    /// Lets only one of them wait for the node's turn.
-    turn: Mutex<()>,
-    /// A client that has hung up must not keep others waiting.
-    ending: CancellationToken,
 }
 
 /// Take no more requests; end when what is in flight is answered.
@@ -135,10 +128,10 @@ impl Connection {
         services: Arc<Services>,
         count: Arc<AtomicU64>,
     ) -> Self {
-        let credits = Arc::new(services.budgets.connection());
-        let order_credits = services.budgets.orders.connection();
         let caller = Caller { who: Who::Anyone, from: socket.peer() };
         let owner = Arc::new(Holder::Address(socket.source()).owner().into());
+        let credits = Arc::new(services.budgets.connection(&owner));
+        let order_credits = services.budgets.orders.connection(&owner);
         let reads =
             Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
@@ -180,6 +173,7 @@ impl Connection {
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
                 let (receive, send) = socket.into_split();
+                receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
                 let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
                 let mut outbox = Outbox::new(send, &budgets.answers, choke);
@@ -350,7 +344,7 @@ impl Connection {
     /// Takes no more requests; what can be answered is, then the connection ends.
     fn drain(&mut self, ctx: &mut Ctx<Self>) {
         self.is_draining = true;
-        self.searches.iter().for_each(|searches| searches.ending.cancel());
+        self.searches.iter().for_each(CancellationToken::cancel);
         for id in self.reads.close_waiting() {
             self.refuse(
                 id,

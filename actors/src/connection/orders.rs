@@ -62,13 +62,13 @@ impl Connection {
         }
     }
 
-    /// Takes the credit that an order or a check holds until it is answered, or refuses it.
+    /// Takes the credit that an order holds until it is answered, or refuses it.
     fn open_order(&mut self, id: RequestId) -> Option<Credit> {
         let credit = self.order_credits.try_take(QUESTION_COST);
         if credit.is_some() {
             self.in_flight += 1;
         } else {
-            let message = "too many orders and checks are open: wait for answers, then try again";
+            let message = "too many orders are open: wait for answers, then try again";
             self.refuse(id, Refusal::new(Code::Busy, message));
         }
         credit
@@ -109,10 +109,12 @@ impl Connection {
 
     /// Has the bytes around `offset` looked at, off this thread.
     pub(super) fn check(&mut self, id: RequestId, offset: Offset, ctx: &mut Ctx<Self>) {
-        let Some(credit) = self.open_order(id) else { return };
-        let checking = Arc::clone(&self.services.damage_check).check(offset);
+        let checking = match self.services.damage_check.check(offset) {
+            Ok(checking) => checking,
+            Err(refusal) => return self.refuse(id, refusal),
+        };
+        self.in_flight += 1;
         ctx.spawn(wrap_future::<_, Self>(checking).map(move |checked, connection, ctx| {
-            drop(credit);
             connection.in_flight -= 1;
             match checked {
                 Ok(checked) => connection.reply(id, ResponseBody::Checked(Box::new(checked))),

@@ -109,7 +109,7 @@ impl RequestReader {
     /// The next requests; `None` when the client has closed its side.
     pub(crate) async fn next(&mut self) -> Option<io::Result<Batch>> {
         loop {
-            if let Some(waited) = self.admission.waited(self.owner.load(Ordering::Relaxed)).await {
+            if let Some(waited) = self.admission.waited().await {
                 return Some(Ok(waited));
             }
             if self.is_done {

@@ -11,9 +11,9 @@ use crate::budget::credits::NodeCredits;
 /// Also returns what has to live as long.
 fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
     let (receive, send) = Socket::from(node).into_split();
-    let credits = NodeCredits::new(1 << 20, 1 << 20);
+    let credits = NodeCredits::new(1 << 20, 1 << 20, 10);
     let (choke, is_choked) = watch::channel(false);
-    let memory = (credits.connection(), buffers.clone());
+    let memory = (credits.connection(&Arc::default()), buffers.clone());
     let awake = Arc::new(Awake::new(Duration::ZERO));
     (RequestReader::new(receive, memory, is_choked, awake, Arc::default()), (send, choke, credits))
 }

@@ -24,6 +24,7 @@ use loglog_storage::Member;
 use super::disk_turns::DiskTurns;
 use crate::admin::health::{self, Health};
 use crate::budget::Budgets;
+use crate::budget::owners::ByOwner;
 use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
@@ -106,6 +107,8 @@ pub struct Services {
     pub(crate) refusals: Seldom,
     /// Held by the search by time that runs.
     pub(crate) search_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Lets only one search of each owner wait for that turn.
+    pub(crate) searching_owners: ByOwner<tokio::sync::Mutex<()>>,
     /// Held by the trim whose place is looked up, which may take thousands of reads.
     pub(crate) trim_turn: tokio::sync::Mutex<()>,
     /// Younger entries are not trimmed.
@@ -197,7 +200,7 @@ impl Services {
             start: self.state.view.start().get(),
             committed: self.state.view.committed().get(),
             durable: consensus.map_or(0, |consensus| consensus.durable.get()),
-            segments: self.state.view.reader().map_or(0, |reader| reader.segments().len() as u64),
+            segments: self.state.view.reader().map_or(0, |reader| reader.segment_count() as u64),
             upload_bytes: self.state.upload_bytes.load(Ordering::Relaxed) as u64,
             connections: self.state.connections.load(Ordering::Relaxed),
             waiting_reads: self.state.waiting_reads.load(Ordering::Relaxed) as u64,

@@ -1,6 +1,6 @@
 //! Answers where the entries of a moment begin.
 //!
-//! Keeps:  a node runs one search at a time, since each may read a whole segment. Connections take
+//! Keeps:  a node runs one search at a time, since each may read a whole segment. Owners take
 //!         turns, however many searches one of them asks for.
 
 use std::sync::Arc;
@@ -27,10 +27,11 @@ impl Connection {
         ctx: &mut Ctx<Self>,
     ) {
         let services = Arc::clone(&self.services);
-        let searches = Arc::clone(self.searches.get_or_insert_default());
+        let searches = self.searches.get_or_insert_default().clone();
+        let own_turn = services.searching_owners.of(self.owner());
         ctx.spawn(wrap_future::<_, Self>(async move {
-            let searching = searches.ending.run_until_cancelled(async {
-                let _own_turn = searches.turn.lock().await;
+            let searching = searches.run_until_cancelled(async {
+                let _own_turn = own_turn.lock().await;
                 search(&services, time, end).await
             });
             let ending = || Err(Refusal::new(Code::Unavailable, "the connection is ending"));

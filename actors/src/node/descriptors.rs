@@ -8,6 +8,10 @@ use crate::settings::NodeSettings;
 
 /// For segments, threads, peers and the admin endpoint.
 const OWN: u64 = 80;
+/// What strangers may hold at the peer port and the admin endpoint.
+const STRANGERS: u64 = 128;
+/// The lobbies of the three ports take one descriptor in so many.
+const LOBBIES_SHARE: u64 = 8;
 
 /// The most connections that a node takes through each of its sockets.
 ///
@@ -32,7 +36,10 @@ pub(super) fn connections_max(settings: &NodeSettings) -> Result<u64, NodeError>
 /// How many connections each socket may have. It lets an idle one go for a new one only once it has
 /// that many itself, so all of them together must find a descriptor.
 fn share(descriptors: u64, sockets: u64) -> u64 {
-    ((descriptors - OWN).min(descriptors / 4 * 3) / sockets).max(1)
+    let left = descriptors - OWN;
+    // A very low limit leaves clients a third all the same.
+    let free = left.saturating_sub(STRANGERS + descriptors / LOBBIES_SHARE).max(left / 3);
+    (free.min(descriptors / 4 * 3) / sockets).max(1)
 }
 
 #[cfg(test)]
@@ -45,10 +52,9 @@ mod tests {
             for descriptors in OWN + sockets..5000 {
                 let connections = share(descriptors, sockets) * sockets;
                 assert!(connections + OWN <= descriptors, "{descriptors} {sockets}");
-                assert!(
-                    connections * 2 >= (descriptors - OWN).min(descriptors / 2),
-                    "{descriptors} {sockets}"
-                );
+                assert!(connections + sockets > (descriptors - OWN) / 3, "{descriptors} {sockets}");
+                let others = OWN + STRANGERS + descriptors / LOBBIES_SHARE;
+                assert!(descriptors < 400 || connections + others <= descriptors, "{descriptors}");
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Formation: how a static cluster comes to be, once, with all its nodes present (S24).
 //!
 //! ```text
-//!   incarnation drawn and synced ─► announced to all ─► all known ─► meta formed, the same on each
+//!   incarnation drawn and synced ─► announced to all ─► all plan the same ─► meta formed
 //! ```
 //!
 //! Every node knows every incarnation before any of them votes, so a directory that is wiped later
@@ -9,20 +9,21 @@
 //!
 //! Never:  forms a cluster that lacks a node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::io;
 use std::time::{Duration, Instant};
 
 use actix_rt::time::timeout;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_core::admission::Predecessor;
+use loglog_core::formation::{self, Founders, Progress, Report};
 use loglog_platform::Socket;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::FRAME_BYTES_MAX;
-use loglog_proto::peer::{Announcement, PeerMessage};
+use loglog_proto::peer::PeerMessage;
 use loglog_proto::request::Request;
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::versions::LEVELS;
@@ -38,7 +39,7 @@ use crate::runtime::seldom::Seldom;
 use crate::settings::ClusterNode;
 use crate::view::LogView;
 
-/// Wait between two rounds over the nodes that are not there yet.
+/// Wait between two rounds of questions to all nodes.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The most time for one client that is refused, since clients take turns.
 const CLIENT_WAIT: Duration = Duration::from_millis(500);
@@ -99,8 +100,7 @@ pub(crate) fn check(
     })
 }
 
-/// Waits until every other node has told its incarnation; the membership that follows is the
-/// same on each.
+/// Waits until all nodes agree on the first members.
 ///
 /// # Errors
 /// [`FormationError::Refused`] if a node that is there does not belong here.
@@ -110,43 +110,58 @@ pub(crate) async fn gather(
     view: &LogView,
     log: &Logger,
 ) -> Result<Membership, FormationError> {
-    let mut known = BTreeMap::from([(identity.node, identity.raft_id())]);
-    let mut level = LEVELS.newest;
-    let refusals = Seldom::default();
+    let nodes: BTreeMap<_, _> = nodes.iter().map(|node| (node.id, node)).collect();
+    let members = |Founders { ids, level }| {
+        let member = |(node, id): (NodeId, RaftId)| Member {
+            id,
+            peer_address: nodes[&node].peer.clone(),
+            client_address: nodes[&node].client.clone(),
+        };
+        let voters = ids.into_iter().map(member).collect();
+        Membership { index: Index::new(1), level, voters, learners: Vec::new() }
+    };
+    let (refusals, mut found) = (Seldom::default(), BTreeSet::new());
     info!(log, "forming a cluster: waiting for every node"; "nodes" => nodes.len());
-    while known.len() < nodes.len() {
-        for node in nodes.iter().filter(|node| node.id != identity.node) {
-            if known.contains_key(&node.id) {
-                continue;
-            }
-            if let Some(theirs) = ask(node, identity, &refusals, log).await? {
-                info!(log, "found a node"; "node" => node.id.get(), "address" => &node.peer);
-                known.insert(node.id, RaftId::new(theirs.node, theirs.incarnation));
-                level = level.min(theirs.levels.newest);
+    loop {
+        let others = nodes.values().filter(|node| node.id != identity.node);
+        let asking = others.map(async |node| {
+            ask(node, identity, &refusals, log).await.map(|report| (node.id, report))
+        });
+        let reports: BTreeMap<_, _> = try_join_all(asking).await?.into_iter().collect();
+        for node in reports.values().flatten().map(|it| it.id.node()) {
+            if found.insert(node) {
+                info!(log, "found a node"; "node" => node.get(), "address" => &nodes[&node].peer);
             }
         }
-        let missing = nodes.iter().filter(|node| !known.contains_key(&node.id));
-        let missing: Vec<&str> = missing.map(|node| node.peer.as_str()).collect();
+        let awaited = match formation::judge(identity.raft_id(), LEVELS.newest, &reports) {
+            Progress::Agreed(founders) => {
+                let agreed = members(founders);
+                identity.plan(agreed.clone());
+                return Ok(agreed);
+            }
+            Progress::Absent(absent) => absent,
+            Progress::Planned(founders, differing) => {
+                identity.plan(members(founders));
+                differing
+            }
+            Progress::OtherNodes(node, theirs) => {
+                let theirs: Vec<_> = theirs.iter().map(NodeId::to_string).collect();
+                let why = format!(
+                    "the cluster has the nodes {}. Give all nodes the same cluster.nodes",
+                    theirs.join(", ")
+                );
+                let address = nodes[&node].peer.clone();
+                return Err(FormationError::Refused { node, address, why });
+            }
+        };
+        let awaited: Vec<&str> = awaited.iter().map(|node| nodes[node].peer.as_str()).collect();
         view.publish_wait(format!(
             "node {} waits for {}: a cluster forms only with all of its nodes",
             identity.node,
-            missing.join(" and ")
+            awaited.join(" and ")
         ));
         actix_rt::time::sleep(PAUSE).await;
     }
-    let mut voters: Vec<Member> = nodes
-        .iter()
-        .filter_map(|node| {
-            let id = *known.get(&node.id)?;
-            Some(Member {
-                id,
-                peer_address: node.peer.clone(),
-                client_address: node.client.clone(),
-            })
-        })
-        .collect();
-    voters.sort_by_key(|member| member.id.node());
-    Ok(Membership { index: Index::new(1), level, voters, learners: Vec::new() })
 }
 
 /// Gives the members of a cluster the time to call this node, which has an empty directory and was
@@ -166,13 +181,13 @@ pub(crate) async fn wait_for_call(identity: &PeerIdentity) -> Result<(), Formati
     Ok(())
 }
 
-/// Who is at a node's address; `None` if nobody answers yet.
+/// What is said at a node's address; `None` if nobody answers yet.
 async fn ask(
     node: &ClusterNode,
     identity: &PeerIdentity,
     refusals: &Seldom,
     log: &Logger,
-) -> Result<Option<Announcement>, FormationError> {
+) -> Result<Option<Report>, FormationError> {
     let refused =
         |why: String| FormationError::Refused { node: node.id, address: node.peer.clone(), why };
     match socket::announce(&node.peer, identity).await {
@@ -180,7 +195,12 @@ async fn ask(
             Err(refused(format!("it is node {}", theirs.node)))
         }
         Ok(PeerMessage::Announced(theirs)) => match identity.check_announcement(&theirs) {
-            Ok(()) => Ok(Some(theirs)),
+            Ok(()) => Ok(Some(Report {
+                id: RaftId::new(theirs.node, theirs.incarnation),
+                level: theirs.levels.newest,
+                is_formed: theirs.is_formed,
+                members: identity.members_at(&node.peer).await,
+            })),
             Err(refusal) => Err(refused(refusal.message)),
         },
         Ok(PeerMessage::Refused(refusal)) => Err(refused(refusal.message)),

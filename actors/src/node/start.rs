@@ -267,9 +267,11 @@ impl Node {
         });
         peers.know(&known.membership);
         peers.identity().note_term(known.term);
-        if known.membership.voters.is_empty() {
-            let recalled = peers.identity().recall_introduction(&dir).await;
-            recalled.map_err(|failure| RecoveryError::Open(failure.into()))?;
+        let recalled = peers.identity().recall(&dir).await;
+        for address in recalled.map_err(|failure| RecoveryError::Open(failure.into()))? {
+            warn!(log, "cluster.nodes names an outdated address, which is ignored: remove it. If a \
+                member is there again, delete the file `spent` in data.dir and restart";
+                "address" => address);
         }
         // Set once, here.
         let _ = state.identity.set(Arc::clone(peers.identity()));
@@ -347,13 +349,18 @@ impl Node {
             waiters: waiters.clone(),
             consensus: slot,
             surveys: Surveys::default(),
-            budgets: Budgets::new(upload_bytes_max, connection_bytes_max),
+            budgets: Budgets::new(
+                upload_bytes_max,
+                connection_bytes_max,
+                settings.connection.max as usize,
+            ),
             turns: Arc::default(),
             disk_turns: Arc::default(),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
             damage_check,
             search_turn: Arc::default(),
+            searching_owners: Default::default(),
             trim_turn: tokio::sync::Mutex::default(),
             refusals: Seldom::default(),
             never_before: settings.keep.never_before,

@@ -14,7 +14,7 @@ use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, RaftId};
-use loglog_storage::{DataDir, IoFailure};
+use loglog_storage::{DataDir, IoFailure, Membership, Note};
 
 use super::{PeerIdentity, digest, socket};
 use crate::runtime::stats::lock;
@@ -26,6 +26,24 @@ const ASK_INTERVAL: Duration = Duration::from_secs(1);
 /// So long they have for their answers: the speaker waits meanwhile.
 const ASK_WAIT: Duration = Duration::from_secs(1);
 
+/// What the data directory holds of a node's notes.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    dir: Weak<DataDir>,
+    lacks_introduction: bool,
+    spent: String,
+}
+
+impl Notes {
+    async fn keep(&self, note: Note, content: Vec<u8>) -> Result<(), Refusal> {
+        let unavailable = |why: String| Refusal::new(Code::Unavailable, why);
+        let dir = self.dir.upgrade().ok_or_else(|| unavailable("this node is ending".into()))?;
+        let kept = workers::run(move || dir.keep_note(note, &content)).await;
+        kept.map_err(|error| unavailable(error.to_string()))?
+            .map_err(|error| unavailable(error.to_string()))
+    }
+}
+
 impl PeerIdentity {
     /// Finds out whether the speaker of a hello is to be heard; true if this process was
     /// not heard before.
@@ -34,7 +52,7 @@ impl PeerIdentity {
     /// The refusal to answer with.
     pub(super) async fn admit(&self, hello: &PeerHello) -> Result<bool, Refusal> {
         let is_new = self.check_speaker(hello).await?;
-        self.keep_introduction().await?;
+        self.keep_notes().await?;
         Ok(is_new)
     }
 
@@ -43,8 +61,9 @@ impl PeerIdentity {
     /// # Errors
     /// It has believed a stranger meanwhile, or does not answer.
     pub(crate) async fn reserve(&self, address: &str) -> Result<(), Refusal> {
-        let others = self.others().into_iter().map(|member| member.peer_address);
-        let reserved_for = others.fold(self.address.clone(), |all, other| all + " " + &other);
+        // This node's address may enter the log only with this change.
+        let known = self.members().into_iter().flatten().map(|member| member.peer_address);
+        let reserved_for = known.fold(self.address.clone(), |all, other| all + " " + &other);
         let (levels, cluster, speaker) = (self.levels(), self.cluster, self.raft_id());
         let question = Confirm { levels, cluster, speaker, secret: 0, reserved_for };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {
@@ -61,25 +80,35 @@ impl PeerIdentity {
             || lock(&self.digests).get(&hello.from) == Some(&digest(hello.from, hello.secret))
     }
 
-    /// At the start of a node whose log names no members: reads who has taken it in, if anybody.
-    pub(crate) async fn recall_introduction(&self, dir: &Arc<DataDir>) -> Result<(), IoFailure> {
-        match dir.introduction()?.and_then(|bytes| decode_membership(&bytes)) {
-            Some(members) => self.admission_mut().learn(&[members]),
-            None => *self.introduction.lock().await = Arc::downgrade(dir),
+    /// Reads the notes at the start, once the members of the log are known. Returns the outdated
+    /// addresses of the configuration.
+    pub(crate) async fn recall(&self, dir: &Arc<DataDir>) -> Result<Vec<String>, IoFailure> {
+        let mut notes = self.notes.lock().await;
+        notes.dir = Arc::downgrade(dir);
+        if self.admission().members().is_none_or(|it| it.voters.is_empty()) {
+            match dir.note(Note::Introduction)?.and_then(|bytes| decode_membership(&bytes)) {
+                Some(members) => self.admission_mut().learn(&[members]),
+                None => notes.lacks_introduction = true,
+            }
         }
-        Ok(())
+        let spent = dir.note(Note::Spent)?.unwrap_or_default();
+        notes.spent = String::from_utf8(spent).unwrap_or_default();
+        Ok(self.admission_mut().recall_spent(&notes.spent))
     }
 
-    /// Saves the members before the first of them is heard.
-    async fn keep_introduction(&self) -> Result<(), Refusal> {
-        let mut pending = self.introduction.lock().await;
-        let Some(dir) = pending.upgrade() else { return Ok(()) };
-        let members = encode_membership(self.admission().members());
-        let kept = workers::run(move || dir.keep_introduction(&members)).await;
-        kept.map_err(|error| error.to_string())
-            .and_then(|kept| kept.map_err(|error| error.to_string()))
-            .map_err(|why| Refusal::new(Code::Unavailable, why))?;
-        *pending = Weak::new();
+    /// Saves what has changed, before a member is heard.
+    async fn keep_notes(&self) -> Result<(), Refusal> {
+        let mut notes = self.notes.lock().await;
+        if notes.lacks_introduction {
+            let members = encode_membership(self.admission().members());
+            notes.keep(Note::Introduction, members.to_vec()).await?;
+            notes.lacks_introduction = false;
+        }
+        let spent = self.admission().spent();
+        // A node with a full disk must still hear its peers. The next hello tries again.
+        if spent != notes.spent && notes.keep(Note::Spent, spent.clone().into()).await.is_ok() {
+            notes.spent = spent;
+        }
         Ok(())
     }
 
@@ -145,6 +174,11 @@ impl PeerIdentity {
             }
         }
         None
+    }
+
+    /// The members that the node at `address` has or plans.
+    pub(crate) async fn members_at(&self, address: &str) -> Option<Membership> {
+        self.ask(address, self.raft_id(), 0).await.ok()?.0.members
     }
 
     pub(super) async fn is_at(&self, node: RaftId, address: &str) -> bool {

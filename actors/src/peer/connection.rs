@@ -31,6 +31,7 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio_util::codec::Decoder as _;
 
 use super::SharedIdentity;
+use super::lending::Lending;
 use super::links::Links;
 use super::parts::PeerParts;
 use super::places::{PeerPlace, PeerPlaces, Row};
@@ -64,7 +65,7 @@ pub struct PeerConnection {
     traffic: Arc<PeerTraffic>,
     links: Arc<Links>,
     turns: Arc<std::sync::Mutex<Turns>>,
-    lending: Arc<Mutex<()>>,
+    lending: Arc<Lending>,
     began: Instant,
     places: Arc<PeerPlaces>,
     place: PeerPlace,

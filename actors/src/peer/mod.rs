@@ -18,6 +18,7 @@
 mod admit;
 pub mod connection;
 pub mod fetcher;
+mod lending;
 pub mod link;
 pub mod links;
 pub mod listener;
@@ -31,9 +32,7 @@ pub mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{
-    Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, Weak,
-};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant};
 
 use loglog_core::admission::{Admission, Predecessor};
@@ -42,7 +41,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
-use loglog_storage::{DataDir, Member, Membership};
+use loglog_storage::{Member, Membership};
 use sha2::{Digest as _, Sha256};
 
 use crate::access::{Access, SharedAccess};
@@ -71,13 +70,15 @@ pub struct PeerIdentity {
     secret: u64,
     /// Who is believed, and who the members are.
     admission: RwLock<Admission>,
+    /// The first members as this node plans them, while its cluster forms (S24).
+    planned: Mutex<Option<Membership>>,
     /// The digest that was last answered at each member's address. It gives a hello a place among
     /// a flood of false ones, and proves nothing.
     digests: Mutex<BTreeMap<RaftId, u64>>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
-    /// The directory for `introduction`, until that file is saved. Locked during the write.
-    introduction: tokio::sync::Mutex<Weak<DataDir>>,
+    /// Locked while a note is written.
+    notes: tokio::sync::Mutex<admit::Notes>,
     /// Held while an operator's node is looked for.
     pub(crate) looking: tokio::sync::Mutex<()>,
     /// Peers that our links have reached.
@@ -109,9 +110,10 @@ impl PeerIdentity {
             // 0 is nobody's.
             secret: rand::random::<u64>().max(1),
             admission: RwLock::new(Admission::new(cluster, id)),
+            planned: Mutex::default(),
             digests: Mutex::default(),
             asked: tokio::sync::Mutex::default(),
-            introduction: tokio::sync::Mutex::default(),
+            notes: tokio::sync::Mutex::default(),
             looking: tokio::sync::Mutex::default(),
             linked: Mutex::default(),
             admin_addresses: Mutex::default(),
@@ -151,6 +153,10 @@ impl PeerIdentity {
         }
     }
 
+    pub(crate) fn plan(&self, members: Membership) {
+        *self.planned.lock().unwrap_or_else(PoisonError::into_inner) = Some(members);
+    }
+
     /// The first message to a peer.
     #[must_use]
     pub fn hello(&self, to: RaftId) -> PeerHello {
@@ -162,7 +168,8 @@ impl PeerIdentity {
             membership: self.membership_index(),
             life: self.life(),
             secret: self.secret,
-            address: self.address.clone(),
+            // It may listen at 0.0.0.0, or be known by a name.
+            address: self.member(self.raft_id()).map_or(self.address.clone(), |it| it.peer_address),
             admin_address: self.admin_address.clone(),
         }
     }
@@ -176,9 +183,10 @@ impl PeerIdentity {
         if !asked.reserved_for.is_empty() {
             self.admission_mut().reserve(asked.reserved_for.split(' '))?;
         }
+        let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
-            members: encode_membership(self.admission().members()),
+            members: encode_membership(self.admission().members().or(planned.as_ref())),
             digest: Some(digest(self.raft_id(), self.secret)),
         })
     }
@@ -367,7 +375,8 @@ mod tests {
     }
 
     fn identity(is_formed: bool) -> PeerIdentity {
-        let member = |id| Member { id, peer_address: String::new(), client_address: String::new() };
+        let member =
+            |id| Member { id, peer_address: "known:1".into(), client_address: String::new() };
         let (own, cluster) = (raft_id(1, 7), ClusterId::new(5).unwrap());
         let identity = PeerIdentity::new(cluster, own, Length::new(100), "here:1".to_owned());
         if is_formed {
@@ -380,6 +389,13 @@ mod tests {
             });
         }
         identity
+    }
+
+    /// Found by an adversary: members that listened at 0.0.0.0 could take no node in.
+    #[test]
+    fn a_member_names_the_address_at_which_the_others_know_it() {
+        let told = |is_formed| identity(is_formed).hello(raft_id(2, 8)).address;
+        assert_eq!([told(false), told(true)], ["here:1", "known:1"]);
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::time::Instant;
 use loglog_core::turns::Turns;
 
 use super::SharedIdentity;
+use super::lending::Lending;
 use super::links::Links;
 use super::pace::Pace;
 use super::places::PeerPlaces;
@@ -50,9 +51,7 @@ pub struct PeerParts {
     pub pace: Pace,
     /// Who is sent a large batch first.
     pub turns: Arc<Mutex<Turns>>,
-    /// Held while a large upload is sent to a peer that seeks it. That peer can account for the
-    /// bytes only when they have arrived, so it gets one at a time.
-    pub lending: Arc<tokio::sync::Mutex<()>>,
+    pub(crate) lending: Arc<Lending>,
     /// From when on the times of the turns count.
     pub began: Instant,
     pub faults: Faults,

@@ -28,6 +28,11 @@ pub(crate) const HANDSHAKE: Duration = Duration::from_secs(2);
 /// How long a member has to answer at one address before the next one is tried beside it.
 const NEXT_ADDRESS: Duration = Duration::from_millis(250);
 
+/// If one connection in ten is served, 32 tries succeed 29 times in 30.
+const UNSERVED_TRIES_MAX: usize = 32;
+/// Wait between them, which spares a proxy that closes every connection.
+const UNSERVED_PAUSE: Duration = Duration::from_millis(5);
+
 /// Read of a large answer before its length is known.
 const FIRST_READ_BYTES: usize = 64 << 10;
 
@@ -55,7 +60,7 @@ pub(crate) async fn open_link(
         if place > 0 && identity.is_at(peer, &addresses[0]).await {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
-        open_at(&address, identity, peer).await
+        until_served(|| open_at(&address, identity, peer)).await
     };
     let mut tries: FuturesUnordered<_> = (0..).zip(addresses.clone()).map(at).collect();
     let mut error = io::Error::other(format!("{peer} is no member"));
@@ -107,11 +112,27 @@ pub(crate) async fn question(
     identity: &PeerIdentity,
     question: &PeerMessage,
 ) -> io::Result<(PeerMessage, Proven)> {
-    let exchange = async {
+    let exchange = || async {
         let (mut socket, proven) = identity.access.connect(address, identity.cluster).await?;
         Ok((ask(&mut socket, question, PEER_ANSWER_BYTES_MAX).await?, proven))
     };
-    within(HANDSHAKE, exchange).await
+    within(HANDSHAKE, until_served(exchange)).await
+}
+
+/// Tries again at once if the other side closes the connection without an answer. A port under a
+/// flood serves only a part of its connections, and cannot tell which are its members'.
+async fn until_served<T, F: Future<Output = io::Result<T>>>(
+    mut exchange: impl FnMut() -> F,
+) -> io::Result<T> {
+    use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+    for _ in 1..UNSERVED_TRIES_MAX {
+        match exchange().await {
+            Err(error) if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) => {}
+            outcome => return outcome,
+        }
+        tokio::time::sleep(UNSERVED_PAUSE).await;
+    }
+    exchange().await
 }
 
 /// Sends a message and reads the next one.
@@ -204,6 +225,22 @@ mod tests {
             let mut was_heard = false;
             ask_for_much(&mut ours, &refusal, HANDSHAKE, || was_heard = true).await.unwrap();
             assert_eq!(was_heard, is_heard, "{code:?}");
+        }
+    }
+
+    /// Found by an adversary: 20,000 silent connects a second kept a restarted member out.
+    #[tokio::test]
+    async fn only_a_connection_that_was_closed_unanswered_is_tried_again_at_once() {
+        use io::ErrorKind::{ConnectionRefused, ConnectionReset};
+        for (kind, failures, expected) in
+            [(ConnectionReset, 9, 10), (ConnectionReset, 99, 32), (ConnectionRefused, 9, 1)]
+        {
+            let mut tries = 0;
+            let outcome = until_served(|| {
+                tries += 1;
+                std::future::ready(if tries > failures { Ok(()) } else { Err(kind.into()) })
+            });
+            assert_eq!((outcome.await.is_ok(), tries), (expected > failures, expected));
         }
     }
 

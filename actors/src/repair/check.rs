@@ -28,7 +28,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::repair::source::BulkSource;
-use crate::runtime::workers;
+use crate::runtime::workers::{self, Panicked};
 use crate::view::LogView;
 
 /// So long no repair is begun after one that found nothing to repair: then something else is wrong,
@@ -78,6 +78,14 @@ impl Drop for Lease {
     }
 }
 
+fn down() -> Refusal {
+    Refusal::new(Code::Unavailable, "the log is being recovered or repaired: ask again later")
+}
+
+fn internal(error: &dyn std::fmt::Display) -> Refusal {
+    Refusal::new(Code::Internal, error.to_string())
+}
+
 impl DamageCheck {
     pub(crate) fn new(
         view: Arc<LogView>,
@@ -90,33 +98,16 @@ impl DamageCheck {
         Self { view, identity, measures, node, is_busy, fruitless, log }
     }
 
-    /// Looks at the segment that holds `offset`, in a task of its own: who asked may go, and what
-    /// is found is seen to all the same.
+    /// Looks at the segment that holds `offset`, in a task of its own: the client may go, and what
+    /// is found is repaired all the same.
     ///
     /// # Errors
-    /// The refusal to answer with.
-    pub(crate) async fn check(self: Arc<Self>, offset: Offset) -> Result<Checked, Refusal> {
-        let checking = actix_rt::spawn(async move { self.look(offset).await });
-        checking.await.unwrap_or_else(|error| Err(Refusal::new(Code::Internal, error.to_string())))
-    }
-
-    /// The last repair came to nothing: recovery read all of the suspected segment and
-    /// found it whole.
-    pub(crate) fn was_fruitless(&self) {
-        *self.fruitless.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-        warn!(self.log, "a check found damage, and recovery found none: for a while no report of a \
-            client starts a repair. Run `loglog verify`, and test this machine's memory and disk";
-            "pause" => ?FRUITLESS_PAUSE);
-    }
-
-    async fn look(&self, offset: Offset) -> Result<Checked, Refusal> {
+    /// The refusal to answer with. One that is known at once costs no task, so floods are cheap.
+    pub(crate) fn check(
+        self: &Arc<Self>,
+        offset: Offset,
+    ) -> Result<impl Future<Output = Result<Checked, Refusal>> + use<>, Refusal> {
         let (committed, generation) = (self.view.committed(), self.view.generation());
-        let down = || {
-            Refusal::new(
-                Code::Unavailable,
-                "the log is being recovered or repaired: ask again later",
-            )
-        };
         // Its table is that of the life before while the group is down.
         let reader =
             self.view.reader().filter(|_| self.view.consensus().is_some()).ok_or_else(down)?;
@@ -131,10 +122,31 @@ impl DamageCheck {
             let message = "another check, or the repair that came of one, goes on: ask again later";
             return Err(Refusal::new(Code::Busy, message));
         };
-        let reading = workers::run(move || reader.check(offset, committed));
-        let internal =
-            |error: &dyn std::fmt::Display| Refusal::new(Code::Internal, error.to_string());
-        let read = reading.await;
+        let this = Arc::clone(self);
+        let checking = actix_rt::spawn(async move {
+            let read = workers::run(move || reader.check(offset, committed)).await;
+            this.judge(read, offset, generation, lease).await
+        });
+        Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
+    }
+
+    /// The last repair came to nothing: recovery read all of the suspected segment and
+    /// found it whole.
+    pub(crate) fn was_fruitless(&self) {
+        *self.fruitless.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        warn!(self.log, "a check found damage, and recovery found none: for a while no report of a \
+            client starts a repair. Run `loglog verify`, and test this machine's memory and disk";
+            "pause" => ?FRUITLESS_PAUSE);
+    }
+
+    /// Takes what was read around `offset` in that generation of the storage group.
+    async fn judge(
+        &self,
+        read: Result<Result<SegmentCheck, ReadError>, Panicked>,
+        offset: Offset,
+        generation: u64,
+        lease: Lease,
+    ) -> Result<Checked, Refusal> {
         // A snapshot's files, or a repaired one, may have taken the place of what was read: that is
         // no damage.
         if self.view.generation() != generation || self.view.consensus().is_none() {

@@ -118,14 +118,16 @@ async fn fetch(
 ) -> Result<Chunk, String> {
     let mut rounds = Rounds::default();
     loop {
-        let mut said = String::new();
+        let (before, mut said) = (transfer.reached(), String::new());
         for peer in &mut *peers {
             match peer.chunk(&mut transfer, last).await {
                 Ok(chunk) => return Ok(chunk),
                 Err(error) => said += &format!("; node {}: {error}", peer.peer().id.node()),
             }
         }
-        if rounds.are_long() {
+        if transfer.reached() != before {
+            rounds = Rounds::default();
+        } else if rounds.are_long() {
             return Err(said);
         }
         actix_rt::time::sleep(rounds.wait()).await;

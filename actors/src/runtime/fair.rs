@@ -26,6 +26,9 @@ pub(crate) const SLICE_US: u64 = 5_000;
 pub(crate) const SHORT_TURN_US: u64 = 100;
 /// What a light turn is expected to take: a `recv` or a `send`, and one request.
 const LIGHT_TURN_US: u64 = 20;
+/// A turn cannot be interrupted, and may take much longer than expected: to encrypt 4 MiB takes
+/// 4 ms. An owner whose turns have taken so long gets no more in this slice.
+const OWNER_SLICE_US: u64 = SLICE_US * 3 / 2;
 /// So many actors of one owner are served in a row. With one, a machine with a few connections
 /// would wait for several rounds of a crowd that has an address for each.
 const OWNER_TURNS: usize = 32;
@@ -41,6 +44,8 @@ pub(crate) struct FairQueue {
 struct State {
     /// Of the present slice.
     used_us: u64,
+    /// What each owner's turns of [`SHORT_TURN_US`] or more have taken of it.
+    owners_us: HashMap<u64, u64>,
     waiting: usize,
     /// One for each [`Load`].
     rings: [Ring; 3],
@@ -108,6 +113,7 @@ impl FairQueue {
     fn begin_slice(&self) -> bool {
         let mut state = lock(&self.state);
         state.used_us = 0;
+        state.owners_us.clear();
         let mut expected_us = 0;
         while expected_us < SLICE_US && state.waiting > 0 {
             for load in [Load::Light, Load::Long, Load::Flood] {
@@ -126,12 +132,13 @@ impl FairQueue {
 }
 
 impl Ring {
-    fn push(&mut self, owner: u64, waiter: Waiter) {
+    /// The queue of an owner, to which one is added.
+    fn of(&mut self, owner: u64) -> &mut VecDeque<Waiter> {
         let waiters = self.waiters.entry(owner).or_default();
         if waiters.is_empty() {
             self.order.push_back(owner);
         }
-        waiters.push_back(waiter);
+        waiters
     }
 
     fn pop(&mut self) -> Option<Waiter> {
@@ -154,22 +161,24 @@ impl Ring {
 impl FairShare {
     /// Ready if the actor may have a turn now. [`FairShare::used`] must follow the turn.
     pub(crate) fn poll_turn(&mut self, task: &Context<'_>) -> Poll<()> {
-        if let Some(is_waiting) = &self.is_waiting {
-            if is_waiting.load(Relaxed) {
-                return Poll::Pending;
-            }
-            self.is_waiting = None;
-            return Poll::Ready(());
+        if self.is_waiting.as_ref().is_some_and(|it| it.load(Relaxed)) {
+            return Poll::Pending;
         }
+        let was_called = self.is_waiting.take().is_some();
         let mut state = lock(&self.queue.state);
-        if state.used_us < SLICE_US && state.waiting == 0 {
+        let may_run = match was_called {
+            true => state.owners_us.get(&self.owner).is_none_or(|used| *used < OWNER_SLICE_US),
+            false => state.used_us < SLICE_US && state.waiting == 0,
+        };
+        if may_run {
             return Poll::Ready(());
         }
         let is_waiting = Arc::clone(self.is_waiting.insert(Arc::new(AtomicBool::new(true))));
         let load = self.loads[0].min(self.loads[1]);
         state.waiting += 1;
         let waiter = Waiter { is_waiting, waker: task.waker().clone() };
-        state.rings[load as usize].push(self.owner, waiter);
+        let waiters = state.rings[load as usize].of(self.owner);
+        waiters.insert(if was_called { 0 } else { waiters.len() }, waiter);
         Poll::Pending
     }
 
@@ -183,6 +192,9 @@ impl FairShare {
         self.loads = [self.loads[1], load];
         let mut state = lock(&self.queue.state);
         state.used_us += took_us;
+        if took_us >= SHORT_TURN_US {
+            *state.owners_us.entry(self.owner).or_default() += took_us;
+        }
         if state.used_us >= SLICE_US {
             self.queue.slice_is_over.notify_one();
         }
@@ -264,6 +276,16 @@ mod tests {
         for (theirs, ours) in [(FLOOD, FLOOD), (LIGHT, FLOOD), (LIGHT, LIGHT)] {
             let waited = Stage::crowded(1, theirs).await.longest_wait(0, ours).await;
             assert!(waited <= 4 * SLICE_US, "{waited} µs");
+        }
+    }
+
+    /// Found by an adversary: beside 200 readers of 4 MiB with TLS, a slice took 200 ms.
+    #[actix::test]
+    async fn an_owner_whose_turns_take_long_gets_few_in_a_slice() {
+        let heavy = Work { cost_us: 4000, gives_way: false };
+        for ours in [LIGHT, LONG] {
+            let waited = Stage::crowded(1, heavy).await.longest_wait(0, ours).await;
+            assert!(waited <= 4 * OWNER_SLICE_US, "{waited} µs");
         }
     }
 

@@ -358,3 +358,35 @@ fn a_leader_that_is_deposed_in_this_turn_sends_no_append() {
     assert!(core.messages().iter().all(|it| it.kind != RaftKind::Append));
     assert_eq!(core.status().leader, Some(successor));
 }
+
+/// Found by an adversary: appends filled both followers, and then no trim was committed.
+#[test]
+fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
+    let (mut cluster, at) = settled();
+    cluster.is_deaf = true;
+    let [near, away] = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
+    let says = |cluster: &mut Cluster, peer, above_reserve: u64, is_copying| {
+        let free = Settings::default().free_min + above_reserve;
+        let standing = PeerStanding { free, is_copying, ..PeerStanding::default() };
+        cluster.nodes[at].consensus.stands(peer, standing, Moment::default());
+    };
+    let grown = |cluster: &mut Cluster| {
+        let before = cluster.nodes[at].end();
+        for _ in 0..5000 {
+            cluster.step();
+            cluster.network.retain(|(_, it)| it.to != away || it.kind != RaftKind::Append);
+        }
+        (cluster.nodes[at].end() - before).get()
+    };
+    let lacking = grown(&mut cluster);
+    assert!(lacking > 20_000, "{lacking}");
+    says(&mut cluster, near, 0, false);
+    says(&mut cluster, away, lacking / 2, false);
+    assert_eq!(grown(&mut cluster), 0, "what it lacks takes all of that");
+    says(&mut cluster, away, 1 << 40, true);
+    assert_eq!(grown(&mut cluster), 0, "a node that copies a snapshot takes no part");
+    says(&mut cluster, near, 10_000, false);
+    let taken = grown(&mut cluster);
+    assert!((1..=10_000).contains(&taken), "{taken}");
+    assert_eq!(cluster.leader(), Some(at));
+}

@@ -95,9 +95,8 @@ impl<T> Consensus<T> {
         if self.has_room(bytes) {
             return None;
         }
-        let wanted = self.settings.free_min.saturating_add(bytes);
         self.successor(self.committed.index, |id| {
-            self.standings.get(&id).is_some_and(|told| told.said.free >= wanted)
+            self.standings.contains_key(&id) && self.space_of(id) >= Some(bytes)
         })
     }
 

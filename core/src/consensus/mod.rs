@@ -34,6 +34,7 @@ mod ready;
 mod recovery;
 mod settings;
 mod snapshots;
+mod space;
 mod standing;
 mod state;
 mod status;

@@ -95,7 +95,7 @@ impl<T> Consensus<T> {
         let mut waiting = Vec::with_capacity(count);
         // Judged against entries of this very batch, so they stand and fall with it.
         let (mut repeats, mut refusals) = (Vec::new(), Vec::new());
-        let is_disk_full = self.disk_full(0);
+        let space = self.space();
         while let Some(next) = self.queue.next() {
             let length = next.entry_len();
             let full = (end - begin + length).get() > batch_bytes as u64
@@ -110,7 +110,7 @@ impl<T> Consensus<T> {
                 }
                 Decision::Repeat(appended) => repeats.push((token, appended)),
                 Decision::Refuse(refusal) => refusals.push((token, refusal, end)),
-                Decision::Go if is_disk_full || !self.has_room((end - begin + length).get()) => {
+                Decision::Go if space < Some((end - begin + length).get()) => {
                     self.refused_bytes = length.get();
                     let refusal = self.no_room((end - begin + length).get());
                     turn.answers.push((token, Answer::Refused(refusal)));

@@ -143,6 +143,7 @@ impl<T> Consensus<T> {
     fn commit(&mut self, index: Index, turn: &mut Turn<T>) {
         let offset = self.raw.store().end_of(index).expect("what is delivered is stored");
         assert!(offset > self.committed.offset, "the committed end grows");
+        self.remember_commit();
         self.committed = Committed { index, offset };
         self.raw.mut_store().release(index);
         self.raw.advance_apply_to(index.get());

@@ -27,7 +27,16 @@ impl<T> Consensus<T> {
         }
         let behind = self.committed.index.get().saturating_sub(standing.committed.get());
         let clock_ahead_ms = now.ahead_ms(standing.unix_ms);
-        let heard = HeardStanding { said: standing, behind, at: self.ticks, clock_ahead_ms };
+        let held = standing.committed.max(Index::new(self.matched(peer)));
+        let held_end = self.recent_end_of(held).filter(|_| !standing.is_copying);
+        let heard = HeardStanding {
+            said: standing,
+            behind,
+            at: self.ticks,
+            clock_ahead_ms,
+            held_end: held_end.unwrap_or_else(|| self.raw.store().end()),
+            is_far_behind: held_end.is_none(),
+        };
         self.standings.insert(peer, heard);
         if self.raw.raft.leader_id == peer.get() {
             self.to_catch_up.get_or_insert(standing.committed);
@@ -191,37 +200,6 @@ impl<T> Consensus<T> {
     pub(super) fn lags(&self) -> BTreeMap<RaftId, u64> {
         let lag = |id: RaftId| (id, self.committed.index.get().saturating_sub(self.matched(id)));
         ids(&self.meta.membership).into_iter().map(lag).collect()
-    }
-
-    /// Whether this node has room for so many bytes more.
-    pub(super) fn has_room(&self, wanted: u64) -> bool {
-        self.available >= self.settings.free_min.saturating_add(wanted)
-    }
-
-    /// Whether this node or a majority lacks the space for so many bytes (S37).
-    pub(super) fn disk_full(&self, wanted: u64) -> bool {
-        !self.has_room(wanted) || self.is_majority_full(wanted)
-    }
-
-    /// Whether so many voters lack space, or do not answer, that no majority has enough.
-    pub(super) fn is_majority_full(&self, wanted: u64) -> bool {
-        let has_room = self.has_room(wanted);
-        let (own, voters) = (own_id(&self.meta), &self.meta.membership.voters);
-        let others = || voters.iter().map(|it| it.id).filter(|id| *id != own);
-        // Those that do not answer stop the log by themselves; that counts as full only where what
-        // is left would have to take it.
-        if has_room && !others().any(|id| self.is_low(id)) {
-            return false;
-        }
-        let active = self.active();
-        let roomy = usize::from(has_room)
-            + others().filter(|id| !self.is_low(*id) && active.contains(id)).count();
-        roomy < voters.len() / 2 + 1
-    }
-
-    /// Whether a voter said that it has too little room.
-    pub(super) fn is_low(&self, id: RaftId) -> bool {
-        self.standings.get(&id).is_some_and(|told| told.said.free < self.settings.free_min)
     }
 }
 

@@ -205,7 +205,7 @@ impl<T> Consensus<T> {
             in_flight: self.proposed.len(),
             writers: self.writers.len(),
             disk_full: self.disk_full(self.refused_bytes),
-            is_majority_full: self.is_majority_full(self.refused_bytes),
+            is_majority_full: self.majority_space() < Some(self.refused_bytes),
             fork: self.promises.fork(),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,

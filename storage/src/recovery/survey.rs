@@ -99,7 +99,7 @@ pub(super) fn files(recovery: &mut Recovery<'_>) -> Result<Vec<SegmentFile>, Ope
                 remove_if_there(vfs, &path)?;
                 recovery.report.temporary_files_removed += 1;
             }
-            Name::Lock | Name::Meta | Name::Introduction | Name::Side | Name::Foreign => {}
+            Name::Lock | Name::Meta | Name::Note | Name::Side | Name::Foreign => {}
         }
     }
     files.sort_by_key(|file| file.base);

@@ -190,11 +190,11 @@ fn s39_a_copy_from_before_the_cluster_formed_is_known_as_a_copy() {
 fn s22_an_introduction_outlasts_a_power_cut_and_a_recovery_and_is_not_believed_if_damaged() {
     let (sim, _) = log(300, &[1], 1);
     let lock = || DataDir::lock(Arc::new(sim.clone()), Path::new(D)).unwrap();
-    assert_eq!(lock().introduction().unwrap(), None);
-    lock().keep_introduction(b"members").unwrap();
+    assert_eq!(lock().note(crate::Note::Introduction).unwrap(), None);
+    lock().keep_note(crate::Note::Introduction, b"members").unwrap();
     sim.power_cut(Survival::None, &mut StdRng::seed_from_u64(1));
     drop(reopen(&sim, false).unwrap());
-    assert_eq!(lock().introduction().unwrap(), Some(b"members".to_vec()));
+    assert_eq!(lock().note(crate::Note::Introduction).unwrap(), Some(b"members".to_vec()));
     sim.corrupt(&Path::new(D).join("introduction"), 2, 1).unwrap();
-    assert_eq!(lock().introduction().unwrap(), None);
+    assert_eq!(lock().note(crate::Note::Introduction).unwrap(), None);
 }

@@ -45,15 +45,20 @@ impl PeerConnection {
         let serving = async move {
             let _turn = turn;
             let Some(send) = send else { return Ok(()) };
-            let payload = answered.await.ok();
+            let mut payload = answered.await.ok();
+            let mut lent = None;
+            if let Some(large) = payload.take_if(|it| it.len() >= ENCODED_HERE_MAX) {
+                lent = lending.wait(large.len()).await;
+                payload = lent.is_some().then_some(large);
+            }
             let bytes = payload.as_ref().map_or(0, Bytes::len);
-            let _lending = if bytes < ENCODED_HERE_MAX { None } else { Some(lending.lock().await) };
             let nothing = || Refusal::new(Code::NotUploaded, "no such payload was uploaded here");
             let answer =
                 payload.map_or_else(|| PeerMessage::Refused(nothing()), PeerMessage::Sought);
             let out = encode(answer, bytes).await?;
             send.lock().await.write_all(&out).await?;
             traffic.served(bytes);
+            drop(lent);
             Ok(())
         };
         self.serve_or_stop(serving, ctx);

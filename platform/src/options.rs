@@ -1,0 +1,69 @@
+//! What the kernel is told about a connection: when it is dead, and how much it may hold.
+
+use std::io;
+use std::time::Duration;
+
+use rustix::net::sockopt;
+use tokio::net::TcpStream;
+
+use crate::socket::ReceiveHalf;
+use crate::system;
+
+/// How often an idle connection is probed, once it has been idle for half of its patience.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+impl ReceiveHalf {
+    /// Closes the connection if the other side acknowledges nothing, not even a probe, for
+    /// `patience`. Otherwise a network that drops packets would hold it for a quarter of an hour,
+    /// or delay the next attempt for minutes after it works again.
+    ///
+    /// A process that is only stopped still acknowledges, until its window is full. This has no
+    /// effect on a Unix socket.
+    pub fn give_up_after(&self, patience: Duration) -> io::Result<()> {
+        match self {
+            Self::Tcp(half) | Self::Tls(half, _) => give_up_after(half.as_ref(), patience),
+            Self::Unix(_) => Ok(()),
+            Self::Simulated(half) => {
+                half.0.give_up_after(patience);
+                Ok(())
+            }
+        }
+    }
+
+    /// Lets the kernel hold only about so many bytes that it cannot send yet. Bytes in flight do
+    /// not count, so a far line stays busy. This has an effect only for TCP on Linux.
+    pub fn limit_unsent(&self, bytes: u32) -> io::Result<()> {
+        match self {
+            Self::Tcp(half) | Self::Tls(half, _) => system::limit_unsent(half.as_ref(), bytes),
+            Self::Unix(_) | Self::Simulated(_) => Ok(()),
+        }
+    }
+}
+
+fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
+    // The kernel counts these in whole seconds.
+    sockopt::set_tcp_keepidle(socket, (patience / 2).max(PROBE_INTERVAL))?;
+    sockopt::set_tcp_keepintvl(socket, PROBE_INTERVAL)?;
+    let probes = u32::try_from((patience / 2).as_secs().clamp(1, 100)).unwrap_or(1);
+    sockopt::set_tcp_keepcnt(socket, probes)?;
+    sockopt::set_socket_keepalive(socket, true)?;
+    system::give_up_sending_after(socket, patience)
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use crate::socket::Socket;
+
+    #[tokio::test]
+    async fn the_kernel_holds_little_for_a_client_that_does_not_read() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (receive, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
+        receive.limit_unsent(16 << 10).unwrap();
+        send.writable().await.unwrap();
+        let taken: usize = std::iter::from_fn(|| send.try_write(&[0; 4096]).ok()).sum();
+        let received = sockopt::socket_recv_buffer_size(&client).unwrap();
+        assert!(taken <= received + (128 << 10), "{taken} bytes");
+    }
+}
