@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use loglog_core::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_platform::Listener;
-use loglog_proto::RaftId;
+use loglog_proto::{Index, RaftId};
 use loglog_storage::DataDir;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -276,6 +276,13 @@ impl Node {
         // Set once, here.
         let _ = state.identity.set(Arc::clone(peers.identity()));
         let is_alone = !known.membership.voters.is_empty() && known.membership.is_alone();
+        if is_alone && is_cluster(settings) && known.membership.index == Index::new(1) {
+            warn!(
+                log,
+                "cluster.nodes names other nodes, but this log was made by this node alone. \
+                Take them in with `loglog members add`, or start with an empty directory"
+            );
+        }
         // Before the log is recovered: where that takes the others' help, they ask back here (S22).
         match open_peer_port(&mut peers, settings) {
             Ok(()) => {}

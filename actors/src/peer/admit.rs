@@ -4,7 +4,7 @@
 //! Never:  decides who is believed: `core::admission` does.
 
 use std::io;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
@@ -18,31 +18,12 @@ use loglog_storage::{DataDir, IoFailure, Membership, Note};
 
 use super::{PeerIdentity, digest, socket};
 use crate::runtime::stats::lock;
-use crate::runtime::workers;
 
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
 /// So long they have for their answers: the speaker waits meanwhile.
 const ASK_WAIT: Duration = Duration::from_secs(1);
-
-/// What the data directory holds of a node's notes.
-#[derive(Debug, Default)]
-pub(super) struct Notes {
-    dir: Weak<DataDir>,
-    lacks_introduction: bool,
-    spent: String,
-}
-
-impl Notes {
-    async fn keep(&self, note: Note, content: Vec<u8>) -> Result<(), Refusal> {
-        let unavailable = |why: String| Refusal::new(Code::Unavailable, why);
-        let dir = self.dir.upgrade().ok_or_else(|| unavailable("this node is ending".into()))?;
-        let kept = workers::run(move || dir.keep_note(note, &content)).await;
-        kept.map_err(|error| unavailable(error.to_string()))?
-            .map_err(|error| unavailable(error.to_string()))
-    }
-}
 
 impl PeerIdentity {
     /// Finds out whether the speaker of a hello is to be heard; true if this process was

@@ -22,6 +22,7 @@ mod lending;
 pub mod link;
 pub mod links;
 pub mod listener;
+mod notes;
 pub mod pace;
 pub mod parts;
 pub mod places;
@@ -78,7 +79,7 @@ pub struct PeerIdentity {
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
     /// Locked while a note is written.
-    notes: tokio::sync::Mutex<admit::Notes>,
+    notes: tokio::sync::Mutex<notes::Notes>,
     /// Held while an operator's node is looked for.
     pub(crate) looking: tokio::sync::Mutex<()>,
     /// Peers that our links have reached.

@@ -1,0 +1,26 @@
+//! Saves the notes on which peers this node believes (S22).
+
+use std::sync::Weak;
+
+use loglog_proto::error::{Code, Refusal};
+use loglog_storage::{DataDir, Note};
+
+use crate::runtime::workers;
+
+/// What the data directory holds of a node's notes.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    pub(super) dir: Weak<DataDir>,
+    pub(super) lacks_introduction: bool,
+    pub(super) spent: String,
+}
+
+impl Notes {
+    pub(super) async fn keep(&self, note: Note, content: Vec<u8>) -> Result<(), Refusal> {
+        let unavailable = |why: String| Refusal::new(Code::Unavailable, why);
+        let dir = self.dir.upgrade().ok_or_else(|| unavailable("this node is ending".into()))?;
+        let kept = workers::run(move || dir.keep_note(note, &content)).await;
+        kept.map_err(|error| unavailable(error.to_string()))?
+            .map_err(|error| unavailable(error.to_string()))
+    }
+}
