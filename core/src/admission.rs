@@ -45,8 +45,8 @@ pub struct Admission {
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
     configured: BTreeMap<NodeId, String>,
-    /// Entries of the configuration that count no more: the log has named the address, or the
-    /// node was found elsewhere. Once a member has left an address, anybody may listen there.
+    /// Entries of the configuration that count no more, since the log has named them. Once a member
+    /// has left an address, anybody may listen there.
     spent: BTreeMap<NodeId, String>,
     /// The peer addresses of the cluster that is about to take this node in.
     reserved_for: Option<BTreeSet<String>>,
@@ -166,8 +166,9 @@ impl Admission {
         self.is_formed() || self.told.is_some() || self.had_term
     }
 
-    /// A cluster whose nodes are at `addresses` is about to take this node in. From now on no other
-    /// node is believed. Anybody can say this, so it can only narrow what was said before.
+    /// A cluster whose nodes are at `addresses`, the leader first, is about to take this node in.
+    /// From now on no other node is believed. Anybody can say this, so it can only narrow what was
+    /// said before.
     ///
     /// # Errors
     /// This node does not wait to be taken in, or is reserved for other addresses.
@@ -177,15 +178,15 @@ impl Admission {
                 "it is making a new log: start it in an empty directory with cluster.join";
             return Err(Refusal::new(Code::BadRequest, message));
         }
-        let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned);
-        let left: BTreeSet<_> = left.collect();
-        if left.is_empty() {
+        let mut addresses = addresses.peekable();
+        if !addresses.peek().is_some_and(|leader| self.may_be_taken_by(leader)) {
             let message = match self.is_taken() {
                 true => "it has believed another cluster: it must begin in an empty directory",
-                false => "it is reserved for another cluster: restart it",
+                false => "it is reserved for other addresses: restart it",
             };
             return Err(Refusal::new(Code::BadRequest, message));
         }
+        let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned).collect();
         self.reserved_for = Some(left);
         Ok(())
     }
@@ -345,7 +346,8 @@ impl Admission {
             ));
         }
         if self.address(hello.from) == Some(&address) {
-            self.spend(|named, at| named == node && at != address);
+            // Only until a restart: the node may be about to move there.
+            self.configured.retain(|named, at| *named != node || *at == address);
         }
         self.confirmed.insert(hello.from, hello.secret);
         Ok(())

@@ -237,7 +237,7 @@ fn s22_a_node_that_is_reserved_for_a_cluster_believes_no_other() {
     waits.reserve(["claimed:2", "peer:4"].into_iter()).unwrap();
     let answer = yes("claimed:3", Some(members(99, &[1, 3])));
     assert_eq!(code(waits.confirm(&stranger, answer)), Code::Forbidden);
-    assert_eq!(code(waits.reserve(["claimed:3"].into_iter())), Code::BadRequest);
+    assert_eq!(code(waits.reserve(["claimed:3", "peer:4"].into_iter())), Code::BadRequest);
     waits.reserve(["claimed:2", "claimed:3"].into_iter()).unwrap();
     assert_eq!(code(waits.judge(&stranger, false)), Code::Unavailable);
     waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2])))).unwrap();

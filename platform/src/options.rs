@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::net::sockopt;
 use tokio::net::TcpStream;
 
-use crate::socket::ReceiveHalf;
+use crate::socket::{ReceiveHalf, SendHalf};
 use crate::system;
 
 /// How often an idle connection is probed, once it has been idle for half of its patience.
@@ -40,6 +40,27 @@ impl ReceiveHalf {
     }
 }
 
+impl SendHalf {
+    /// Whether the kernel has sent all bytes, as far as [`ReceiveHalf::limit_unsent`] works. From
+    /// now on the socket is writable only then.
+    pub fn is_all_sent(&self) -> io::Result<bool> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(true) };
+        system::limit_unsent(half.as_ref(), 1)?;
+        self.is_writable()
+    }
+
+    /// If bytes are unsent, closing the socket resets the connection. Otherwise the kernel would
+    /// keep them for minutes.
+    pub fn give_up_unsent(&self) -> io::Result<()> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        system::limit_unsent(half.as_ref(), 1)?;
+        if !self.is_writable_within(Duration::ZERO)? {
+            sockopt::set_socket_linger(half.as_ref(), Some(Duration::ZERO))?;
+        }
+        Ok(())
+    }
+}
+
 fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
     // The kernel counts these in whole seconds.
     sockopt::set_tcp_keepidle(socket, (patience / 2).max(PROBE_INTERVAL))?;
@@ -65,5 +86,10 @@ mod tests {
         let taken: usize = std::iter::from_fn(|| send.try_write(&[0; 4096]).ok()).sum();
         let received = sockopt::socket_recv_buffer_size(&client).unwrap();
         assert!(taken <= received + (128 << 10), "{taken} bytes");
+        assert!(!send.is_all_sent().unwrap());
+        send.give_up_unsent().unwrap();
+        drop((receive, send));
+        let end = tokio::io::copy(&mut { client }, &mut tokio::io::sink()).await;
+        assert_eq!(end.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
     }
 }

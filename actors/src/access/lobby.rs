@@ -4,8 +4,8 @@
 //! To accept and close takes a small part of the time that it takes to serve a connection. So the
 //! lobby empties that queue, and lets the addresses take turns.
 //!
-//! Keeps:  a flood from one address delays a connection from another by one of its own. A flood from
-//!         many closes no connection of a peer's address, as long as that has only a few.
+//! Keeps:  a flood from one address delays a connection from another by one of its own. A flood
+//!         from many closes no connection of a peer's address, as long as that has only a few.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};

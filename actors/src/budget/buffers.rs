@@ -12,7 +12,8 @@
 //! decides which frames give way if a room is full.
 //!
 //! A whole frame cannot give way, and its append may wait for long. So each room has small spare
-//! ones beside it, for owners that have little of the full one. An owner uses only one of them.
+//! ones beside it, for owners that have little of the full one. An owner uses only one of them,
+//! and gets little of the large room meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,6 +40,9 @@ const LEAST: usize = 3;
 const SPARE_BYTES: usize = 128 << 10;
 /// Spare rooms of each size: 35 MiB for all.
 const SPARES: [usize; SIZES.len()] = [8, 8, 8, 1];
+
+/// First and longest wait of a frame whose owner would have a spare room and much of the other.
+const GREED_WAIT: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
 
 /// Receive buffers of a node.
 #[derive(Clone, Debug)]
@@ -130,24 +134,44 @@ impl Buffers {
         let time = growth.time_for(frame - received, Duration::ZERO);
         let is_stranger = known.bytes == 0 || size_of(known.bytes) < size;
         let origin = Origin { owner: known.owner, is_stranger };
-        let room = &self.0.frames[size];
-        let of_spare = async {
-            let spare = self.spare(size, known.owner);
-            (spare, spare.pay(bytes, time, line_time(frame), origin).await)
-        };
-        let paying = async {
-            tokio::select! {
-                biased;
-                paid = room.pay(bytes, time, line_time(frame), origin) => (room, paid),
-                paid = of_spare, if room.has_little(known.owner) => paid,
-            }
-        };
+        let paying = self.pay(bytes, time, line_time(frame), origin);
         let (room, paid) = match held {
             Some(held) => held.arrival.wait(For::Room, paying).await?,
             None => paying.await,
         };
         let arrival = room.arrive(bytes, growth, known.owner);
         Some(Buffer { bytes, is_stream: false, paid: Arc::new(paid), arrival })
+    }
+
+    /// As [`Room::pay`], from the room of that size or from a spare one.
+    async fn pay(
+        &self,
+        bytes: usize,
+        time: Duration,
+        later: Duration,
+        origin: Origin,
+    ) -> (&Arc<Room>, Payment) {
+        let (size, owner, mut wait) = (size_of(bytes), origin.owner, GREED_WAIT.0);
+        let room = &self.0.frames[size];
+        loop {
+            let of_spare = async {
+                let spare = self.spare(size, owner);
+                (spare, spare.pay(bytes, time, later, origin).await)
+            };
+            let paid = tokio::select! {
+                biased;
+                paid = room.pay(bytes, time, later, origin) => (room, paid),
+                paid = of_spare, if room.has_little(owner) => paid,
+            };
+            // Its other frames may have been served while this one waited.
+            if room.has_little(owner) || !self.0.spares[size].iter().any(|it| it.is_held_by(owner))
+            {
+                return paid;
+            }
+            drop(paid);
+            tokio::time::sleep(wait).await;
+            wait = (2 * wait).min(GREED_WAIT.1);
+        }
     }
 
     /// The spare room that `owner` uses, or else the one with the fewest owners.
@@ -268,6 +292,19 @@ mod tests {
         assert!(of(3).is_none(), "it is bounded");
         drop(other);
         assert!(of(1).is_none() && of(3).is_some());
+    }
+
+    /// Found by an adversary, who came while another client had filled the room.
+    #[tokio::test]
+    async fn an_owner_in_the_spare_room_does_not_get_the_other_one_too() {
+        let buffers = Buffers::new(0);
+        let of = |owner| get(&buffers, Known { owner, ..Known::default() }).map(|it| it.paid());
+        let others: Vec<_> = std::iter::from_fn(|| of(1)).collect();
+        let spare = of(2).unwrap();
+        drop(others);
+        assert!(of(2).is_none() && of(3).is_some());
+        drop(spare);
+        assert!(of(2).is_some());
     }
 
     /// Found by an adversary, whose second address held the one spare room.

@@ -26,12 +26,15 @@ pub const APPEND_COST: usize = 1 << 10;
 /// The same for other requests that consensus answers, which take longer.
 pub const QUESTION_COST: usize = 3 << 10;
 
+/// What a request keeps in memory of a connection that has ended.
+const CONNECTION_COST: u32 = 8 << 10;
+
 /// The node's budget, shared by its connections.
 #[derive(Clone, Debug)]
 pub struct NodeCredits {
     all: Budget,
-    /// The own bytes of all connections. Requests may outlive their connection, and its place.
-    all_own: Budget,
+    /// One for each connection, which its requests keep if they outlive it.
+    places: Budget,
     accounts: Arc<ByOwner<Account>>,
     connection_bytes_max: u32,
 }
@@ -56,7 +59,8 @@ struct Account {
 pub struct Credits {
     /// What nobody else can use up.
     own: Budget,
-    all_own: Budget,
+    /// `None` if requests of ended connections held all places. It then has no own bytes.
+    place: Place,
     /// What all connections share.
     shared: Budget,
     accounts: Arc<ByOwner<Account>>,
@@ -71,18 +75,16 @@ pub struct Credits {
 pub struct Credit {
     _connection: OwnedSemaphorePermit,
     bytes: OwnedSemaphorePermit,
-    source: Source,
+    /// `None` if they are the connection's own.
+    account: Option<OfOwner<Account>>,
+    _place: Place,
 }
 
-#[derive(Debug)]
-enum Source {
-    Own { _of_all: OwnedSemaphorePermit },
-    Shared(OfOwner<Account>),
-}
+type Place = Option<Arc<OwnedSemaphorePermit>>;
 
 impl Drop for Credit {
     fn drop(&mut self) {
-        let Source::Shared(account) = &self.source else { return };
+        let Some(account) = &self.account else { return };
         account.held.fetch_sub(self.bytes.num_permits(), Relaxed);
         account.returned.notify_one();
     }
@@ -112,16 +114,17 @@ impl NodeCredits {
     /// A budget of `bytes` for so many connections. Each may have `connection_bytes_max` at a time.
     #[must_use]
     pub fn new(bytes: usize, connection_bytes_max: u32, connections: usize) -> Self {
-        let all_own = Budget::new(OWN_BYTES.saturating_mul(connections));
-        Self { all: Budget::new(bytes), all_own, accounts: Arc::default(), connection_bytes_max }
+        let places = Budget::new(connections);
+        Self { all: Budget::new(bytes), places, accounts: Arc::default(), connection_bytes_max }
     }
 
     /// The budget of a new connection. `owner` hashes the client's name or address.
     #[must_use]
     pub fn connection(&self, owner: &Arc<AtomicU64>) -> Credits {
+        let place = self.places.try_take(1).map(Arc::new);
         Credits {
-            own: Budget::new(OWN_BYTES),
-            all_own: self.all_own.clone(),
+            own: Budget::new(if place.is_some() { OWN_BYTES } else { 0 }),
+            place,
             shared: self.all.clone(),
             accounts: Arc::clone(&self.accounts),
             owner: Arc::clone(owner),
@@ -147,34 +150,46 @@ impl Credits {
     pub fn try_take(&self, bytes: usize) -> Option<Credit> {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.try_take(bytes)?;
-        if let Some(own) = self.own.try_take(bytes)
-            && let Some(of_all) = self.all_own.try_take(bytes)
-        {
-            let source = Source::Own { _of_all: of_all };
-            return Some(Credit { _connection: connection, bytes: own, source });
+        if let Some(own) = self.own.try_take(bytes) {
+            return Some(self.credit(connection, own, None));
         }
-        let (account, bytes) = (self.account(), bytes.min(self.shared.max));
+        let (account, bytes) = (self.account(), self.shared_cost(bytes));
         if account.turn.try_lock().is_err() || !self.may_have(&account, bytes) {
             return None;
         }
         let taken = self.shared.try_take(bytes)?;
-        account.held.fetch_add(bytes as usize, Relaxed);
-        Some(Credit { _connection: connection, bytes: taken, source: Source::Shared(account) })
+        Some(self.credit(connection, taken, Some(account)))
     }
 
     /// Takes `bytes`, waiting for them if need be.
     pub async fn take(&self, bytes: usize) -> Credit {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;
-        let (account, bytes) = (self.account(), bytes.min(self.shared.max));
+        let (account, bytes) = (self.account(), self.shared_cost(bytes));
         let turn = account.turn.lock().await;
         while !self.may_have(&account, bytes) {
             account.returned.notified().await;
         }
         let taken = self.shared.take(bytes).await;
-        account.held.fetch_add(bytes as usize, Relaxed);
         drop(turn);
-        Credit { _connection: connection, bytes: taken, source: Source::Shared(account) }
+        self.credit(connection, taken, Some(account))
+    }
+
+    fn shared_cost(&self, bytes: u32) -> u32 {
+        let beside = if self.place.is_some() { 0 } else { CONNECTION_COST };
+        bytes.saturating_add(beside).min(self.shared.max)
+    }
+
+    fn credit(
+        &self,
+        connection: OwnedSemaphorePermit,
+        bytes: OwnedSemaphorePermit,
+        account: Option<OfOwner<Account>>,
+    ) -> Credit {
+        if let Some(account) = &account {
+            account.held.fetch_add(bytes.num_permits(), Relaxed);
+        }
+        Credit { _connection: connection, bytes, account, _place: self.place.clone() }
     }
 
     fn account(&self) -> OfOwner<Account> {
@@ -221,8 +236,8 @@ mod tests {
     /// Found by an adversary, whose appends waited long after their connections had ended.
     #[test]
     fn requests_of_connections_that_have_ended_are_bounded() {
-        let node = NodeCredits::new(4 * OWN_BYTES, 100_000, 10);
-        let held: Vec<_> = (0..100).map_while(|_| of(&node, 1).try_take(OWN_BYTES)).collect();
+        let node = NodeCredits::new(4 * (CONNECTION_COST as usize + 1), 100_000, 10);
+        let held: Vec<_> = (0..100).map_while(|_| of(&node, 1).try_take(1)).collect();
         assert_eq!(held.len(), 10 + 2);
         assert!(of(&node, 2).try_take(OWN_BYTES).is_some());
     }
@@ -249,7 +264,7 @@ mod tests {
     /// Found by an adversary, who held all credit and asked for 16 MB more.
     #[test]
     fn owners_that_take_all_they_can_and_wait_for_more_hold_up_no_other() {
-        let node = NodeCredits::new(640_000, 640_000, 10);
+        let node = NodeCredits::new(640_000, 640_000, 100);
         let all =
             |owner| std::iter::from_fn(|| of(&node, owner).try_take(10_000)).collect::<Vec<_>>();
         let (mut first, second) = (all(1), all(2));

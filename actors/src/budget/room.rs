@@ -121,6 +121,10 @@ impl Room {
         state.paid.get(&owner).is_none_or(|bytes| *bytes <= state.total / LITTLE_SHARE)
     }
 
+    pub(super) fn is_held_by(&self, owner: u64) -> bool {
+        self.lock().paid.contains_key(&owner)
+    }
+
     /// The owners that have some of this room, or wait for it.
     pub(super) fn owners(&self) -> BTreeSet<u64> {
         let state = self.lock();

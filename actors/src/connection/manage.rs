@@ -54,12 +54,12 @@ pub(crate) async fn order(
                 return Err(Refusal::new(Code::BadRequest, message));
             };
             let found = find(new.node, (peer, client), identity, log).await?;
-            Order::Members(MemberChange::Add(reserve(found, manage.dry_run, identity).await?))
+            reserve(found, MemberChange::Add, manage.dry_run, services).await?
         }
         Change::Replace(new) => {
             let (peer, client) = addresses(&new, identity)?;
             let found = find(new.node, (peer, client), identity, log).await?;
-            Order::Members(MemberChange::Replace(reserve(found, manage.dry_run, identity).await?))
+            reserve(found, MemberChange::Replace, manage.dry_run, services).await?
         }
     })
 }
@@ -163,19 +163,23 @@ fn addresses(new: &NewMember, identity: &SharedIdentity) -> Result<(String, Stri
     Ok((or(&new.peer, &old.peer_address), or(&new.client, &old.client_address)))
 }
 
-/// Makes sure that no stranger can take a new node between this look and the members' hello (S22).
-async fn reserve(new: Member, is_dry: bool, identity: &SharedIdentity) -> Result<Member, Refusal> {
-    if !is_dry && identity.member(new.id).is_none() {
-        identity.reserve(&new.peer_address).await.map_err(
-            |Refusal { code, message, .. }| {
-                Refusal::new(
-                    code,
-                    format!("node {} at {}: {message}", new.id.node(), new.peer_address),
-                )
-            },
-        )?;
+/// The order to take `new` in. No stranger can take it between this and the members' hello (S22).
+async fn reserve(
+    new: Member,
+    change: fn(Member) -> MemberChange,
+    is_dry: bool,
+    services: &Services,
+) -> Result<Order, Refusal> {
+    let order = || Order::Members(change(new.clone()));
+    if !is_dry && services.identity.member(new.id).is_none() {
+        // A change that is refused must reserve nothing: its remedy may be another address.
+        let planned = services.try_out(order()).await?.members;
+        let (node, address) = (new.id.node(), &new.peer_address);
+        services.identity.reserve(address, &planned).await.map_err(|refusal| {
+            Refusal::new(refusal.code, format!("node {node} at {address}: {}", refusal.message))
+        })?;
     }
-    Ok(new)
+    Ok(order())
 }
 
 /// The node at a peer address, with the incarnation that it tells.

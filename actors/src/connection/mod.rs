@@ -41,6 +41,7 @@ use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, St
 use futures_util::future::OptionFuture;
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
+use loglog_platform::SendHalf;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
@@ -265,9 +266,18 @@ impl Connection {
         }
         if self.reads.len() == 0 {
             if self.is_draining {
-                ctx.stop();
+                self.end(ctx);
             }
             self.awake.answered();
+        }
+    }
+
+    /// Keeps its place until the kernel has sent the last answer, which holds memory until then.
+    fn end(&mut self, ctx: &mut Ctx<Self>) {
+        match self.outbox.as_ref().and_then(Outbox::still_sending) {
+            Some(socket) if !self.is_flushing => self.flush_later(socket, ctx),
+            Some(_) => {}
+            None => ctx.stop(),
         }
     }
 
@@ -291,27 +301,30 @@ impl Connection {
         let Some(outbox) = &mut self.outbox else { return Ok(()) };
         match outbox.flush()? {
             Flushed::All => {}
-            Flushed::Waits(socket) => {
-                self.is_flushing = true;
-                let eviction = outbox.eviction();
-                let writable = Box::pin(async move {
-                    tokio::select! {
-                        biased;
-                        writable = socket.writable() => writable,
-                        Some(()) = OptionFuture::from(eviction) => Ok(()),
-                    }
-                });
-                ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
-                    connection.is_flushing = false;
-                    match result {
-                        Ok(()) => connection.go_on(ctx),
-                        Err(_) => ctx.stop(),
-                    }
-                }));
-            }
+            Flushed::Waits(socket) => self.flush_later(socket, ctx),
             Flushed::File(send) => self.send_file(send, ctx),
         }
         Ok(())
+    }
+
+    /// Goes on once the socket is writable.
+    fn flush_later(&mut self, socket: Arc<SendHalf>, ctx: &mut Ctx<Self>) {
+        self.is_flushing = true;
+        let eviction = self.outbox.as_ref().and_then(Outbox::eviction);
+        let writable = Box::pin(async move {
+            tokio::select! {
+                biased;
+                writable = socket.writable() => writable,
+                Some(()) = OptionFuture::from(eviction) => Ok(()),
+            }
+        });
+        ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
+            connection.is_flushing = false;
+            match result {
+                Ok(()) => connection.go_on(ctx),
+                Err(_) => ctx.stop(),
+            }
+        }));
     }
 
     /// Sends bytes of a file, off this thread.

@@ -225,6 +225,13 @@ impl Outbox {
         }
     }
 
+    /// The socket, if the kernel has not sent all that it took. It is writable once it has.
+    pub(crate) fn still_sending(&self) -> Option<Arc<SendHalf>> {
+        let Self::Socket(outbox) = self else { return None };
+        // A socket that fails sends nothing more.
+        outbox.socket.is_all_sent().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
+    }
+
     /// The client has nothing on its way.
     pub(crate) fn rest(&mut self) {
         if let Self::Socket(outbox) = self {
@@ -375,6 +382,13 @@ impl SocketOutbox {
             self.pieces.pop_front();
         }
         Ok(sent)
+    }
+}
+
+impl Drop for SocketOutbox {
+    fn drop(&mut self) {
+        // The client may be gone.
+        let _ = self.socket.give_up_unsent();
     }
 }
 

@@ -356,10 +356,11 @@ impl Node {
             waiters: waiters.clone(),
             consensus: slot,
             surveys: Surveys::default(),
+            // The port and the Unix socket have their own limits.
             budgets: Budgets::new(
                 upload_bytes_max,
                 connection_bytes_max,
-                settings.connection.max as usize,
+                2 * settings.connection.max as usize,
             ),
             turns: Arc::default(),
             disk_turns: Arc::default(),

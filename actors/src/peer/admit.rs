@@ -12,6 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use loglog_core::admission::{Confirmation, Verdict};
 use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::manage::MemberStatus;
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, RaftId};
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
@@ -37,14 +38,19 @@ impl PeerIdentity {
         Ok(is_new)
     }
 
-    /// Tells the node at `address`, which waits to be taken in, to believe only our members.
+    /// Tells the node at `address`, which waits to be taken in, to believe only `planned` members.
     ///
     /// # Errors
     /// It has believed a stranger meanwhile, or does not answer.
-    pub(crate) async fn reserve(&self, address: &str) -> Result<(), Refusal> {
-        // This node's address may enter the log only with this change.
-        let known = self.members().into_iter().flatten().map(|member| member.peer_address);
-        let reserved_for = known.fold(self.address.clone(), |all, other| all + " " + &other);
+    pub(crate) async fn reserve(
+        &self,
+        address: &str,
+        planned: &[MemberStatus],
+    ) -> Result<(), Refusal> {
+        let (own, others): (Vec<_>, Vec<_>) =
+            planned.iter().partition(|member| member.node == self.node.get());
+        let addresses: Vec<&str> = own.iter().chain(&others).map(|it| &*it.peer).collect();
+        let reserved_for = addresses.join(" ");
         let (levels, cluster, speaker) = (self.levels(), self.cluster, self.raft_id());
         let question = Confirm { levels, cluster, speaker, secret: 0, reserved_for };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {

@@ -1,10 +1,11 @@
 //! Saves the notes on which peers this node believes (S22).
 
-use std::sync::Weak;
+use std::sync::{Arc, Mutex, Weak};
 
 use loglog_proto::error::{Code, Refusal};
 use loglog_storage::{DataDir, Note};
 
+use crate::runtime::stats::lock;
 use crate::runtime::workers;
 
 /// What the data directory holds of a node's notes.
@@ -13,13 +14,20 @@ pub(super) struct Notes {
     pub(super) dir: Weak<DataDir>,
     pub(super) lacks_introduction: bool,
     pub(super) spent: String,
+    /// A write goes on if the hello that waits for it is given up.
+    writing: Arc<Mutex<()>>,
 }
 
 impl Notes {
     pub(super) async fn keep(&self, note: Note, content: Vec<u8>) -> Result<(), Refusal> {
         let unavailable = |why: String| Refusal::new(Code::Unavailable, why);
         let dir = self.dir.upgrade().ok_or_else(|| unavailable("this node is ending".into()))?;
-        let kept = workers::run(move || dir.keep_note(note, &content)).await;
+        let writing = Arc::clone(&self.writing);
+        let write = move || {
+            let _alone = lock(&writing);
+            dir.keep_note(note, &content)
+        };
+        let kept = workers::run(write).await;
         kept.map_err(|error| unavailable(error.to_string()))?
             .map_err(|error| unavailable(error.to_string()))
     }

@@ -30,6 +30,8 @@ const NEXT_ADDRESS: Duration = Duration::from_millis(250);
 
 /// If one connection in ten is served, 32 tries succeed 29 times in 30.
 const UNSERVED_TRIES_MAX: usize = 32;
+/// No try begins later than this: a proxy before a dead peer may take seconds to close each.
+const UNSERVED_WAIT: Duration = Duration::from_secs(1);
 /// Wait between them, which spares a proxy that closes every connection.
 const UNSERVED_PAUSE: Duration = Duration::from_millis(5);
 
@@ -125,9 +127,12 @@ async fn until_served<T, F: Future<Output = io::Result<T>>>(
     mut exchange: impl FnMut() -> F,
 ) -> io::Result<T> {
     use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+    let began = tokio::time::Instant::now();
+    let is_unserved =
+        |error: &io::Error| matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof);
     for _ in 1..UNSERVED_TRIES_MAX {
         match exchange().await {
-            Err(error) if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) => {}
+            Err(error) if is_unserved(&error) && began.elapsed() < UNSERVED_WAIT => {}
             outcome => return outcome,
         }
         tokio::time::sleep(UNSERVED_PAUSE).await;
@@ -229,7 +234,7 @@ mod tests {
     }
 
     /// Found by an adversary: 20,000 silent connects a second kept a restarted member out.
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn only_a_connection_that_was_closed_unanswered_is_tried_again_at_once() {
         use io::ErrorKind::{ConnectionRefused, ConnectionReset};
         for (kind, failures, expected) in
@@ -242,6 +247,12 @@ mod tests {
             });
             assert_eq!((outcome.await.is_ok(), tries), (expected > failures, expected));
         }
+        let began = tokio::time::Instant::now();
+        let slowly = || async {
+            tokio::time::sleep(HANDSHAKE).await;
+            io::Result::<()>::Err(ConnectionReset.into())
+        };
+        assert!(until_served(slowly).await.is_err() && began.elapsed() < 2 * HANDSHAKE);
     }
 
     #[test]

@@ -47,6 +47,8 @@ struct State {
     /// What each owner's turns of [`SHORT_TURN_US`] or more have taken of it.
     owners_us: HashMap<u64, u64>,
     waiting: usize,
+    /// Numbers the waits in the order in which they began.
+    waits: u64,
     /// One for each [`Load`].
     rings: [Ring; 3],
 }
@@ -72,6 +74,7 @@ struct Ring {
 
 #[derive(Debug)]
 struct Waiter {
+    number: u64,
     is_waiting: Arc<AtomicBool>,
     waker: Waker,
 }
@@ -85,13 +88,21 @@ pub(crate) struct FairShare {
     loads: [Load; 2],
     /// Set from the moment it has to wait until it runs; false once it was called.
     is_waiting: Option<Arc<AtomicBool>>,
+    /// The number of its last wait. It keeps this place if it is called in vain.
+    number: u64,
 }
 
 impl FairQueue {
     /// A share for one more actor. The actors of one `owner` together get as many turns as
     /// another's.
     pub(crate) fn share(self: &Arc<Self>, owner: u64) -> FairShare {
-        FairShare { queue: Arc::clone(self), owner, loads: [Load::Light; 2], is_waiting: None }
+        FairShare {
+            queue: Arc::clone(self),
+            owner,
+            loads: [Load::Light; 2],
+            is_waiting: None,
+            number: 0,
+        }
     }
 
     /// Begins one slice after the other. It must run on the actors' thread, and never ends.
@@ -176,9 +187,13 @@ impl FairShare {
         let is_waiting = Arc::clone(self.is_waiting.insert(Arc::new(AtomicBool::new(true))));
         let load = self.loads[0].min(self.loads[1]);
         state.waiting += 1;
-        let waiter = Waiter { is_waiting, waker: task.waker().clone() };
+        if !was_called {
+            state.waits += 1;
+            self.number = state.waits;
+        }
+        let waiter = Waiter { number: self.number, is_waiting, waker: task.waker().clone() };
         let waiters = state.rings[load as usize].of(self.owner);
-        waiters.insert(if was_called { 0 } else { waiters.len() }, waiter);
+        waiters.insert(waiters.partition_point(|it| it.number < self.number), waiter);
         Poll::Pending
     }
 
@@ -287,6 +302,16 @@ mod tests {
             let waited = Stage::crowded(1, heavy).await.longest_wait(0, ours).await;
             assert!(waited <= 4 * OWNER_SLICE_US, "{waited} µs");
         }
+    }
+
+    /// Found by an adversary: actors that were called in vain lost their order, and most starved.
+    #[actix::test]
+    async fn the_long_turns_of_one_owner_go_round() {
+        let (stage, heavy) = (Rc::<Stage>::default(), Work { cost_us: 4000, gives_way: false });
+        actix_rt::spawn(Arc::clone(&stage.queue).run());
+        let actors = (0..32).map(|_| Rc::clone(&stage).longest_wait(1, heavy));
+        let waited = futures_util::future::join_all(actors).await;
+        assert!(waited.iter().all(|it| *it <= 2 * 32 * heavy.cost_us), "{waited:?}");
     }
 
     #[actix::test]

@@ -385,6 +385,8 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     assert_eq!(grown(&mut cluster), 0, "what it lacks takes all of that");
     says(&mut cluster, away, 1 << 40, true);
     assert_eq!(grown(&mut cluster), 0, "a node that copies a snapshot takes no part");
+    let status = cluster.nodes[at].consensus.status();
+    assert!(status.disk_full && !status.is_majority_full, "no cursor loses its hold (S43)");
     says(&mut cluster, near, 10_000, false);
     let taken = grown(&mut cluster);
     assert!((1..=10_000).contains(&taken), "{taken}");

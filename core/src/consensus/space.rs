@@ -5,7 +5,7 @@
 
 use loglog_proto::{Index, Offset, RaftId};
 
-use super::{Consensus, own_id};
+use super::{Consensus, Role, own_id};
 
 /// A peer that lacks more commits than this is far behind. One that takes part lacks a few.
 const RECENT_COMMITS_MAX: usize = 1024;
@@ -46,19 +46,32 @@ impl<T> Consensus<T> {
     }
 
     /// What a majority of the voters can take.
-    pub(super) fn majority_space(&self) -> Space {
+    fn majority_space(&self) -> Space {
         let own = own_id(&self.meta);
         let voters = self.meta.membership.voters.iter().map(|it| it.id);
         let space = |id| if id == own { self.own_space() } else { self.space_of(id) };
         let takes_part = |id: &RaftId| {
             let is_far_behind = self.standings.get(id).is_some_and(|told| told.is_far_behind);
-            *id == own || (self.is_active(*id) && !is_far_behind)
+            // Followers hear nothing else from each other.
+            let answers = self.is_active(*id) || (self.role != Role::Leader && self.tells(*id));
+            *id == own || (answers && !is_far_behind)
         };
         let mut taking: Vec<_> = voters.clone().filter(takes_part).map(space).collect();
         taking.sort_unstable_by(|one, other| other.cmp(one));
         let of_majority = taking.get(voters.len() / 2).copied().flatten();
         // Absent voters stop the log by themselves. That is no full disk while each has the space.
         of_majority.max(voters.map(space).min().unwrap_or_else(|| self.own_space()))
+    }
+
+    /// Whether so many voters are known to lack the space that the others are no majority. Entries
+    /// are deleted for this reason (S43), so an absent voter counts as one that has space.
+    pub(super) fn is_majority_full(&self, wanted: u64) -> bool {
+        let (own, voters) = (own_id(&self.meta), &self.meta.membership.voters);
+        let is_full = |id: RaftId| match id == own {
+            true => !self.has_room(wanted),
+            false => self.tells(id) && self.space_of(id) < Some(wanted),
+        };
+        voters.iter().filter(|it| !is_full(it.id)).count() <= voters.len() / 2
     }
 
     /// What appends may take.

@@ -145,6 +145,11 @@ impl<T> Consensus<T> {
         self.heard.get(&id).is_some_and(|at| self.ticks.saturating_sub(*at) <= limit)
     }
 
+    /// Whether a peer has told lately how it stands.
+    pub(super) fn tells(&self, id: RaftId) -> bool {
+        self.standings.get(&id).is_some_and(|told| self.ticks - told.at <= SILENT_TICKS)
+    }
+
     /// A voter that does not answer the leader, though it has had the time to. The others know it
     /// from their leader.
     pub(super) fn silent_voter(&self) -> Option<SilentVoter> {

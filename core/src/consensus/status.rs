@@ -39,7 +39,7 @@ pub struct ConsensusStatus {
     pub writers: usize,
     /// Whether appends are refused for want of space.
     pub disk_full: bool,
-    /// Whether no majority has space, so that a change of leader would not help.
+    /// Whether it is known that no majority has space, so that only a trim can help.
     pub is_majority_full: bool,
     /// Another node whose committed log contradicts this one's (S40).
     pub fork: Option<Fork>,
@@ -205,7 +205,7 @@ impl<T> Consensus<T> {
             in_flight: self.proposed.len(),
             writers: self.writers.len(),
             disk_full: self.disk_full(self.refused_bytes),
-            is_majority_full: self.majority_space() < Some(self.refused_bytes),
+            is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.promises.fork(),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,
