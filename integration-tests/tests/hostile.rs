@@ -32,7 +32,7 @@ const THREADS: usize = 20;
 /// share at this `upload.bytes_max`, and what each has of its own.
 const BASE_MIB: u64 = 30 + 32;
 const BUDGET: &str = "upload.bytes_max=64 MiB";
-const SHARED_MIB: u64 = (40 + 48 + 35) + 32 + 2 * 64 + 32 + 10;
+const SHARED_MIB: u64 = (40 + 48 + 48) + 32 + 2 * 64 + 32 + 10;
 const EACH_KIB: u64 = 32;
 
 /// One way to do harm.

@@ -5,6 +5,7 @@
 //! Never:  waits for an actor, or long for a request's body.
 
 use std::future::poll_fn;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
+use loglog_platform::network;
 use loglog_proto::certificates::Token;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
@@ -26,6 +28,7 @@ use super::newest::Turn;
 use super::reply::{Refused, Reply, json, text};
 use super::{answers, guard, health, page};
 use crate::access::{Caller, Who, Word, Words};
+use crate::budget::owners::ByOwner;
 use crate::runtime::faults::How;
 use crate::state::NodeState;
 
@@ -50,12 +53,15 @@ pub(super) struct Api {
     /// Held while all actors are listed: 60 ms beside 10,000 connections. Other requests, such as
     /// a probe of health, wait for one such list at most.
     listing: Mutex<()>,
+    /// Lets only one request of each address wait for that.
+    listing_owners: ByOwner<Mutex<()>>,
 }
 
 impl Api {
     pub(super) fn new(address: SocketAddr, state: Arc<NodeState>) -> Self {
         let metrics = Metrics::new(Arc::clone(&state));
-        Self { address, state, metrics, turn: Turn::new(), listing: Mutex::default() }
+        let (listing, listing_owners) = Default::default();
+        Self { address, state, metrics, turn: Turn::new(), listing, listing_owners }
     }
 
     /// `who` sends the request, as far as the connection tells.
@@ -134,7 +140,7 @@ impl Api {
             }
             path => {
                 let is_list = matches!(path, "/api/actors" | "/metrics");
-                let _listing = if is_list { Some(self.wait_to_list().await) } else { None };
+                let _listing = if is_list { Some(self.wait_to_list(from).await) } else { None };
                 let shown = self.show(path, head.uri.query()).ok_or_else(|| {
                     Refused::not_found("nothing is here; /api/openapi.json tells what there is")
                 })?;
@@ -144,7 +150,10 @@ impl Api {
         }
     }
 
-    async fn wait_to_list(&self) -> MutexGuard<'_, ()> {
+    async fn wait_to_list(&self, from: SocketAddr) -> MutexGuard<'_, ()> {
+        let owner = BuildHasherDefault::<DefaultHasher>::new().hash_one(network(from.ip()));
+        let of_owner = self.listing_owners.of(owner);
+        let _own_turn = of_owner.lock().await;
         let listing = self.listing.lock().await;
         sleep(LISTING_PAUSE).await;
         listing

@@ -37,8 +37,8 @@ const SIZES: [(usize, usize); 4] =
 /// Each room holds at least so many of its largest buffers, however small the budget.
 const LEAST: usize = 3;
 /// A spare room has so many bytes, or one of its largest buffers.
-const SPARE_BYTES: usize = 128 << 10;
-/// Spare rooms of each size: 35 MiB for all.
+const SPARE_BYTES: usize = 1 << 20;
+/// Spare rooms of each size: 48 MiB for all.
 const SPARES: [usize; SIZES.len()] = [8, 8, 8, 1];
 
 /// First and longest wait of a frame whose owner would have a spare room and much of the other.

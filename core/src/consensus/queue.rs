@@ -26,6 +26,8 @@ pub(super) struct Queue<T> {
 trait Sequenced: Default {
     type Item;
 
+    /// What a lane of these gets for its next turn, if it has `saved` bytes left.
+    fn allowance(saved: u64) -> u64;
     fn is_empty(&self) -> bool;
     fn next(&mut self) -> Option<&Append>;
     /// Takes the next append, and says its bytes in the log.
@@ -114,7 +116,7 @@ impl<S: Sequenced> Ring<S> {
         let next = next.expect("a key with a turn has a lane");
         let mut last = std::mem::replace(&mut self.current, next);
         if !last.appends.is_empty() {
-            last.credit += TURN_BYTES;
+            last.credit += S::allowance(last.credit);
             self.turns.push_back(last.key);
             self.others.insert(last.key, last);
         }
@@ -129,6 +131,10 @@ impl<S: Sequenced> Lane<S> {
 
 impl<S: Sequenced> Sequenced for Ring<S> {
     type Item = S::Item;
+
+    fn allowance(_: u64) -> u64 {
+        TURN_BYTES
+    }
 
     fn is_empty(&self) -> bool {
         self.turns.is_empty() && self.current.appends.is_empty()
@@ -151,6 +157,12 @@ impl<S: Sequenced> Sequenced for Ring<S> {
 
 impl<T> Sequenced for VecDeque<(T, Append)> {
     type Item = (T, Append);
+
+    /// A writer's savings double. Otherwise its owner's other writers could make a large append
+    /// wait for minutes, with memory that other owners need.
+    fn allowance(saved: u64) -> u64 {
+        saved.max(TURN_BYTES)
+    }
 
     fn is_empty(&self) -> bool {
         self.is_empty()
@@ -220,7 +232,7 @@ mod tests {
             queue.push((), 0, append(writer, sequence + 1, 100));
             passed += 1;
         }
-        assert!((1..=98 * 66).contains(&passed), "{passed}");
+        assert!((1..=98 * 8).contains(&passed), "{passed}");
     }
 
     #[test]
