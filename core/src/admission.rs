@@ -182,7 +182,7 @@ impl Admission {
         if !addresses.peek().is_some_and(|leader| self.may_be_taken_by(leader)) {
             let message = match self.is_taken() {
                 true => "it has believed another cluster: it must begin in an empty directory",
-                false => "it is reserved for other addresses: restart it",
+                false => "it is reserved for other addresses: restart it, then add it again",
             };
             return Err(Refusal::new(Code::BadRequest, message));
         }
@@ -346,7 +346,7 @@ impl Admission {
             ));
         }
         if self.address(hello.from) == Some(&address) {
-            // Only until a restart: the node may be about to move there.
+            // This is not saved in `spent`: the node may soon move to the configured address.
             self.configured.retain(|named, at| *named != node || *at == address);
         }
         self.confirmed.insert(hello.from, hello.secret);

@@ -142,7 +142,7 @@ fn s22_nobody_takes_a_members_place_whether_it_is_up_or_down() {
     let term = cluster.status(1).unwrap().term;
     let ids: Vec<RaftId> = cluster.ids().map(|id| raft_id(&cluster, id)).collect();
     let pretend = |cluster: &Cluster, from: RaftId, to: RaftId| {
-        let mut hello = PeerHello { from, to, ..stranger(cluster, to.node().get(), "") };
+        let mut hello = PeerHello { from, to, ..stranger(cluster, to.node().get(), "127.0.0.1:0") };
         let liar = liar(&hello, &ids);
         liar.address().clone_into(&mut hello.address);
         take_over(Stranger::at(cluster, to.node().get()), &hello)

@@ -41,8 +41,8 @@ impl ReceiveHalf {
 }
 
 impl SendHalf {
-    /// Whether the kernel has sent all bytes, as far as [`ReceiveHalf::limit_unsent`] works. From
-    /// now on the socket is writable only then.
+    /// Whether the kernel has sent all bytes (TCP on Linux only). After this call, the socket is
+    /// writable only when nothing is unsent.
     pub fn is_all_sent(&self) -> io::Result<bool> {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(true) };
         system::limit_unsent(half.as_ref(), 1)?;

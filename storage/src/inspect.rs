@@ -103,7 +103,7 @@ fn one(vfs: &dyn Vfs, path: &Path, visit: &mut Visit<'_>) -> Result<ControlFlow<
         Name::Segment(base) | Name::Install(base) => return segment(vfs, path, Some(base), visit),
         Name::Meta => return meta(vfs, path, visit),
         Name::Lock => "the lock",
-        Name::Note => "a note on which peers this node believes",
+        Name::Note => "records the peers that this node believes",
         Name::Temporary => "temporary: the next start removes it",
         Name::Side => "cut or replaced by recovery, and kept",
         // It may be a copy of a segment under another name.

@@ -19,7 +19,7 @@ pub(crate) const FORMING_TEMPORARY: &str = "forming.tmp";
 pub(crate) const INTRODUCTION: &str = "introduction";
 /// The entries of `cluster.nodes` that count no more.
 pub(crate) const SPENT: &str = "spent";
-/// Becomes one of these two. Recovery leaves it alone, since it may be written meanwhile.
+/// Renamed to `introduction` or `spent`. Recovery keeps it: a write may be in progress.
 pub(crate) const NOTE_TEMPORARY: &str = "note.new";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -32,11 +32,11 @@ const COMPARED_MAX: usize = 16;
 pub(super) const FEW: usize = 8;
 
 /// The addresses of the peers that this node has reached last. They connect from there, too, unless
-/// addresses are translated. This decides only an order, and never who is believed.
+/// addresses are translated. This affects only eviction from the lobby, never who is believed.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Reached(Arc<Mutex<VecDeque<IpAddr>>>);
+pub(super) struct PeerAddresses(Arc<Mutex<VecDeque<IpAddr>>>);
 
-impl Reached {
+impl PeerAddresses {
     pub(super) fn note(&self, address: IpAddr) {
         let mut all = lock(&self.0);
         all.retain(|it| *it != address);
@@ -61,7 +61,11 @@ pub(crate) struct Lobby {
 }
 
 impl Lobby {
-    pub(super) fn new(listener: &TcpListener, places: usize, peers: Reached) -> io::Result<Self> {
+    pub(super) fn new(
+        listener: &TcpListener,
+        places: usize,
+        peers: PeerAddresses,
+    ) -> io::Result<Self> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
         let watched = tokio::net::TcpListener::from_std(listener.try_clone()?)?;
@@ -124,11 +128,11 @@ struct ByAddress<S> {
     queues: HashMap<IpAddr, VecDeque<S>>,
     turns: VecDeque<IpAddr>,
     len: usize,
-    peers: Reached,
+    peers: PeerAddresses,
 }
 
 impl<S> ByAddress<S> {
-    fn new(peers: Reached) -> Self {
+    fn new(peers: PeerAddresses) -> Self {
         Self { queues: HashMap::new(), turns: VecDeque::new(), len: 0, peers }
     }
 
@@ -194,7 +198,7 @@ mod tests {
     #[test]
     fn a_flood_loses_its_own_connections_and_delays_others_by_one() {
         let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let mut queue = ByAddress::new(Reached::default());
+        let mut queue = ByAddress::new(PeerAddresses::default());
         (0..1000).for_each(|number| queue.push(flood, number, 20));
         (5000..5002).for_each(|number| queue.push(other, number, 20));
         (1000..2000).for_each(|number| queue.push(flood, number, 20));
@@ -209,7 +213,7 @@ mod tests {
         let mut all: Vec<_> = (0..20).map(|number| IpAddr::from([10, 0, 1, number])).collect();
         all.extend([IpAddr::from([10, 0, 0, 1]); FEW]);
         assert_eq!(oldest_of_most(all.iter().copied()), Some(0));
-        let mut queue = ByAddress::new(Reached::default());
+        let mut queue = ByAddress::new(PeerAddresses::default());
         all.iter().enumerate().for_each(|(at, from)| queue.push(*from, at, 20));
         assert_eq!(std::iter::from_fn(|| queue.pop()).min(), Some(FEW));
         all.push(IpAddr::from([10, 0, 0, 1]));
@@ -219,7 +223,7 @@ mod tests {
     /// Found by an adversary: 20,000 connects a second kept a restarted member out.
     #[test]
     fn a_peer_outlives_a_flood_from_many_addresses_and_is_served_next() {
-        let (peer, peers) = (IpAddr::from([10, 0, 0, 1]), Reached::default());
+        let (peer, peers) = (IpAddr::from([10, 0, 0, 1]), PeerAddresses::default());
         peers.note(peer);
         let mut queue = ByAddress::new(peers);
         for number in 0..1000 {
@@ -236,7 +240,7 @@ mod tests {
             rustix::net::listen(&listener, 1024).unwrap();
             let connect = |_| TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let clients: Vec<_> = (0..count).map(connect).collect();
-            let mut lobby = Lobby::new(&listener, 4, Reached::default()).unwrap();
+            let mut lobby = Lobby::new(&listener, 4, PeerAddresses::default()).unwrap();
             for _ in 0..served {
                 drop(lobby.next(free).await.unwrap());
             }

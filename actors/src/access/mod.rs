@@ -51,12 +51,12 @@ pub(crate) struct Access {
     /// The cluster whose certificates are those of nodes.
     cluster: OnceLock<ClusterId>,
     members: RwLock<Vec<NodeId>>,
-    reached: lobby::Reached,
+    reached: lobby::PeerAddresses,
     /// Signals that a client may have lost a right.
     changes: watch::Sender<()>,
     /// Why newer files are not used.
     file_error: Mutex<Option<String>>,
-    log: Logger,
+    pub(crate) log: Logger,
 }
 
 pub(crate) type SharedAccess = Arc<Access>;
@@ -79,7 +79,7 @@ impl Access {
             is_open: AtomicBool::new(false),
             cluster: OnceLock::new(),
             members: RwLock::default(),
-            reached: lobby::Reached::default(),
+            reached: lobby::PeerAddresses::default(),
             changes: watch::Sender::new(()),
             file_error: Mutex::default(),
             log,

@@ -10,10 +10,6 @@
 //! has, so frames cannot wait for each other in a circle. If no buffer of 16 MiB is free, a frame
 //! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. `room.rs`
 //! decides which frames give way if a room is full.
-//!
-//! A whole frame cannot give way, and its append may wait for long. So each room has small spare
-//! ones beside it, for owners that have little of the full one. An owner uses only one of them,
-//! and gets little of the large room meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,13 +32,8 @@ const SIZES: [(usize, usize); 4] =
     [(32 << 10, 1), (256 << 10, 1), (2 << 20, 1), (LENGTH + FRAME_BYTES_MAX, 3)];
 /// Each room holds at least so many of its largest buffers, however small the budget.
 const LEAST: usize = 3;
-/// A spare room has so many bytes, or one of its largest buffers.
-const SPARE_BYTES: usize = 1 << 20;
-/// Spare rooms of each size: 48 MiB for all.
-const SPARES: [usize; SIZES.len()] = [8, 8, 8, 1];
-
-/// First and longest wait of a frame whose owner would have a spare room and much of the other.
-const GREED_WAIT: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+/// The reserve of each size, for owners that hold little: 48 MiB in total.
+const RESERVES: [usize; SIZES.len()] = [8 << 20, 8 << 20, 16 << 20, LENGTH + FRAME_BYTES_MAX];
 
 /// Receive buffers of a node.
 #[derive(Clone, Debug)]
@@ -51,7 +42,6 @@ pub struct Buffers(Arc<Rooms>);
 #[derive(Debug)]
 struct Rooms {
     frames: [Arc<Room>; SIZES.len()],
-    spares: [Vec<Arc<Room>>; SIZES.len()],
     streams: Arc<Room>,
 }
 
@@ -95,15 +85,12 @@ impl Buffers {
     #[must_use]
     pub fn new(bytes: usize) -> Self {
         let share = |eighths| bytes / SHARES * eighths;
-        let frames = SIZES.map(|(most, eighths)| Room::new(share(eighths).max(LEAST * most)));
-        let spares = std::array::from_fn(|size| {
-            (0..SPARES[size]).map(|_| Room::new(SIZES[size].0.max(SPARE_BYTES))).collect()
+        let frames = std::array::from_fn(|size| {
+            let (most, eighths) = SIZES[size];
+            Room::new(share(eighths).max(LEAST * most), RESERVES[size])
         });
-        Self(Arc::new(Rooms {
-            frames,
-            spares,
-            streams: Room::new(share(STREAM_SHARE).max(STREAM_BYTES)),
-        }))
+        let streams = Room::new(share(STREAM_SHARE).max(STREAM_BYTES), 0);
+        Self(Arc::new(Rooms { frames, streams }))
     }
 
     /// How large a buffer a frame of `frame` bytes gets when `received` of them are here.
@@ -134,54 +121,14 @@ impl Buffers {
         let time = growth.time_for(frame - received, Duration::ZERO);
         let is_stranger = known.bytes == 0 || size_of(known.bytes) < size;
         let origin = Origin { owner: known.owner, is_stranger };
-        let paying = self.pay(bytes, time, line_time(frame), origin);
-        let (room, paid) = match held {
+        let room = &self.0.frames[size];
+        let paying = room.pay(bytes, time, line_time(frame), origin);
+        let paid = match held {
             Some(held) => held.arrival.wait(For::Room, paying).await?,
             None => paying.await,
         };
         let arrival = room.arrive(bytes, growth, known.owner);
         Some(Buffer { bytes, is_stream: false, paid: Arc::new(paid), arrival })
-    }
-
-    /// As [`Room::pay`], from the room of that size or from a spare one.
-    async fn pay(
-        &self,
-        bytes: usize,
-        time: Duration,
-        later: Duration,
-        origin: Origin,
-    ) -> (&Arc<Room>, Payment) {
-        let (size, owner, mut wait) = (size_of(bytes), origin.owner, GREED_WAIT.0);
-        let room = &self.0.frames[size];
-        loop {
-            let of_spare = async {
-                let spare = self.spare(size, owner);
-                (spare, spare.pay(bytes, time, later, origin).await)
-            };
-            let paid = tokio::select! {
-                biased;
-                paid = room.pay(bytes, time, later, origin) => (room, paid),
-                paid = of_spare, if room.has_little(owner) => paid,
-            };
-            // Its other frames may have been served while this one waited.
-            if room.has_little(owner) || !self.0.spares[size].iter().any(|it| it.is_held_by(owner))
-            {
-                return paid;
-            }
-            drop(paid);
-            tokio::time::sleep(wait).await;
-            wait = (2 * wait).min(GREED_WAIT.1);
-        }
-    }
-
-    /// The spare room that `owner` uses, or else the one with the fewest owners.
-    fn spare(&self, size: usize, owner: u64) -> &Arc<Room> {
-        let spares = self.0.spares[size].iter();
-        let rank = |spare: &&Arc<Room>| {
-            let users = spare.owners();
-            (!users.contains(&owner), users.len())
-        };
-        spares.min_by_key(rank).expect("each size has a spare room")
     }
 
     /// A buffer for many small frames, if there is one.
@@ -288,7 +235,7 @@ mod tests {
         let of = |owner| get(&buffers, Known { owner, ..Known::default() }).map(|it| it.paid());
         let requests: Vec<_> = std::iter::from_fn(|| of(1)).collect();
         assert_eq!(requests.len(), LEAST);
-        let other = of(2).expect("the spare room");
+        let other = of(2).expect("the reserve");
         assert!(of(3).is_none(), "it is bounded");
         drop(other);
         assert!(of(1).is_none() && of(3).is_some());
@@ -296,18 +243,17 @@ mod tests {
 
     /// Found by an adversary, who came while another client had filled the room.
     #[tokio::test]
-    async fn an_owner_in_the_spare_room_does_not_get_the_other_one_too() {
+    async fn an_owner_that_began_in_the_reserve_gets_the_rest_but_not_both() {
         let buffers = Buffers::new(0);
         let of = |owner| get(&buffers, Known { owner, ..Known::default() }).map(|it| it.paid());
         let others: Vec<_> = std::iter::from_fn(|| of(1)).collect();
-        let spare = of(2).unwrap();
+        let _first = of(2).unwrap();
         drop(others);
-        assert!(of(2).is_none() && of(3).is_some());
-        drop(spare);
-        assert!(of(2).is_some());
+        let more: Vec<_> = std::iter::from_fn(|| of(2)).collect();
+        assert!(more.len() == LEAST - 1 && of(3).is_some());
     }
 
-    /// Found by an adversary, whose second address held the one spare room.
+    /// Found by an adversary, whose second address held the whole reserve.
     #[tokio::test]
     async fn a_few_owners_that_hold_all_they_can_keep_no_other_out() {
         let buffers = Buffers::new(0);

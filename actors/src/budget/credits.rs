@@ -7,11 +7,13 @@
 //! An owner that holds shared credit gets more only if as much stays free as it holds. So one owner
 //! gets about half, and two leave a third (dynamic thresholds: Choudhury and Hahne, 1998).
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
 
 use super::owners::{ByOwner, OfOwner};
 
@@ -26,6 +28,9 @@ pub const APPEND_COST: usize = 1 << 10;
 /// The same for other requests that consensus answers, which take longer.
 pub const QUESTION_COST: usize = 3 << 10;
 
+/// How often an owner at its threshold looks whether others have returned credit.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+
 /// What a request keeps in memory of a connection that has ended.
 const CONNECTION_COST: u32 = 8 << 10;
 
@@ -34,7 +39,7 @@ const CONNECTION_COST: u32 = 8 << 10;
 pub struct NodeCredits {
     all: Budget,
     /// One for each connection, which its requests keep if they outlive it.
-    places: Budget,
+    permits: Budget,
     accounts: Arc<ByOwner<Account>>,
     connection_bytes_max: u32,
 }
@@ -59,8 +64,8 @@ struct Account {
 pub struct Credits {
     /// What nobody else can use up.
     own: Budget,
-    /// `None` if requests of ended connections held all places. It then has no own bytes.
-    place: Place,
+    permits: Budget,
+    permit: Arc<ConnectionPermit>,
     /// What all connections share.
     shared: Budget,
     accounts: Arc<ByOwner<Account>>,
@@ -77,10 +82,11 @@ pub struct Credit {
     bytes: OwnedSemaphorePermit,
     /// `None` if they are the connection's own.
     account: Option<OfOwner<Account>>,
-    _place: Place,
+    _permit: Arc<ConnectionPermit>,
 }
 
-type Place = Option<Arc<OwnedSemaphorePermit>>;
+/// The right to own bytes. It is missing while requests of ended connections hold all permits.
+type ConnectionPermit = OnceLock<OwnedSemaphorePermit>;
 
 impl Drop for Credit {
     fn drop(&mut self) {
@@ -114,17 +120,17 @@ impl NodeCredits {
     /// A budget of `bytes` for so many connections. Each may have `connection_bytes_max` at a time.
     #[must_use]
     pub fn new(bytes: usize, connection_bytes_max: u32, connections: usize) -> Self {
-        let places = Budget::new(connections);
-        Self { all: Budget::new(bytes), places, accounts: Arc::default(), connection_bytes_max }
+        let permits = Budget::new(connections);
+        Self { all: Budget::new(bytes), permits, accounts: Arc::default(), connection_bytes_max }
     }
 
     /// The budget of a new connection. `owner` hashes the client's name or address.
     #[must_use]
     pub fn connection(&self, owner: &Arc<AtomicU64>) -> Credits {
-        let place = self.places.try_take(1).map(Arc::new);
         Credits {
-            own: Budget::new(if place.is_some() { OWN_BYTES } else { 0 }),
-            place,
+            own: Budget::new(OWN_BYTES),
+            permits: self.permits.clone(),
+            permit: Arc::default(),
             shared: self.all.clone(),
             accounts: Arc::clone(&self.accounts),
             owner: Arc::clone(owner),
@@ -150,7 +156,9 @@ impl Credits {
     pub fn try_take(&self, bytes: usize) -> Option<Credit> {
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.try_take(bytes)?;
-        if let Some(own) = self.own.try_take(bytes) {
+        if self.has_permit()
+            && let Some(own) = self.own.try_take(bytes)
+        {
             return Some(self.credit(connection, own, None));
         }
         let (account, bytes) = (self.account(), self.shared_cost(bytes));
@@ -168,15 +176,20 @@ impl Credits {
         let (account, bytes) = (self.account(), self.shared_cost(bytes));
         let turn = account.turn.lock().await;
         while !self.may_have(&account, bytes) {
-            account.returned.notified().await;
+            let _ = timeout(LOOK_INTERVAL, account.returned.notified()).await;
         }
         let taken = self.shared.take(bytes).await;
         drop(turn);
         self.credit(connection, taken, Some(account))
     }
 
+    fn has_permit(&self) -> bool {
+        self.permit.get().is_some()
+            || self.permits.try_take(1).is_some_and(|permit| self.permit.set(permit).is_ok())
+    }
+
     fn shared_cost(&self, bytes: u32) -> u32 {
-        let beside = if self.place.is_some() { 0 } else { CONNECTION_COST };
+        let beside = if self.has_permit() { 0 } else { CONNECTION_COST };
         bytes.saturating_add(beside).min(self.shared.max)
     }
 
@@ -189,7 +202,7 @@ impl Credits {
         if let Some(account) = &account {
             account.held.fetch_add(bytes.num_permits(), Relaxed);
         }
-        Credit { _connection: connection, bytes, account, _place: self.place.clone() }
+        Credit { _connection: connection, bytes, account, _permit: Arc::clone(&self.permit) }
     }
 
     fn account(&self) -> OfOwner<Account> {
@@ -212,8 +225,8 @@ mod tests {
         node.connection(&Arc::new(owner.into()))
     }
 
-    #[test]
-    fn a_greedy_connection_waits_and_others_go_on() {
+    #[tokio::test]
+    async fn a_greedy_connection_waits_and_others_go_on() {
         let node = NodeCredits::new(20_000, 10_000, 10);
         let (greedy, modest) = (of(&node, 1), of(&node, 2));
         let held = greedy.take(100_000).now_or_never().expect("all that it may have");
@@ -223,8 +236,8 @@ mod tests {
         assert!(greedy.take(10_000).now_or_never().is_some());
     }
 
-    #[test]
-    fn a_little_is_there_for_each_connection_when_all_is_taken() {
+    #[tokio::test]
+    async fn a_little_is_there_for_each_connection_when_all_is_taken() {
         let node = NodeCredits::new(10_000, 10_000, 10);
         let _all = of(&node, 1).take(10_000).now_or_never().expect("the budget is free");
         let modest = of(&node, 1);
@@ -234,17 +247,28 @@ mod tests {
     }
 
     /// Found by an adversary, whose appends waited long after their connections had ended.
-    #[test]
-    fn requests_of_connections_that_have_ended_are_bounded() {
+    #[tokio::test]
+    async fn requests_of_connections_that_have_ended_are_bounded() {
         let node = NodeCredits::new(4 * (CONNECTION_COST as usize + 1), 100_000, 10);
         let held: Vec<_> = (0..100).map_while(|_| of(&node, 1).try_take(1)).collect();
         assert_eq!(held.len(), 10 + 2);
         assert!(of(&node, 2).try_take(OWN_BYTES).is_some());
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn an_owner_at_its_threshold_goes_on_when_another_returns_credit() {
+        let node = NodeCredits::new(100_000, 100_000, 10);
+        let (_slow, other) = (of(&node, 1).try_take(20_000), of(&node, 2).try_take(70_000));
+        let credits = of(&node, 1);
+        let mut waiting = Box::pin(credits.take(10_000));
+        assert!((&mut waiting).now_or_never().is_none());
+        drop(other);
+        timeout(10 * LOOK_INTERVAL, waiting).await.unwrap();
+    }
+
     /// Found by an adversary: 9,000 connections of one address made every other one wait 1.5 s.
-    #[test]
-    fn an_owner_waits_behind_one_connection_of_another() {
+    #[tokio::test]
+    async fn an_owner_waits_behind_one_connection_of_another() {
         let node = NodeCredits::new(10_000, 100_000, 10);
         let all = of(&node, 0).try_take(10_000);
         let take = |owner| {
@@ -262,8 +286,8 @@ mod tests {
     }
 
     /// Found by an adversary, who held all credit and asked for 16 MB more.
-    #[test]
-    fn owners_that_take_all_they_can_and_wait_for_more_hold_up_no_other() {
+    #[tokio::test]
+    async fn owners_that_take_all_they_can_and_wait_for_more_hold_up_no_other() {
         let node = NodeCredits::new(640_000, 640_000, 100);
         let all =
             |owner| std::iter::from_fn(|| of(&node, owner).try_take(10_000)).collect::<Vec<_>>();

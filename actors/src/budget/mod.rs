@@ -34,8 +34,8 @@ const ORDERS_MAX: usize = 512;
 /// Those of one connection, so that it leaves most of them to others.
 const CONNECTION_ORDERS_MAX: usize = 128;
 
-/// What the kernel may hold unsent for a connection that begins as one of so many. For 10,000 that
-/// adds up to 350 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
+/// Limits a new connection's unsent bytes in the kernel, given the number of `connections`: 10,000
+/// hold 334 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
 #[must_use]
 pub fn unsent_bytes_max(connections: u64) -> u32 {
     ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
@@ -115,8 +115,8 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn all_connections_of_one_name_leave_half_to_other_names() {
+    #[tokio::test]
+    async fn all_connections_of_one_name_leave_half_to_other_names() {
         const MIB: usize = 1 << 20;
         let budgets = Budgets::new(16 * MIB, 1 << 20, 100);
         let mut held = Vec::new();

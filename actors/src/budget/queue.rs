@@ -91,9 +91,8 @@ impl Queue {
         self.order.first_key_value().is_some_and(|(first, _)| first.number == turn.number)
     }
 
-    /// Takes the first frame, if it needs no more than `free` bytes.
-    pub(super) fn pop_within(&mut self, free: usize) -> Option<Need> {
-        let (origin, _) = self.firsts().next().filter(|(_, need)| need.bytes <= free)?;
+    /// Takes the first frame of an origin.
+    pub(super) fn pop(&mut self, origin: Origin) -> Option<Need> {
         self.change(origin, |needs| {
             needs.served_at = Some(Instant::now());
             needs.frames.pop_first().map(|(_, need)| need)
@@ -131,6 +130,11 @@ impl Queue {
 mod tests {
     use super::*;
 
+    fn pop_first(queue: &mut Queue) -> Option<Need> {
+        let (origin, _) = queue.firsts().next()?;
+        queue.pop(origin)
+    }
+
     /// Found by an adversary: 20 connections of one client made all others wait for 15 s.
     #[tokio::test(start_paused = true)]
     async fn a_frame_waits_for_one_frame_of_another_origin_however_many_have_waited_longer() {
@@ -144,7 +148,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(10)).await;
         push(2, 4);
         tokio::time::advance(Duration::from_millis(1)).await;
-        let served = std::iter::from_fn(|| queue.pop_within(2)).map(|need| need.bytes);
+        let served = std::iter::from_fn(|| pop_first(&mut queue)).map(|need| need.bytes);
         assert_eq!(served.collect::<Vec<_>>(), [1, 2, 1, 1]);
         assert!(queue.origins.is_empty());
     }

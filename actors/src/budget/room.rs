@@ -7,9 +7,12 @@
 //!
 //! **The owner that holds the most gives way** to a frame of another owner, however fast its own
 //! frames seem to come. It keeps at least as much as the other one then has.
+//!
+//! **A reserve is kept for owners that hold little.** A whole frame cannot give way, and its append
+//! may wait for long. The reserve is no separate memory: what is taken of it returns first.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -31,16 +34,19 @@ const EVICTION_GRACE: Duration = Duration::from_millis(100);
 /// such frames would fill the small ones.
 const HELD_WHILE_WAITING: Duration = Duration::from_millis(250);
 
-/// An owner has little of a room if it has at most one in so many bytes.
-const LITTLE_SHARE: usize = 8;
+/// An owner may use the reserve for one frame, or up to one in so many of its bytes.
+const RESERVE_SHARE: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Room(Mutex<State>);
 
 #[derive(Debug)]
 struct State {
+    /// With what is left of the reserve.
     free: usize,
+    /// Without the reserve.
     total: usize,
+    reserve: usize,
     /// The bytes of each owner that has some.
     paid: BTreeMap<u64, usize>,
     /// Numbers frames; later ones are greater.
@@ -100,9 +106,10 @@ pub(super) enum For {
 }
 
 impl Room {
-    pub(super) fn new(total: usize) -> Arc<Self> {
+    pub(super) fn new(total: usize, reserve: usize) -> Arc<Self> {
         let (paid, arriving, waiting) = (BTreeMap::new(), BTreeMap::new(), Queue::default());
-        Arc::new(Self(Mutex::new(State { free: total, total, paid, next: 0, arriving, waiting })))
+        let free = total + reserve;
+        Arc::new(Self(Mutex::new(State { free, total, reserve, paid, next: 0, arriving, waiting })))
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -112,28 +119,10 @@ impl Room {
     /// Whether so many bytes can be had at once.
     pub(super) fn has(&self, bytes: usize) -> bool {
         let state = self.lock();
-        bytes <= state.free && state.waiting.is_empty()
+        bytes <= state.unreserved() && state.waiting.is_empty()
     }
 
-    /// Whether an owner has little of this room, or nothing.
-    pub(super) fn has_little(&self, owner: u64) -> bool {
-        let state = self.lock();
-        state.paid.get(&owner).is_none_or(|bytes| *bytes <= state.total / LITTLE_SHARE)
-    }
-
-    pub(super) fn is_held_by(&self, owner: u64) -> bool {
-        self.lock().paid.contains_key(&owner)
-    }
-
-    /// The owners that have some of this room, or wait for it.
-    pub(super) fn owners(&self) -> BTreeSet<u64> {
-        let state = self.lock();
-        let waiting = state.waiting.firsts().map(|(origin, _)| origin.owner);
-        state.paid.keys().copied().chain(waiting).collect()
-    }
-
-    fn payment(self: &Arc<Self>, state: &mut State, bytes: usize, owner: u64) -> Payment {
-        *state.paid.entry(owner).or_default() += bytes;
+    fn payment(self: &Arc<Self>, bytes: usize, owner: u64) -> Payment {
         Payment { room: Arc::clone(self), bytes, owner }
     }
 
@@ -141,11 +130,11 @@ impl Room {
     /// call may succeed.
     pub(super) fn try_pay(self: &Arc<Self>, bytes: usize) -> Option<Payment> {
         let mut state = self.lock();
-        if !state.take(bytes) {
+        if !state.take(bytes, 0) {
             state.make_way(std::iter::once((bytes, Duration::ZERO)), Instant::now());
             return None;
         }
-        Some(self.payment(&mut state, bytes, 0))
+        Some(self.payment(bytes, 0))
     }
 
     /// Takes `bytes` for a frame that needs `time` until it is whole. Waits for them if need be:
@@ -160,11 +149,13 @@ impl Room {
         let (grant, mut granted) = oneshot::channel();
         let turn = {
             let mut state = self.lock();
-            if state.take(bytes) {
-                return self.payment(&mut state, bytes, origin.owner);
+            if state.take(bytes, origin.owner) {
+                return self.payment(bytes, origin.owner);
             }
             let number = state.number();
-            state.waiting.push(origin, Need { bytes, time, later, grant }, number)
+            let turn = state.waiting.push(origin, Need { bytes, time, later, grant }, number);
+            state.serve_from_reserve();
+            turn
         };
         let mut waiting = Waiting { room: self, origin, turn, bytes, is_over: false };
         loop {
@@ -178,7 +169,7 @@ impl Room {
             };
             if timeout(look, &mut granted).await.is_ok() {
                 waiting.is_over = true;
-                return self.payment(&mut self.lock(), bytes, origin.owner);
+                return self.payment(bytes, origin.owner);
             }
         }
     }
@@ -206,19 +197,56 @@ impl State {
         self.next
     }
 
-    fn take(&mut self, bytes: usize) -> bool {
-        let is_there = bytes <= self.free && self.waiting.is_empty();
-        self.free -= if is_there { bytes } else { 0 };
+    const fn unreserved(&self) -> usize {
+        self.free.saturating_sub(self.reserve)
+    }
+
+    fn take(&mut self, bytes: usize, owner: u64) -> bool {
+        let is_there = bytes <= self.unreserved() && self.waiting.is_empty();
+        if is_there {
+            self.charge(bytes, owner);
+        }
         is_there
+    }
+
+    fn charge(&mut self, bytes: usize, owner: u64) {
+        self.free -= bytes;
+        *self.paid.entry(owner).or_default() += bytes;
+    }
+
+    fn refund(&mut self, bytes: usize, owner: u64) {
+        self.free += bytes;
+        if let Entry::Occupied(mut paid) = self.paid.entry(owner) {
+            *paid.get_mut() -= bytes;
+            if *paid.get() == 0 {
+                paid.remove();
+            }
+        }
+    }
+
+    /// Serves the first frame that `may` be served, if it needs no more than `free` bytes.
+    fn serve_first(&mut self, free: usize, may: impl Fn(&Self, u64, usize) -> bool) -> bool {
+        let first =
+            self.waiting.firsts().find(|(origin, need)| may(self, origin.owner, need.bytes));
+        let Some((origin, _)) = first.filter(|(_, need)| need.bytes <= free) else { return false };
+        let Some(need) = self.waiting.pop(origin) else { return false };
+        self.charge(need.bytes, origin.owner);
+        // Whoever waits removes itself before it goes.
+        let _ = need.grant.send(());
+        true
+    }
+
+    fn serve_from_reserve(&mut self) {
+        let has_little = |state: &Self, owner, bytes| {
+            state.paid.get(&owner).is_none_or(|paid| paid + bytes <= state.reserve / RESERVE_SHARE)
+        };
+        while self.reserve > 0 && self.serve_first(self.free, has_little) {}
     }
 
     /// Gives what is free to those that wait, in their order, and has others make way for the rest.
     fn serve(&mut self) {
-        while let Some(first) = self.waiting.pop_within(self.free) {
-            self.free -= first.bytes;
-            // Whoever waits removes itself before it goes.
-            let _ = first.grant.send(());
-        }
+        while self.serve_first(self.unreserved(), |_, _, _| true) {}
+        self.serve_from_reserve();
         if !self.waiting.is_empty() {
             let now = Instant::now();
             self.make_way(self.waiting.all().map(|need| (need.bytes, need.time)), now);
@@ -229,7 +257,7 @@ impl State {
     /// Tells frames of the owner that holds the most to give way to the first frame of an owner
     /// that holds much less. The newest go first, since they lose the least.
     fn even_out(&self, now: Instant) {
-        let (mut coming, mut held) = (self.free, BTreeMap::<u64, usize>::new());
+        let (mut coming, mut held) = (self.unreserved(), BTreeMap::<u64, usize>::new());
         for pulse in self.arriving.values() {
             match pulse.left(now) {
                 Left::Told => coming += pulse.bytes,
@@ -260,7 +288,7 @@ impl State {
     /// Tells frames to give way to those that wait. `waiting` has the bytes that each of these
     /// needs, and the time until it is whole. No frame is told if that would not free enough.
     fn make_way(&self, waiting: impl Iterator<Item = (usize, Duration)>, now: Instant) {
-        let (mut coming, mut slow, mut slower) = (self.free, 0, Vec::new());
+        let (mut coming, mut slow, mut slower) = (self.unreserved(), 0, Vec::new());
         for pulse in self.arriving.values() {
             match pulse.left(now) {
                 Left::Told => coming += pulse.bytes,
@@ -381,13 +409,7 @@ impl Drop for Arrival {
 impl Drop for Payment {
     fn drop(&mut self) {
         let mut state = self.room.lock();
-        if let Entry::Occupied(mut paid) = state.paid.entry(self.owner) {
-            *paid.get_mut() -= self.bytes;
-            if *paid.get() == 0 {
-                paid.remove();
-            }
-        }
-        state.free += self.bytes;
+        state.refund(self.bytes, self.owner);
         state.serve();
     }
 }
@@ -409,7 +431,7 @@ impl Drop for Waiting<'_> {
         let mut state = self.room.lock();
         if state.waiting.remove(self.origin, self.turn).is_none() {
             // It was served in this moment.
-            state.free += self.bytes;
+            state.refund(self.bytes, self.origin.owner);
         }
         state.serve();
     }

@@ -33,7 +33,7 @@ fn told(all: &[(Payment, Arrival)]) -> Vec<usize> {
 
 #[test]
 fn the_slowest_gives_way_to_whoever_needs_less_than_half_its_time() {
-    let (room, now) = (Room::new(30), Instant::now());
+    let (room, now) = (Room::new(30, 0), Instant::now());
     let all = [100, 130, 60].map(|left| arrival(&room, left, now));
     make_way(&room, 10, 70 * SECOND, now);
     assert!(told(&all).is_empty());
@@ -47,7 +47,7 @@ fn the_slowest_gives_way_to_whoever_needs_less_than_half_its_time() {
 
 #[test]
 fn a_third_is_left_to_slow_frames_unless_they_do_not_come() {
-    let (room, now) = (Room::new(30), Instant::now());
+    let (room, now) = (Room::new(30, 0), Instant::now());
     let all = [100, 130, 1].map(|left| arrival(&room, left, now));
     make_way(&room, 20, Duration::ZERO, now);
     assert!(told(&all).is_empty());
@@ -59,7 +59,7 @@ fn a_third_is_left_to_slow_frames_unless_they_do_not_come() {
 
 #[test]
 fn a_frame_that_waits_for_a_larger_buffer_keeps_none_that_others_want() {
-    let (room, now) = (Room::new(30), Instant::now());
+    let (room, now) = (Room::new(30, 0), Instant::now());
     let all = [1, 1, 1].map(|left| arrival(&room, left, now));
     wait(&all[1].1, For::Room, now);
     make_way(&room, 10, 100 * SECOND, now);
@@ -74,7 +74,7 @@ fn a_frame_that_waits_for_a_larger_buffer_keeps_none_that_others_want() {
 
 #[tokio::test]
 async fn those_are_served_first_that_will_be_whole_first() {
-    let room = Room::new(30);
+    let room = Room::new(30, 0);
     let all = room.pay(30, SECOND, Duration::ZERO, KNOWN).await;
     let mut waiting: Vec<_> = [(50, 0), (0, 40), (0, 0), (30, 0)]
         .map(|(time, later)| Box::pin(room.pay(10, time * SECOND, later * SECOND, KNOWN)))
@@ -98,7 +98,7 @@ async fn those_are_served_first_that_will_be_whole_first() {
 
 #[tokio::test]
 async fn a_frame_that_is_told_to_give_way_stops_waiting() {
-    let room = Room::new(10);
+    let room = Room::new(10, 0);
     let (payment, arrival) = arrival(&room, 100, Instant::now());
     let waits = async {
         let event = arrival.wait(For::Client(1_000_000), std::future::pending::<()>());
@@ -111,7 +111,7 @@ async fn a_frame_that_is_told_to_give_way_stops_waiting() {
 /// Found by an adversary: frames whose last bytes trickled kept all the largest buffers.
 #[tokio::test(start_paused = true)]
 async fn an_owner_keeps_only_its_share_once_another_one_waits() {
-    let room = Room::new(30);
+    let room = Room::new(30, 0);
     let all = [1, 1, 1].map(|left| arrival(&room, left, Instant::now()));
     let pay = |origin| Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, origin));
     assert!(timeout(2 * EVICTION_GRACE, pay(KNOWN)).await.is_err());
@@ -126,7 +126,7 @@ async fn an_owner_keeps_only_its_share_once_another_one_waits() {
 /// Found by an adversary: two owners held half each, with frames that always seemed nearly whole.
 #[tokio::test(start_paused = true)]
 async fn two_owners_give_way_to_a_third_and_not_to_each_other() {
-    let room = Room::new(40);
+    let room = Room::new(40, 0);
     let all = [1, 1, 2, 2].map(|owner| {
         let arrival = room.arrive(10, Growth::default(), owner);
         wait(&arrival, For::Client(1), Instant::now() + 10 * SECOND);
@@ -142,7 +142,7 @@ async fn two_owners_give_way_to_a_third_and_not_to_each_other() {
 /// Found by reading: two owners would have evicted each other's oldest frames for ever.
 #[tokio::test(start_paused = true)]
 async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
-    let room = Room::new(30);
+    let room = Room::new(30, 0);
     let _other = room.try_pay(10);
     let oldest = arrival(&room, 1, Instant::now());
     tokio::time::advance(2 * EVICTION_GRACE).await;
@@ -151,4 +151,22 @@ async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
     let waits = room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner: 2, ..KNOWN });
     assert!(timeout(2 * EVICTION_GRACE, waits).await.is_err());
     assert_eq!(told(&all), [1]);
+}
+
+/// Found by an adversary: a frame that began to wait behind its owner's others never got a spare.
+#[tokio::test]
+async fn the_reserve_serves_an_owner_as_soon_as_it_holds_little() {
+    use futures_util::FutureExt as _;
+    let room = Room::new(30, 10);
+    let pay = |owner| {
+        let origin = Origin { owner, is_stranger: false };
+        Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, origin))
+    };
+    let _parked = [1, 1, 1].map(|owner| pay(owner).now_or_never().unwrap());
+    let (mut greedy, mut second) = (pay(1), pay(2));
+    assert!((&mut greedy).now_or_never().is_none());
+    let first = pay(2).now_or_never().expect("it passes the other owner");
+    assert!((&mut second).now_or_never().is_none());
+    drop(first);
+    assert!((&mut greedy).now_or_never().is_none() && second.now_or_never().is_some());
 }

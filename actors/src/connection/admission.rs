@@ -173,8 +173,8 @@ mod tests {
         batch.requests.iter().map(|request| request.id.get()).collect()
     }
 
-    #[test]
-    fn nothing_waits_behind_appends_that_wait_for_credit() {
+    #[tokio::test]
+    async fn nothing_waits_behind_appends_that_wait_for_credit() {
         let node = NodeCredits::new(10_000, 20_000, 10);
         let all = node
             .connection(&Arc::default())

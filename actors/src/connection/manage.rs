@@ -173,7 +173,7 @@ async fn reserve(
     let order = || Order::Members(change(new.clone()));
     if !is_dry && services.identity.member(new.id).is_none() {
         // A change that is refused must reserve nothing: its remedy may be another address.
-        let planned = services.try_out(order()).await?.members;
+        let planned = services.dry_run(order()).await?.members;
         let (node, address) = (new.id.node(), &new.peer_address);
         services.identity.reserve(address, &planned).await.map_err(|refusal| {
             Refusal::new(refusal.code, format!("node {node} at {address}: {}", refusal.message))

@@ -124,7 +124,7 @@ impl Services {
     }
 
     /// What an order would come to.
-    pub(super) async fn try_out(&self, order: Order) -> Result<Managed, Refusal> {
+    pub(super) async fn dry_run(&self, order: Order) -> Result<Managed, Refusal> {
         self.ask_consensus(order, true).await
     }
 

@@ -10,8 +10,8 @@ use crate::settings::NodeSettings;
 const OWN: u64 = 80;
 /// What strangers may hold at the peer port and the admin endpoint.
 const STRANGERS: u64 = 128;
-/// The lobbies of the three ports take one descriptor in so many.
-const LOBBIES_SHARE: u64 = 8;
+/// The lobbies and handshakes of the three ports take one descriptor in so many.
+const LOBBIES_SHARE: u64 = 6;
 
 /// The most connections that a node takes through each of its sockets.
 ///
@@ -54,7 +54,7 @@ mod tests {
                 assert!(connections + OWN <= descriptors, "{descriptors} {sockets}");
                 assert!(connections + sockets > (descriptors - OWN) / 3, "{descriptors} {sockets}");
                 let others = OWN + STRANGERS + descriptors / LOBBIES_SHARE;
-                assert!(descriptors < 400 || connections + others <= descriptors, "{descriptors}");
+                assert!(descriptors < 402 || connections + others <= descriptors, "{descriptors}");
             }
         }
     }

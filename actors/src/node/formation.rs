@@ -18,7 +18,7 @@ use actix_rt::time::timeout;
 use futures_util::future::{join_all, try_join_all};
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_core::admission::Predecessor;
-use loglog_core::formation::{self, Founders, Progress, Report};
+use loglog_core::formation::{self, FormationReport, FormationStep, Founders};
 use loglog_platform::Socket;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
@@ -41,6 +41,8 @@ use crate::view::LogView;
 
 /// Wait between two rounds of questions to all nodes.
 const PAUSE: Duration = Duration::from_millis(50);
+/// That wait grows by up to so much while a node is absent, which may be for days.
+const ABSENT_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// The most time for one client that is refused, since clients take turns.
 const CLIENT_WAIT: Duration = Duration::from_millis(500);
 /// How long a node that is about to make a log of its own waits for a call from members of a
@@ -120,6 +122,7 @@ pub(crate) async fn gather(
         let voters = ids.into_iter().map(member).collect();
         Membership { index: Index::new(1), level, voters, learners: Vec::new() }
     };
+    let began = Instant::now();
     let (refusals, mut found) = (Seldom::default(), BTreeSet::new());
     info!(log, "forming a cluster: waiting for every node"; "nodes" => nodes.len());
     loop {
@@ -134,20 +137,23 @@ pub(crate) async fn gather(
             }
         }
         let awaited = match formation::judge(identity.raft_id(), LEVELS.newest, &reports) {
-            Progress::Agreed(founders) => {
+            FormationStep::Agreed(founders) => {
                 let agreed = members(founders);
                 identity.plan(agreed.clone());
                 return Ok(agreed);
             }
-            Progress::Absent(absent) => absent,
-            Progress::Planned(founders, differing) => {
+            FormationStep::Absent(absent) => {
+                actix_rt::time::sleep((began.elapsed() / 10).min(ABSENT_PAUSE_MAX)).await;
+                absent
+            }
+            FormationStep::Planned(founders, differing) => {
                 identity.plan(members(founders));
                 differing
             }
-            Progress::OtherNodes(node, theirs) => {
+            FormationStep::OtherNodes(node, theirs) => {
                 let theirs: Vec<_> = theirs.iter().map(NodeId::to_string).collect();
                 let why = format!(
-                    "the cluster has the nodes {}. Give all nodes the same cluster.nodes",
+                    "its cluster has the nodes {}. Give all nodes the same cluster.nodes",
                     theirs.join(", ")
                 );
                 let address = nodes[&node].peer.clone();
@@ -187,7 +193,7 @@ async fn ask(
     identity: &PeerIdentity,
     refusals: &Seldom,
     log: &Logger,
-) -> Result<Option<Report>, FormationError> {
+) -> Result<Option<FormationReport>, FormationError> {
     let refused =
         |why: String| FormationError::Refused { node: node.id, address: node.peer.clone(), why };
     match socket::announce(&node.peer, identity).await {
@@ -195,7 +201,7 @@ async fn ask(
             Err(refused(format!("it is node {}", theirs.node)))
         }
         Ok(PeerMessage::Announced(theirs)) => match identity.check_announcement(&theirs) {
-            Ok(()) => Ok(Some(Report {
+            Ok(()) => Ok(Some(FormationReport {
                 id: RaftId::new(theirs.node, theirs.incarnation),
                 level: theirs.levels.newest,
                 is_formed: theirs.is_formed,

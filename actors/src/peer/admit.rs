@@ -16,6 +16,7 @@ use loglog_proto::manage::MemberStatus;
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, RaftId};
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
+use slog::warn;
 
 use super::{PeerIdentity, digest, socket};
 use crate::runtime::stats::lock;
@@ -93,8 +94,15 @@ impl PeerIdentity {
         }
         let spent = self.admission().spent();
         // A node with a full disk must still hear its peers. The next hello tries again.
-        if spent != notes.spent && notes.keep(Note::Spent, spent.clone().into()).await.is_ok() {
-            notes.spent = spent;
+        if spent != notes.spent {
+            match notes.keep(Note::Spent, spent.clone().into()).await {
+                Ok(()) => notes.spent = spent,
+                Err(why) if !std::mem::replace(&mut notes.has_warned, true) => {
+                    warn!(self.access.log, "cannot save the file `spent`: remove outdated \
+                        addresses from cluster.nodes before a restart"; "why" => why.message);
+                }
+                Err(_) => {}
+            }
         }
         Ok(())
     }

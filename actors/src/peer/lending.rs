@@ -6,7 +6,7 @@
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use tokio::sync::{Mutex, Semaphore};
 
-/// One of the largest that is sent, and one that waits.
+/// Limits the payloads held here: one of the largest is sent while another waits.
 const BYTES_MAX: usize = 2 * FRAME_BYTES_MAX;
 
 #[derive(Debug)]

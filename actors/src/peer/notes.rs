@@ -14,7 +14,8 @@ pub(super) struct Notes {
     pub(super) dir: Weak<DataDir>,
     pub(super) lacks_introduction: bool,
     pub(super) spent: String,
-    /// A write goes on if the hello that waits for it is given up.
+    pub(super) has_warned: bool,
+    /// Serializes writes: one may continue after its hello was cancelled.
     writing: Arc<Mutex<()>>,
 }
 

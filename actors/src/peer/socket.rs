@@ -10,7 +10,7 @@ use bytes::BytesMut;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_core::silence::Silence;
-use loglog_platform::Socket;
+use loglog_platform::{Socket, pass_over};
 use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
@@ -32,7 +32,7 @@ const NEXT_ADDRESS: Duration = Duration::from_millis(250);
 const UNSERVED_TRIES_MAX: usize = 32;
 /// No try begins later than this: a proxy before a dead peer may take seconds to close each.
 const UNSERVED_WAIT: Duration = Duration::from_secs(1);
-/// Wait between them, which spares a proxy that closes every connection.
+/// The pause between tries. It spares a proxy that closes every connection.
 const UNSERVED_PAUSE: Duration = Duration::from_millis(5);
 
 /// Read of a large answer before its length is known.
@@ -62,7 +62,13 @@ pub(crate) async fn open_link(
         if place > 0 && identity.is_at(peer, &addresses[0]).await {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
-        until_served(|| open_at(&address, identity, peer)).await
+        let opened = until_served(|| open_at(&address, identity, peer)).await;
+        opened.inspect_err(|error| {
+            // Another address of that name may be the right one.
+            if refusal(error).is_none_or(|it| it.code != Code::Unavailable) {
+                pass_over(&address);
+            }
+        })
     };
     let mut tries: FuturesUnordered<_> = (0..).zip(addresses.clone()).map(at).collect();
     let mut error = io::Error::other(format!("{peer} is no member"));

@@ -47,6 +47,9 @@ struct State {
     /// What each owner's turns of [`SHORT_TURN_US`] or more have taken of it.
     owners_us: HashMap<u64, u64>,
     waiting: usize,
+    /// Whether an actor was called in vain in the last slice, and in this one. In the slice after
+    /// that, no other actor runs before it.
+    has_deferred: [bool; 2],
     /// Numbers the waits in the order in which they began.
     waits: u64,
     /// One for each [`Load`].
@@ -88,7 +91,7 @@ pub(crate) struct FairShare {
     loads: [Load; 2],
     /// Set from the moment it has to wait until it runs; false once it was called.
     is_waiting: Option<Arc<AtomicBool>>,
-    /// The number of its last wait. It keeps this place if it is called in vain.
+    /// Numbers its last wait. It keeps this position if it is woken but may not run.
     number: u64,
 }
 
@@ -125,6 +128,7 @@ impl FairQueue {
         let mut state = lock(&self.state);
         state.used_us = 0;
         state.owners_us.clear();
+        state.has_deferred = [state.has_deferred[1], false];
         let mut expected_us = 0;
         while expected_us < SLICE_US && state.waiting > 0 {
             for load in [Load::Light, Load::Long, Load::Flood] {
@@ -179,7 +183,7 @@ impl FairShare {
         let mut state = lock(&self.queue.state);
         let may_run = match was_called {
             true => state.owners_us.get(&self.owner).is_none_or(|used| *used < OWNER_SLICE_US),
-            false => state.used_us < SLICE_US && state.waiting == 0,
+            false => state.used_us < SLICE_US && state.waiting == 0 && !state.has_deferred[0],
         };
         if may_run {
             return Poll::Ready(());
@@ -187,7 +191,12 @@ impl FairShare {
         let is_waiting = Arc::clone(self.is_waiting.insert(Arc::new(AtomicBool::new(true))));
         let load = self.loads[0].min(self.loads[1]);
         state.waiting += 1;
-        if !was_called {
+        if state.waiting == 1 {
+            self.queue.slice_is_over.notify_one();
+        }
+        if was_called {
+            state.has_deferred[1] = true;
+        } else {
             state.waits += 1;
             self.number = state.waits;
         }

@@ -73,6 +73,11 @@ pub(super) async fn run(
     let begin = begin(&members, &what, new)?;
     // A node that takes the place of a learner gets no vote that nobody asked for.
     let was_learner = begin == Begin::Change && standing(&members, node).is_learner();
+    let process = |members: &Managed| {
+        let member = members.members.iter().find(|it| it.node == node.get());
+        member.map(|it| (it.incarnation.clone(), it.peer.clone()))
+    };
+    let before = process(&members);
     let managed = match begin {
         Begin::Voter => {
             eprintln!("loglog: node {node} is a voter already");
@@ -89,6 +94,8 @@ pub(super) async fn run(
             managed
         }
     };
+    // If nothing has changed, this command continues one that was interrupted.
+    let was_learner = was_learner && process(&managed) != before;
     if was_learner && !until.learner {
         eprintln!(
             "loglog: node {node} was a learner and stays one: `loglog members promote {node}` \

@@ -73,6 +73,25 @@ fn s26_no_change_of_members_makes_appends_depend_on_a_disk_that_hangs() {
     assert_eq!(remove(hung), 2);
 }
 
+/// Found by an adversary: while large entries kept a thin line busy, no voter could be changed.
+#[test]
+fn s26_a_change_of_members_waits_as_long_as_the_voters_receive_bytes() {
+    let (mut cluster, at) = settled();
+    let others = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
+    cluster.order(at, Order::Members(MemberChange::Remove(others[0].node())));
+    for received in 1..100 {
+        (0..3).for_each(|node| cluster.tick(node));
+        cluster.nodes[at].consensus.peer_lives(others[1], Flow::Asked(received));
+        while !cluster.network.is_empty() {
+            cluster.sync(at);
+            cluster.deliver();
+        }
+    }
+    assert_eq!(cluster.orders.len(), 1, "it has no answer yet");
+    calm(&mut cluster, 100);
+    assert_eq!(cluster.nodes[at].meta.membership.voters.len(), 2);
+}
+
 /// Found by reading: a leader that began anew took for committed what only its own disk had.
 #[test]
 fn s12_a_change_of_members_that_is_tried_again_commits_nothing() {

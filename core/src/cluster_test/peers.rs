@@ -366,7 +366,7 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     cluster.is_deaf = true;
     let [near, away] = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
     let says = |cluster: &mut Cluster, peer, above_reserve: u64, is_copying| {
-        let free = Settings::default().free_min + above_reserve;
+        let free = Settings::default().free_min - 1 + above_reserve;
         let standing = PeerStanding { free, is_copying, ..PeerStanding::default() };
         cluster.nodes[at].consensus.stands(peer, standing, Moment::default());
     };
@@ -391,4 +391,25 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     let taken = grown(&mut cluster);
     assert!((1..=10_000).contains(&taken), "{taken}");
     assert_eq!(cluster.leader(), Some(at));
+}
+
+/// Found by an adversary: a restart ended the holds of cursors; then, nothing ended them.
+#[test]
+fn s43_one_full_voter_and_an_absent_one_end_holds_only_after_a_while() {
+    let (mut cluster, at) = settled();
+    let away = cluster.nodes[(at + 2) % 3].id;
+    cluster.nodes[(at + 1) % 3].consensus.set_available(0);
+    let mut is_full_after = |ticks| {
+        for _ in 0..ticks {
+            [at, (at + 1) % 3].into_iter().for_each(|node| cluster.tick(node));
+            while !cluster.network.is_empty() {
+                cluster.network.retain(|(_, it)| it.to != away && it.from != away);
+                cluster.deliver();
+            }
+        }
+        let status = cluster.nodes[at].consensus.status();
+        assert!(status.disk_full);
+        status.is_majority_full
+    };
+    assert_eq!([is_full_after(300), is_full_after(400)], [false, true]);
 }

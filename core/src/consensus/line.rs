@@ -29,6 +29,11 @@ pub(super) struct Line {
 }
 
 impl Line {
+    /// How much of a batch a follower had when it last asked for more.
+    pub(super) fn received(&self, id: RaftId) -> u64 {
+        self.received.get(&id).copied().unwrap_or(0)
+    }
+
     /// `is_all`: the followers lack nothing.
     pub(super) fn tick(&mut self, held: u64, is_all: bool) {
         self.ticks = if is_all || held != self.held { 0 } else { self.ticks + 1 };

@@ -2,8 +2,6 @@
 //!
 //! Keeps:  one change of members at a time, each applied before the next is proposed (S12, S26).
 
-use std::collections::BTreeSet;
-
 use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Managed, MemberStatus};
@@ -14,7 +12,7 @@ use raft::ProgressState;
 
 use super::apply::conf_change;
 use super::names::NameChanges;
-use super::order::{Decided, IS_NEW, Ordered, Trial};
+use super::order::{Decided, IS_NEW, Ordered};
 use super::ready::own_entry;
 use super::standing::ids;
 use super::{Consensus, Order, Proposed, Role, Turn, messages, own_id};
@@ -22,9 +20,6 @@ use crate::batch::Content;
 use crate::control::Control;
 use crate::effects::Answer;
 use crate::membership::{self, MemberChange, PROMOTION_LAG_MAX, Plan, Reached, Standing};
-
-/// How long the voters may take to store the entry of a [`Trial`], in election timeouts.
-const TRIAL_TIMEOUTS: u64 = 2;
 
 impl<T> Consensus<T> {
     /// Takes an order; it is decided in a later [`Consensus::turn`]. A dry run only says
@@ -86,64 +81,6 @@ impl<T> Consensus<T> {
             }
         }
         self.change_names(&mut names, turn);
-    }
-
-    /// The voters after this change, if they are several, and others than now.
-    fn new_voters(&self, control: &Control) -> Option<BTreeSet<RaftId>> {
-        let ids = |voters: &[Member]| voters.iter().map(|it| it.id).collect::<BTreeSet<_>>();
-        let Control::Members { voters, .. } = control else { return None };
-        let voters = ids(voters);
-        (voters.len() > 1 && voters != ids(&self.meta.membership.voters)).then_some(voters)
-    }
-
-    fn begin_trial(
-        &mut self,
-        token: T,
-        change: MemberChange,
-        on: BTreeSet<RaftId>,
-        turn: &mut Turn<T>,
-    ) {
-        match self.propose_entry(&self.same_members(self.meta.membership.level)) {
-            Ok(log_id) => {
-                let until = self.ticks + TRIAL_TIMEOUTS * self.settings.election_ticks as u64;
-                self.trial = Some(Trial { token, change, voters: on, entry: log_id.index, until });
-            }
-            Err(refusal) => turn.answers.push((token, Answer::Refused(refusal))),
-        }
-    }
-
-    /// Carries out the change once all its voters that answer have stored the entry, or have had
-    /// the time to.
-    fn end_trial(&mut self, turn: &mut Turn<T>) {
-        let Some(trial) = &self.trial else { return };
-        let is_stored = trial.entry <= self.committed.index
-            && trial
-                .voters
-                .intersection(&self.active())
-                .all(|id| self.matched(*id) >= trial.entry.get());
-        if !is_stored && self.ticks < trial.until {
-            return;
-        }
-        let Some(Trial { token, change, entry, .. }) = self.trial.take() else { return };
-        let decided = if entry <= self.committed.index {
-            self.decide_members(&change, false, entry)
-        } else {
-            let message =
-                "too few members store anything just now: try again when appends are accepted";
-            Err(Refusal::new(Code::Unavailable, message))
-        };
-        match decided {
-            Ok(Decided::Propose { control, message }) => {
-                self.propose_control(token, &control, message, turn);
-                self.drain(turn);
-            }
-            Ok(Decided::Told(managed)) => {
-                turn.answers.push((token, Answer::Managed(Box::new(managed))));
-            }
-            Ok(Decided::Never(refusal)) | Err(refusal) => {
-                turn.answers.push((token, Answer::Refused(refusal)));
-            }
-        }
     }
 
     fn decide_order(
@@ -208,7 +145,7 @@ impl<T> Consensus<T> {
     }
 
     /// Only members that have stored the entry at `stored` count.
-    fn decide_members(
+    pub(super) fn decide_members(
         &mut self,
         change: &MemberChange,
         dry_run: bool,
@@ -291,7 +228,7 @@ impl<T> Consensus<T> {
     }
 
     /// An entry that names the members as they are.
-    fn same_members(&self, level: u32) -> Control {
+    pub(super) fn same_members(&self, level: u32) -> Control {
         let Membership { voters, learners, .. } = self.meta.membership.clone();
         Control::Members { level, voters, learners }
     }
@@ -330,7 +267,7 @@ impl<T> Consensus<T> {
         Ok(self.managed(format!("node {node} is asked to lead")))
     }
 
-    fn propose_control(
+    pub(super) fn propose_control(
         &mut self,
         token: T,
         control: &Control,

@@ -38,6 +38,7 @@ mod space;
 mod standing;
 mod state;
 mod status;
+mod trial;
 mod turn;
 mod window;
 

@@ -106,6 +106,8 @@ pub(super) struct Trial<T> {
     pub(super) entry: Index,
     /// The tick at which the change is decided without those that have not stored the entry.
     pub(super) until: u64,
+    /// Changes whenever a member that lacks the entry receives something.
+    pub(super) received: u64,
 }
 
 /// An order whose control entry is not committed yet.

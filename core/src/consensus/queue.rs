@@ -1,8 +1,8 @@
 //! Queue: appends that wait to be decided, in an order that is fair to their clients.
 //!
-//! Owners take turns of [`TURN_BYTES`], and so do the writers of each owner. So small appends do
-//! not wait behind many large ones of others, and a client gains nothing by many writer ids. The
-//! appends of one writer of one owner keep their order.
+//! Owners take turns of [`TURN_BYTES`], and the writers of each owner take turns, too. So small
+//! appends do not wait behind many large ones of others, and a client gains nothing by many writer
+//! ids. The appends of one writer of one owner keep their order.
 //!
 //! Source: deficit round robin (Shreedhar and Varghese, SIGCOMM 1995).
 

@@ -115,6 +115,7 @@ impl<T> Consensus<T> {
             fetches: 0,
             persisted_ready: 0,
             available: u64::MAX,
+            full_ticks: 0,
             recent_commits: VecDeque::new(),
             refused_bytes: 0,
             disk: Disk::default(),

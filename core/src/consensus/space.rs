@@ -10,6 +10,9 @@ use super::{Consensus, Role, own_id};
 /// A peer that lacks more commits than this is far behind. One that takes part lacks a few.
 const RECENT_COMMITS_MAX: usize = 1024;
 
+/// So many election timeouts may appends be refused while a voter is absent: more than a restart.
+const FULL_TIMEOUTS: usize = 60;
+
 /// Bytes above the reserve. `None` is below the reserve, and less than any number.
 pub(super) type Space = Option<u64>;
 
@@ -53,23 +56,35 @@ impl<T> Consensus<T> {
         let takes_part = |id: &RaftId| {
             let is_far_behind = self.standings.get(id).is_some_and(|told| told.is_far_behind);
             // Followers hear nothing else from each other.
-            let answers = self.is_active(*id) || (self.role != Role::Leader && self.tells(*id));
+            let answers =
+                self.is_active(*id) || (self.role != Role::Leader && self.has_recent_standing(*id));
             *id == own || (answers && !is_far_behind)
         };
         let mut taking: Vec<_> = voters.clone().filter(takes_part).map(space).collect();
         taking.sort_unstable_by(|one, other| other.cmp(one));
         let of_majority = taking.get(voters.len() / 2).copied().flatten();
-        // Absent voters stop the log by themselves. That is no full disk while each has the space.
+        // Absent voters block commits anyway. That is no full disk if every voter has space.
         of_majority.max(voters.map(space).min().unwrap_or_else(|| self.own_space()))
     }
 
-    /// Whether so many voters are known to lack the space that the others are no majority. Entries
-    /// are deleted for this reason (S43), so an absent voter counts as one that has space.
+    /// A tick has passed.
+    pub(super) fn watch_space(&mut self) {
+        let voters = &self.meta.membership.voters;
+        let answering = voters.iter().filter(|it| self.is_active(it.id)).count() + 1;
+        let is_blocked = answering > voters.len() / 2 && self.disk_full(self.refused_bytes);
+        self.full_ticks = if is_blocked { self.full_ticks + 1 } else { 0 };
+    }
+
+    /// Whether only a trim can make space. Entries are deleted for this reason (S43), so an absent
+    /// voter counts as one that has space, until appends have been refused for a while.
     pub(super) fn is_majority_full(&self, wanted: u64) -> bool {
+        if self.full_ticks > FULL_TIMEOUTS * self.settings.election_ticks {
+            return true;
+        }
         let (own, voters) = (own_id(&self.meta), &self.meta.membership.voters);
         let is_full = |id: RaftId| match id == own {
             true => !self.has_room(wanted),
-            false => self.tells(id) && self.space_of(id) < Some(wanted),
+            false => self.has_recent_standing(id) && self.space_of(id) < Some(wanted),
         };
         voters.iter().filter(|it| !is_full(it.id)).count() <= voters.len() / 2
     }

@@ -77,6 +77,7 @@ impl<T> Consensus<T> {
     /// How this node stands, for its peers, now and then.
     pub(super) fn tell_standing(&mut self) {
         self.ticks += 1;
+        self.watch_space();
         if self.raw.raft.leader_id == 0 {
             // What is committed meanwhile may be much.
             self.to_catch_up = None;
@@ -146,7 +147,7 @@ impl<T> Consensus<T> {
     }
 
     /// Whether a peer has told lately how it stands.
-    pub(super) fn tells(&self, id: RaftId) -> bool {
+    pub(super) fn has_recent_standing(&self, id: RaftId) -> bool {
         self.standings.get(&id).is_some_and(|told| self.ticks - told.at <= SILENT_TICKS)
     }
 

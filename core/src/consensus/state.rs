@@ -68,6 +68,8 @@ pub struct Consensus<T> {
     /// Number of the newest `Ready` that has reached the disk.
     pub(super) persisted_ready: u64,
     pub(super) available: u64,
+    /// For so many ticks a majority has answered and appends were refused for want of space.
+    pub(super) full_ticks: usize,
     /// The last commits before the present one, the oldest first.
     pub(super) recent_commits: VecDeque<Committed>,
     /// Bytes of the append that was refused last for want of space, until there is room
@@ -184,7 +186,7 @@ pub(super) struct HeardStanding {
     pub(super) at: u64,
     /// How far the peer's wall clock is ahead of our steady one.
     pub(super) clock_ahead_ms: i64,
-    /// Where its free space begins in the log. Our own end stands in if it is far behind.
+    /// The end of its log when it told this, or our own end if it is far behind.
     pub(super) held_end: Offset,
     /// Whether it lacks an unknown number of bytes.
     pub(super) is_far_behind: bool,

@@ -111,8 +111,8 @@ pub struct Confirm {
     pub speaker: RaftId,
     /// The secret in the hello, or 0 to ask for the members only.
     pub secret: u64,
-    /// Peer addresses, with spaces between. If there are any, the listener is about to be taken in,
-    /// and is to believe nodes at these only, or to refuse. Older programs ignore it.
+    /// Peer addresses with spaces between, the leader's first. If there are any, the listener is
+    /// about to be taken in, and is to believe only these, or to refuse. Older programs ignore it.
     pub reserved_for: String,
 }
 
@@ -120,7 +120,7 @@ pub struct Confirm {
 pub struct Confirmed {
     /// Whether the answering process said the hello.
     pub is_speaker: bool,
-    /// The members that it knows, encoded by `core::control`; empty if it knows none.
+    /// The members that it knows or plans, encoded by `core::control`; else empty.
     pub members: Bytes,
     /// The first 8 bytes of the SHA-256 of its Raft id and its secret, all big-endian. Older
     /// programs leave it out.
