@@ -236,11 +236,13 @@ impl State {
         true
     }
 
+    /// Whether an owner would hold little with so many bytes more, or has none yet.
+    fn has_little(&self, owner: u64, bytes: usize) -> bool {
+        self.paid.get(&owner).is_none_or(|paid| paid + bytes <= self.reserve / RESERVE_SHARE)
+    }
+
     fn serve_from_reserve(&mut self) {
-        let has_little = |state: &Self, owner, bytes| {
-            state.paid.get(&owner).is_none_or(|paid| paid + bytes <= state.reserve / RESERVE_SHARE)
-        };
-        while self.reserve > 0 && self.serve_first(self.free, has_little) {}
+        while self.reserve > 0 && self.serve_first(self.free, Self::has_little) {}
     }
 
     /// Gives what is free to those that wait, in their order, and has others make way for the rest.
@@ -289,9 +291,17 @@ impl State {
     /// needs, and the time until it is whole. No frame is told if that would not free enough.
     fn make_way(&self, waiting: impl Iterator<Item = (usize, Duration)>, now: Instant) {
         let (mut coming, mut slow, mut slower) = (self.unreserved(), 0, Vec::new());
+        // Whether all owners that wait hold much already.
+        let are_all_large = self.reserve > 0
+            && !self.waiting.firsts().any(|(it, need)| self.has_little(it.owner, need.bytes));
+        let is_modest = |it: &Pulse| {
+            self.has_little(it.owner, 0) || self.paid.get(&it.owner) == Some(&it.bytes)
+        };
         for pulse in self.arriving.values() {
             match pulse.left(now) {
                 Left::Told => coming += pulse.bytes,
+                // Its bytes might only refill the reserve, which those owners cannot use.
+                Left::Time(left) if left < Duration::MAX && are_all_large && is_modest(pulse) => {}
                 Left::Time(left) if left > LONG => {
                     slow += if left < Duration::MAX { pulse.bytes } else { 0 };
                     slower.push((left, pulse));

@@ -156,7 +156,6 @@ async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
 /// Found by an adversary: a frame that began to wait behind its owner's others never got a spare.
 #[tokio::test]
 async fn the_reserve_serves_an_owner_as_soon_as_it_holds_little() {
-    use futures_util::FutureExt as _;
     let room = Room::new(30, 10);
     let pay = |owner| {
         let origin = Origin { owner, is_stranger: false };
@@ -169,4 +168,20 @@ async fn the_reserve_serves_an_owner_as_soon_as_it_holds_little() {
     assert!((&mut second).now_or_never().is_none());
     drop(first);
     assert!((&mut greedy).now_or_never().is_none() && second.now_or_never().is_some());
+}
+
+/// Found by an adversary: a slow client was evicted again and again for a bulk writer.
+#[tokio::test]
+async fn the_only_frame_of_an_owner_gives_way_to_no_owner_that_holds_much() {
+    let (room, now) = (Room::new(30, 10), Instant::now());
+    let pay =
+        |owner| Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner, ..KNOWN }));
+    let _parked = [2, 2, 2].map(|owner| pay(owner).now_or_never().unwrap());
+    let slow = [arrival(&room, 100, now)];
+    let mut waiting = [2, 3].map(pay);
+    for (waiter, is_told) in waiting.iter_mut().zip([false, true]) {
+        assert!(waiter.now_or_never().is_none());
+        make_way(&room, 10, 10 * SECOND, now);
+        assert_eq!(told(&slow).len(), usize::from(is_told));
+    }
 }

@@ -75,7 +75,7 @@ pub(super) async fn run(
     let was_learner = begin == Begin::Change && standing(&members, node).is_learner();
     let process = |members: &Managed| {
         let member = members.members.iter().find(|it| it.node == node.get());
-        member.map(|it| (it.incarnation.clone(), it.peer.clone()))
+        member.map(|it| (it.incarnation.clone(), it.peer.clone(), it.client.clone()))
     };
     let before = process(&members);
     let managed = match begin {

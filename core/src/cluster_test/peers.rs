@@ -412,4 +412,5 @@ fn s43_one_full_voter_and_an_absent_one_end_holds_only_after_a_while() {
         status.is_majority_full
     };
     assert_eq!([is_full_after(300), is_full_after(400)], [false, true]);
+    assert!(!cluster.nodes[(at + 1) % 3].consensus.status().is_majority_full, "not on a follower");
 }

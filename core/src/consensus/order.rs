@@ -106,7 +106,7 @@ pub(super) struct Trial<T> {
     pub(super) entry: Index,
     /// The tick at which the change is decided without those that have not stored the entry.
     pub(super) until: u64,
-    /// Changes whenever a member that lacks the entry receives something.
+    /// Changes whenever one of `voters` that lacks the entry receives something.
     pub(super) received: u64,
 }
 

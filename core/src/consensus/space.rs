@@ -71,7 +71,9 @@ impl<T> Consensus<T> {
     pub(super) fn watch_space(&mut self) {
         let voters = &self.meta.membership.voters;
         let answering = voters.iter().filter(|it| self.is_active(it.id)).count() + 1;
-        let is_blocked = answering > voters.len() / 2 && self.disk_full(self.refused_bytes);
+        // A follower's own disk stops no append, and it may lead later.
+        let may_commit = self.role == Role::Leader && answering > voters.len() / 2;
+        let is_blocked = may_commit && self.disk_full(self.refused_bytes);
         self.full_ticks = if is_blocked { self.full_ticks + 1 } else { 0 };
     }
 

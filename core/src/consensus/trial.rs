@@ -7,7 +7,6 @@ use loglog_proto::{Index, RaftId};
 use loglog_storage::Member;
 
 use super::order::{Decided, Trial};
-use super::standing::ids;
 use super::{Consensus, Turn, own_id};
 use crate::control::Control;
 use crate::effects::Answer;
@@ -35,7 +34,7 @@ impl<T> Consensus<T> {
         match self.propose_entry(&self.same_members(self.meta.membership.level)) {
             Ok(log_id) => {
                 let (entry, until) = (log_id.index, self.trial_deadline());
-                let received = self.received_before(entry);
+                let received = self.received_before(entry, &on);
                 self.trial = Some(Trial { token, change, voters: on, entry, until, received });
             }
             Err(refusal) => turn.answers.push((token, Answer::Refused(refusal))),
@@ -64,7 +63,7 @@ impl<T> Consensus<T> {
             Err(Refusal::new(Code::Unavailable, message))
         };
         // The entry may wait behind large ones on a thin line, so only silence ends the trial.
-        let received = self.received_before(trial.entry);
+        let received = self.received_before(trial.entry, &trial.voters);
         let is_moving = received != trial.received
             || (!is_committed && self.line.ticks < self.settings.election_ticks);
         let token = trial.token;
@@ -89,9 +88,9 @@ impl<T> Consensus<T> {
         self.ticks + TRIAL_TIMEOUTS * self.settings.election_ticks as u64
     }
 
-    /// A number that changes whenever another member that lacks `entry` receives something.
-    fn received_before(&self, entry: Index) -> u64 {
-        let others = ids(&self.meta.membership).into_iter().filter(|id| *id != own_id(&self.meta));
+    /// A number that changes whenever one of `voters` that lacks `entry` receives something.
+    fn received_before(&self, entry: Index, voters: &BTreeSet<RaftId>) -> u64 {
+        let others = voters.iter().copied().filter(|id| *id != own_id(&self.meta));
         let received = |id| match self.matched(id) {
             matched if matched < entry.get() => matched.wrapping_add(self.line.received(id)),
             _ => entry.get(),
