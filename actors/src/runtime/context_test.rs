@@ -131,6 +131,8 @@ async fn messages_are_counted_and_timed_by_type() {
         stage.counter.tell(Count(1)).unwrap();
     }
     stage.counter.tell(CountSoon).unwrap();
+    // The actor may seem idle before it handles what `CountSoon` has begun.
+    until(|| stage.detail().messages.len() == 3).await;
     stage.idle().await;
     let messages = stage.detail().messages;
     let seen: Vec<_> = messages.iter().map(|it| (it.r#type, it.handled)).collect();
