@@ -376,6 +376,9 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
             cluster.step();
             cluster.network.retain(|(_, it)| it.to != away || it.kind != RaftKind::Append);
         }
+        while !cluster.nodes[at].unsynced.is_empty() {
+            cluster.sync(at);
+        }
         (cluster.nodes[at].end() - before).get()
     };
     let lacking = grown(&mut cluster);
