@@ -1,4 +1,4 @@
-//! Floods of connections: they keep no client and no member out.
+//! Floods of connections and checks: they keep no client and no member out.
 
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -8,8 +8,11 @@ use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use loglog_integration_tests::appender::check_log;
-use loglog_integration_tests::{Appender, Cluster};
+use loglog_integration_tests::{Appender, Cluster, RawClient, raw};
+use loglog_proto::Offset;
 use loglog_proto::peer::{PeerHello, PeerMessage};
+use loglog_proto::request::RequestBody;
+use loglog_proto::response::ResponseBody;
 use rustix::net::{self, AddressFamily, SendFlags, SocketFlags, SocketType, sockopt};
 
 use crate::daemon;
@@ -93,4 +96,18 @@ fn a_flood_of_hellos_in_the_members_names_keeps_none_out() {
     }
     let (end, _) = cluster.converge();
     assert_eq!(check_log(cluster.final_logs(end), &[appender]), 60);
+}
+
+#[test]
+fn checks_leave_the_disk_alone_in_between() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let mut client = RawClient::connect(node.address());
+    client.ask(RequestBody::Append(raw::append(1, Some("entry".into()))));
+    let began = Instant::now();
+    for _ in 0..6 {
+        let answer = client.ask(RequestBody::Check { offset: Offset::ZERO });
+        assert!(matches!(answer, ResponseBody::Checked(_)), "{answer:?}");
+    }
+    assert!(began.elapsed() >= Duration::from_millis(500), "{:?}", began.elapsed());
 }

@@ -2,7 +2,7 @@
 //! node's memory stays within what docs/protocol.md says, "What a client may hold".
 //!
 //! `LOGLOG_HOSTILE=10000` has each attack made by so many connections, from an address of their
-//! own; it needs `ulimit -n` twice as high.
+//! own; it needs `ulimit -n` twice as high. `LOGLOG_ATTACK=checks` picks attacks by name.
 
 use std::io::{ErrorKind, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -271,7 +271,8 @@ pub(crate) fn beside(node: &Daemon, attack: impl FnOnce()) -> (String, Vec<Strin
 #[test]
 fn beside_any_hostile_client_a_normal_one_is_served_and_memory_is_bounded() {
     let mut wrong = Vec::new();
-    for attack in attacks() {
+    let name = std::env::var("LOGLOG_ATTACK").unwrap_or_default();
+    for attack in attacks().into_iter().filter(|it| it.what.contains(&name)) {
         let dir = tempfile::tempdir().unwrap();
         // Those that send nothing are more than there are places.
         let places = attack.connections() * if attack.bytes.is_empty() { 3 } else { 4 } / 4 + 100;

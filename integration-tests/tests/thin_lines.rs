@@ -117,6 +117,24 @@ fn a_program_beside_the_leader_appends_a_large_entry_over_thin_lines() {
     assert!(took < 2 * needed + SLACK, "the bytes need {needed:?}");
 }
 
+/// The change waits behind the append for longer than a request may take.
+#[test]
+fn a_member_is_removed_behind_a_large_append_over_a_thin_line() {
+    let Some(netns) = Netns::new(3) else { return };
+    let cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let (leader, removed) = (cluster.leader().0, cluster.follower().to_string());
+    netns.narrow(2000);
+    let mut client = RawClient::connect(cluster.client(leader));
+    client.send(RequestBody::Append(raw::append(1, Some(payload(3_000_000))))).unwrap();
+    let is_written = || cluster.status(leader).is_some_and(|it| it.durable > 3_000_000);
+    until("the leader has written it", 10 * SLACK, is_written);
+    let mut command = Command::new(crate::LOGLOG);
+    command.args(["--endpoints", &cluster.clients().join(","), "members", "remove", &removed]);
+    let output = command.output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && said.contains("waiting: a change is under way"), "{said}");
+}
+
 /// Both go over one connection, and the bytes of the large one need longer than the small one's
 /// timeout.
 #[test]

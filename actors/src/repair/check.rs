@@ -9,14 +9,14 @@
 //! ```
 //!
 //! Owns:   one check at a time, from the question to the end of the repair that came of it.
-//! Keeps:  a client is believed nothing. What it can cause is that a segment is read. Only damage
-//!         that is there twice, and that another node can repair now, starts a repair. A restart of
-//!         the storage group that found nothing is not repeated for a while.
+//! Keeps:  a client can only cause that a segment is read, with pauses. Only damage that is
+//!         there twice, and that another node can repair now, starts a repair.
+//!         A restart of the storage group that found nothing is not repeated for a while.
 //! Never:  runs on the network's thread; writes; repairs.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::{Code, Refusal};
@@ -24,6 +24,7 @@ use loglog_proto::{LogId, Offset};
 use loglog_storage::{DamagedBatch, ReadError, SegmentCheck};
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
+use tokio::time::{Instant, sleep_until};
 
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
@@ -35,6 +36,14 @@ use crate::view::LogView;
 /// and restarts do not cure it.
 const FRUITLESS_PAUSE: Duration = Duration::from_secs(600);
 
+/// After a check, the next one waits so many times as long as it took. A check competes with
+/// appends for the disk, and empties the readers' cache.
+const REST_FACTOR: u32 = 9;
+/// The shortest such wait, since each check also writes a line to the node's log.
+const REST_MIN: Duration = Duration::from_millis(100);
+/// The longest, so that a check which met a hung disk does not hold up repairs.
+const REST_MAX: Duration = Duration::from_secs(30);
+
 /// What checks work with.
 #[derive(Debug)]
 pub(crate) struct DamageCheck {
@@ -44,6 +53,8 @@ pub(crate) struct DamageCheck {
     /// Where what was found goes.
     node: UnboundedSender<Suspected>,
     is_busy: Arc<AtomicBool>,
+    /// When the next check may read the disk.
+    rested: Mutex<Instant>,
     /// When a repair came to nothing last.
     fruitless: Mutex<Option<Instant>>,
     log: Logger,
@@ -95,7 +106,8 @@ impl DamageCheck {
         log: Logger,
     ) -> Self {
         let (is_busy, fruitless) = (Arc::default(), Mutex::default());
-        Self { view, identity, measures, node, is_busy, fruitless, log }
+        let rested = Mutex::new(Instant::now());
+        Self { view, identity, measures, node, is_busy, rested, fruitless, log }
     }
 
     /// Looks at the segment that holds `offset`, in a task of its own: the client may go, and what
@@ -124,10 +136,24 @@ impl DamageCheck {
         };
         let this = Arc::clone(self);
         let checking = actix_rt::spawn(async move {
-            let read = workers::run(move || reader.check(offset, committed)).await;
+            let read = this.read_rested(move || reader.check(offset, committed)).await;
             this.judge(read, offset, generation, lease).await
         });
         Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
+    }
+
+    /// Reads on another thread, once the disk has rested from the last check.
+    async fn read_rested<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Panicked> {
+        let rested = || self.rested.lock().unwrap_or_else(PoisonError::into_inner);
+        let until = *rested();
+        sleep_until(until).await;
+        let began = Instant::now();
+        let read = workers::run(read).await;
+        *rested() = Instant::now() + (began.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX);
+        read
     }
 
     /// The last repair came to nothing: recovery read all of the suspected segment and

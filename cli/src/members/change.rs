@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use loglog::units::about_bytes;
-use loglog_client::{Change, Client, Managed, MemberStatus};
+use loglog_client::{Change, Client, Code, Error, Managed, MemberStatus};
 
 use crate::connect::stop_change;
 use crate::exit::Outcome;
@@ -40,10 +40,19 @@ pub(super) async fn change(client: &Client, what: Change, how: &How) -> Outcome 
     after_change(show(&managed, how.json))
 }
 
-/// Asks the leader.
+/// Asks the leader, again and again while it is busy. On a thin line a change takes as long as the
+/// entries before it, and the one that is under way may be this command's own.
 pub(crate) async fn ask(client: &Client, what: Change, dry_run: bool) -> Outcome<Managed> {
-    let answer = if dry_run { client.dry_run(what).await } else { client.manage(what).await };
-    answer.map_err(|error| stop_change(&error))
+    loop {
+        let what = what.clone();
+        let answer = if dry_run { client.dry_run(what).await } else { client.manage(what).await };
+        match answer {
+            Err(Error::Refused(refusal)) if refusal.code == Code::Busy => {
+                eprintln!("loglog: waiting: {}", refusal.message);
+            }
+            answer => return answer.map_err(|error| stop_change(&error)),
+        }
+    }
 }
 
 /// Prints the leader's message.

@@ -195,16 +195,24 @@ fn begin(members: &Managed, what: &Change, new: &NewMember) -> Outcome<Begin> {
 
 /// The state of `node` according to the leader.
 fn standing(members: &Managed, node: NodeId) -> Standing {
-    let Some(member) = find(members, node) else { return Standing::Gone };
+    let no_leader = || Standing::Behind("no leader says how far it is".to_owned());
+    let Some(member) = find(members, node) else {
+        // Only the leader's list is surely the newest.
+        let is_leaders = members.members.iter().any(|it| it.active.is_some());
+        return if is_leaders { Standing::Gone } else { no_leader() };
+    };
     if member.role != LEARNER {
         return Standing::Voter;
     }
     match (member.active, member.lag) {
-        (Some(false), _) => Standing::Behind("not heard from: is it running?".to_owned()),
+        (Some(false), _) => Standing::Behind(format!(
+            "not heard from: is it running? If it lost its directory, use `loglog members replace \
+             {node}`"
+        )),
         (Some(true), Some(lag)) if lag <= LAG_MAX && member.is_copying != Some(true) => {
             Standing::CaughtUp
         }
-        (_, None) => Standing::Behind("no leader says how far it is".to_owned()),
+        (_, None) => no_leader(),
         _ if member.is_copying == Some(true) => Standing::Behind("copying the log".to_owned()),
         _ => Standing::Behind(format!("{} behind", lag(member))),
     }
@@ -357,6 +365,9 @@ mod tests {
         let learner = member(4, "learner");
         let of = |fourth: MemberStatus| standing(&members(Some(fourth)), id(4));
         assert_eq!(standing(&members(None), id(4)), Standing::Gone);
+        let mut followers_list = members(None);
+        followers_list.members.iter_mut().for_each(|it| it.active = None);
+        assert!(standing(&followers_list, id(4)).is_learner());
         assert_eq!(of(member(4, "voter")), Standing::Voter);
         assert_eq!(of(learner.clone()), Standing::CaughtUp);
         assert_eq!(of(MemberStatus { lag: Some(LAG_MAX), ..learner.clone() }), Standing::CaughtUp);

@@ -21,6 +21,11 @@ use crate::control::Control;
 use crate::effects::Answer;
 use crate::membership::{self, MemberChange, PROMOTION_LAG_MAX, Plan, Reached, Standing};
 
+/// `Busy`, since this node leads and makes progress: the client need not look for another.
+fn under_way() -> Refusal {
+    Refusal::new(Code::Busy, "a change is under way: one at a time, so try again soon")
+}
+
 impl<T> Consensus<T> {
     /// Takes an order; it is decided in a later [`Consensus::turn`]. A dry run only says
     /// what would happen.
@@ -111,8 +116,7 @@ impl<T> Consensus<T> {
                 }
                 // Each trim writes all names again, so a flood of them would stall appends.
                 if self.ordered.iter().any(|ordered| ordered.name.is_none()) {
-                    let message = "another change is under way: try again soon";
-                    return Err(Refusal::new(Code::Busy, message));
+                    return Err(under_way());
                 }
                 let message = if to.offset == *asked {
                     format!("the log begins at {asked}")
@@ -199,15 +203,14 @@ impl<T> Consensus<T> {
 
     /// Whether a change of members may be proposed now.
     fn check_may_change(&self) -> Result<(), Refusal> {
-        let unavailable = |message: &str| Err(Refusal::new(Code::Unavailable, message));
         if !self.raw.raft.commit_to_current_term() {
-            return unavailable(IS_NEW);
+            return Err(Refusal::new(Code::Unavailable, IS_NEW));
         }
         // S12: a node that starts takes a change for committed if another one was ordered after it.
         let is_coming = self.trial.is_some() || self.raw.store().coming_members().is_some();
         let is_ordered = self.ordered.iter().any(|it| it.name.is_none());
         if is_coming || self.raw.raft.has_pending_conf() || is_ordered {
-            return unavailable("another change is under way: one at a time");
+            return Err(under_way());
         }
         Ok(())
     }
@@ -315,13 +318,9 @@ impl<T> Consensus<T> {
 
     /// raft-rs put a noop where a change of members was proposed (S21).
     pub(super) fn refuse_ordered(&mut self, id: LogId, turn: &mut Turn<T>) {
-        let refusal = Refusal::new(
-            Code::Unavailable,
-            "another change of members is under way: one at a time",
-        );
         // It is the last one proposed.
         if let Some(it) = self.ordered.pop_back_if(|it| it.log_id == id) {
-            turn.answers.push((it.token, Answer::Refused(refusal)));
+            turn.answers.push((it.token, Answer::Refused(under_way())));
         }
     }
 

@@ -222,8 +222,8 @@ impl<T> Consensus<T> {
                 again";
             return Refusal::new(Code::Unavailable, message);
         }
-        let message =
-            "the disk is nearly full: appends are refused until there is room, reads go on";
+        let message = "the disk is nearly full: appends are refused, reads go on. Free some space, \
+            or remove old entries with `loglog trim`";
         Refusal::new(Code::DiskFull, message)
     }
 }
