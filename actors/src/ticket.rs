@@ -5,6 +5,7 @@
 //!
 //! Keeps:  every request is answered exactly once while its connection lives.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -145,32 +146,28 @@ impl Drop for Ticket {
     }
 }
 
-/// Answers many, with one message for each run of answers to one connection.
+/// Answers many, with one message for each connection, however their answers are mixed.
 pub(crate) fn answer_all(answers: impl IntoIterator<Item = (Ticket, Answer)>) {
-    let mut run: Option<Run> = None;
+    let (mut runs, mut places) = (Vec::<Run>::new(), BTreeMap::new());
+    let mut at = 0;
     for (mut ticket, answer) in answers {
         let appended = u64::from(matches!(answer, Answer::Appended(_)));
         let (route, response) = ticket.close(answer);
-        match &mut run {
-            Some(run) if Arc::ptr_eq(&run.route, &route) => {
-                run.appended += appended;
-                run.responses.push(response);
-            }
-            Some(run) if run.route.client == route.client => {
-                run.measure();
-                (run.route, run.appended) = (route, appended);
-                run.responses.push(response);
-            }
-            _ => {
-                run.take().into_iter().for_each(Run::send);
-                // Each open request of that batch holds its route.
-                let mut responses = Vec::with_capacity(Arc::strong_count(&route));
-                responses.push(response);
-                run = Some(Run { route, appended, responses });
-            }
+        if runs.get(at).is_none_or(|run| run.route.client != route.client) {
+            at = *places.entry(route.client).or_insert(runs.len());
         }
+        let Some(run) = runs.get_mut(at) else {
+            runs.push(Run { route, appended, responses: vec![response] });
+            continue;
+        };
+        if !Arc::ptr_eq(&run.route, &route) {
+            run.measure();
+            (run.route, run.appended) = (route, 0);
+        }
+        run.appended += appended;
+        run.responses.push(response);
     }
-    run.into_iter().for_each(Run::send);
+    runs.into_iter().for_each(Run::send);
 }
 
 /// Answers on their way to one connection.

@@ -1,14 +1,15 @@
 //! Floods of connections and checks: they keep no client and no member out.
 
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::io::Write as _;
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use loglog_integration_tests::appender::check_log;
-use loglog_integration_tests::{Appender, Cluster, RawClient, raw};
+use loglog_integration_tests::{Appender, Cluster, RawClient, http, raw};
 use loglog_proto::Offset;
 use loglog_proto::peer::{PeerHello, PeerMessage};
 use loglog_proto::request::RequestBody;
@@ -110,4 +111,26 @@ fn checks_leave_the_disk_alone_in_between() {
         assert!(matches!(answer, ResponseBody::Checked(_)), "{answer:?}");
     }
     assert!(began.elapsed() >= Duration::from_millis(500), "{:?}", began.elapsed());
+}
+
+/// Supervisors ask for the health, and restart a node that does not answer.
+#[test]
+fn the_admin_endpoint_answers_beside_requests_that_never_end() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let mut open: Vec<TcpStream> = Vec::new();
+    let (mut slowest, began) = (Duration::ZERO, Instant::now());
+    while began.elapsed() < Duration::from_secs(2) {
+        open.extend((0..50).map(|_| {
+            let mut socket = TcpStream::connect(node.admin()).unwrap();
+            let _ = socket.write_all(b"G");
+            socket
+        }));
+        open.drain(..open.len().saturating_sub(400));
+        let asked = Instant::now();
+        assert_eq!(http::get(node.admin(), "/health/live").status, 200);
+        slowest = slowest.max(asked.elapsed());
+    }
+    println!("/health/live beside 400 requests that never end: {slowest:?} at most");
+    assert!(slowest < Duration::from_millis(500), "{slowest:?}");
 }

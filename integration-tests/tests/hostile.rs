@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
-use loglog_integration_tests::{Daemon, RawClient, http, raw, until};
+use loglog_integration_tests::{Daemon, RawClient, raw, until};
 use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, Manage};
 use loglog_proto::request::{Append, Read, Request, RequestBody};
 use loglog_proto::response::ResponseBody;
-use loglog_proto::{Offset, RequestId, WriterId};
+use loglog_proto::{Offset, RequestId, Sequence, WriterId};
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
 
 use crate::{daemon, slack};
@@ -76,7 +76,13 @@ fn attacks() -> Vec<Attack> {
         }
         other => other,
     };
+    // Their answers alternate between the connections. No append has a predecessor.
+    let orphan = |writer: u64| {
+        let (writer, previous) = (WriterId::new(1000 + writer), Some(Sequence::new(1)));
+        RequestBody::Append(Append { writer, previous, ..raw::append(2, Some(Bytes::new())) })
+    };
     vec![
+        attack("4,000 appends of the same writers", 40, encoded((0..4000).map(orphan))),
         attack("nothing but a hello", 1000, Vec::new()),
         attack("4,096 times Status", 100, encoded(vec![RequestBody::Status; 4096])),
         attack(
@@ -447,28 +453,6 @@ fn reads_that_were_given_up_keep_no_place_from_later_ones() {
         matches!(answer.body, ResponseBody::Data(_))
     });
     println!("beside 1,024 reads that wait another is answered after {took:?}");
-}
-
-/// Who starts and stops nodes asks for their health, and is not to wait for others.
-#[test]
-fn the_admin_endpoint_answers_beside_requests_that_never_end() {
-    let dir = tempfile::tempdir().unwrap();
-    let node = daemon(&dir).start();
-    let mut open: Vec<TcpStream> = Vec::new();
-    let (mut slowest, began) = (Duration::ZERO, Instant::now());
-    while began.elapsed() < Duration::from_secs(2) {
-        open.extend((0..50).map(|_| {
-            let mut socket = TcpStream::connect(node.admin()).unwrap();
-            let _ = socket.write_all(b"G");
-            socket
-        }));
-        open.drain(..open.len().saturating_sub(400));
-        let asked = Instant::now();
-        assert_eq!(http::get(node.admin(), "/health/live").status, 200);
-        slowest = slowest.max(asked.elapsed());
-    }
-    println!("/health/live beside 400 requests that never end: {slowest:?} at most");
-    assert!(slowest < PATIENCE, "{slowest:?}");
 }
 
 /// A machine that loses its power, or its way here, says nothing: the kernel is to ask

@@ -51,7 +51,9 @@ fn is_disk_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
-pub(crate) fn is_shortage(error: &io::Error) -> bool {
+/// Whether disk space, file descriptors or memory are short.
+#[must_use]
+pub fn is_shortage(error: &io::Error) -> bool {
     is_disk_full(error)
         || is_out_of_descriptors(error)
         || error.kind() == io::ErrorKind::OutOfMemory

@@ -40,7 +40,7 @@ pub mod writer;
 pub use backup::{BackupError, backup, backup_on};
 pub use check::{DamagedBatch, SegmentCheck};
 pub use dir::{DataDir, FormError, LockError};
-pub use error::IoFailure;
+pub use error::{IoFailure, is_shortage};
 pub use inspect::{InspectedEntry, Item, inspect, inspect_on};
 pub use install::{InstallError, Installer};
 pub use keeper::{KeeperError, Prepared, SegmentKeeper, TrimReport};

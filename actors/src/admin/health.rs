@@ -101,6 +101,9 @@ fn hindrance(state: &NodeState) -> Option<(Severity, String)> {
 /// With the command that helps.
 fn joining(state: &NodeState) -> String {
     let node = state.node;
+    if state.identity.get().is_some_and(|it| it.members().is_some()) {
+        return format!("node {node} is being taken in: `loglog members list` shows how far it is");
+    }
     let (peer, client) = state.identity.get().map_or_else(Default::default, |it| {
         (reachable(&it.address), reachable(&it.client_address))
     });

@@ -54,15 +54,8 @@ impl Turn {
         committed: Offset,
     ) -> Result<Newest, Refused> {
         let turn = Arc::clone(&self.0).acquire_owned();
-        let looking = async {
-            let turn = turn.await;
-            let looked = workers::run(move || {
-                let entries = newest(&reader, committed);
-                drop(turn);
-                entries
-            });
-            looked.await
-        };
+        let looking =
+            async { workers::run_in_turn(turn.await, move || newest(&reader, committed)).await };
         match timeout(LOOK_TIMEOUT, looking).await {
             Ok(Ok(entries)) => Ok(Newest { entries }),
             _ => Err(Refused::not_yet("the disk does not answer: try again later")),

@@ -74,6 +74,11 @@ impl Queue {
         self.order.is_empty()
     }
 
+    pub(super) fn has_owner(&self, owner: u64) -> bool {
+        let has = |is_stranger| self.origins.contains_key(&Origin { owner, is_stranger });
+        has(false) || has(true)
+    }
+
     /// `number` is greater than that of any frame before.
     pub(super) fn push(&mut self, origin: Origin, need: Need, number: u64) -> Turn {
         let waits = if origin.is_stranger { STRANGER_WAITS } else { Duration::ZERO };

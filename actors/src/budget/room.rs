@@ -294,17 +294,20 @@ impl State {
         // Whether all owners that wait hold much already.
         let are_all_large = self.reserve > 0
             && !self.waiting.firsts().any(|(it, need)| self.has_little(it.owner, need.bytes));
-        let is_modest = |it: &Pulse| {
-            self.has_little(it.owner, 0) || self.paid.get(&it.owner) == Some(&it.bytes)
+        // The bytes of a modest owner's frame might only refill the reserve, which those owners
+        // cannot use. If its own owner waits, this frame may be what keeps that out of the reserve.
+        let is_spared = |it: &Pulse| {
+            are_all_large
+                && (self.has_little(it.owner, 0) || self.paid.get(&it.owner) == Some(&it.bytes))
+                && !self.waiting.has_owner(it.owner)
         };
         for pulse in self.arriving.values() {
             match pulse.left(now) {
                 Left::Told => coming += pulse.bytes,
-                // Its bytes might only refill the reserve, which those owners cannot use.
-                Left::Time(left) if left < Duration::MAX && are_all_large && is_modest(pulse) => {}
+                Left::Time(Duration::MAX) => slower.push((Duration::MAX, pulse)),
                 Left::Time(left) if left > LONG => {
-                    slow += if left < Duration::MAX { pulse.bytes } else { 0 };
-                    slower.push((left, pulse));
+                    slow += pulse.bytes;
+                    slower.extend((!is_spared(pulse)).then_some((left, pulse)));
                 }
                 Left::Time(_) | Left::Unknown => {}
             }

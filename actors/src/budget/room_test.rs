@@ -185,3 +185,21 @@ async fn the_only_frame_of_an_owner_gives_way_to_no_owner_that_holds_much() {
         assert_eq!(told(&slow).len(), usize::from(is_told));
     }
 }
+
+/// Found by an adversary: three addresses with one slow frame each kept the first one's others out.
+#[tokio::test]
+async fn the_only_frame_of_an_owner_gives_way_to_a_faster_one_of_that_owner() {
+    let (room, now) = (Room::new(30, 10), Instant::now());
+    let pay =
+        |owner| Box::pin(room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner, ..KNOWN }));
+    let slow = [1, 2, 3].map(|owner| {
+        let mut growth = Growth::default();
+        growth.add(100, SECOND);
+        let arrival = room.arrive(10, growth, owner);
+        wait(&arrival, For::Client(10_000), now);
+        (pay(owner).now_or_never().unwrap(), arrival)
+    });
+    let mut fast = pay(1);
+    assert!(poll!(&mut fast).is_pending());
+    assert_eq!(told(&slow), [0]);
+}

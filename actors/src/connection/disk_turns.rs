@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
 use tokio::task::JoinHandle;
 
 use crate::budget::owners::ByOwner;
@@ -19,16 +19,35 @@ const OWNER_JOBS_MAX: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct DiskTurns {
-    all: Semaphore,
+    all: Arc<Semaphore>,
     owners: ByOwner<OwnerTurns>,
 }
 
 #[derive(Debug)]
-struct OwnerTurns(Semaphore);
+struct OwnerTurns(Arc<Semaphore>);
 
 impl Default for OwnerTurns {
     fn default() -> Self {
-        Self(Semaphore::new(OWNER_JOBS_MAX))
+        Self(Semaphore::new(OWNER_JOBS_MAX).into())
+    }
+}
+
+/// Searches of the log, for a time or for the place of a trim. A node runs one at a time, since each
+/// may read a whole segment. Owners take turns, however many searches one of them asks for.
+#[derive(Debug, Default)]
+pub(crate) struct SearchTurns {
+    running: Arc<Mutex<()>>,
+    /// Lets only one search of each owner wait for `running`.
+    owners: ByOwner<Mutex<()>>,
+}
+
+pub(crate) type SearchTurn = OwnedMutexGuard<()>;
+
+impl SearchTurns {
+    pub(super) async fn wait(&self, owner: u64) -> SearchTurn {
+        let own = self.owners.of(owner);
+        let _first = own.lock().await;
+        Arc::clone(&self.running).lock_owned().await
     }
 }
 
@@ -37,7 +56,7 @@ struct Job<T>(JoinHandle<T>);
 
 impl Default for DiskTurns {
     fn default() -> Self {
-        Self { all: Semaphore::new(JOBS_MAX), owners: ByOwner::default() }
+        Self { all: Semaphore::new(JOBS_MAX).into(), owners: ByOwner::default() }
     }
 }
 
@@ -49,15 +68,15 @@ impl DiskTurns {
 
     /// Runs `work` on a thread that may block, when it is the owner's turn.
     pub(super) fn run<T: Send + 'static, W: FnOnce() -> T + Send + 'static>(
-        self: &Arc<Self>,
+        &self,
         owner: u64,
         work: W,
     ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
-        let (turns, own) = (Arc::clone(self), self.owners.of(owner));
+        let (all, own) = (Arc::clone(&self.all), self.owners.of(owner));
         // A task of its own: the connection may wait for its turn, and must hold no permit then.
         let mut job = Job(actix_rt::spawn(async move {
-            let _permits = (own.0.acquire().await, turns.all.acquire().await);
-            workers::run(work).await
+            let permits = (Arc::clone(&own.0).acquire_owned().await, all.acquire_owned().await);
+            workers::run_in_turn((permits, own), work).await
         }));
         async move { job.outcome().await }
     }
@@ -87,7 +106,7 @@ mod tests {
     #[actix::test]
     #[expect(clippy::await_holding_lock, reason = "the lock stands for a disk that hangs")]
     async fn an_owner_with_many_jobs_has_few_in_flight_and_holds_up_no_other() {
-        let turns = Arc::<DiskTurns>::default();
+        let turns = DiskTurns::default();
         let (disk, begun) = (Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
         let hang = disk.write().unwrap();
         let job = |_| {
@@ -103,5 +122,22 @@ mod tests {
         drop(hang);
         join_all(many).await;
         assert_eq!(begun.load(SeqCst), 100);
+    }
+
+    /// Found by an adversary, who hung up after each read and so took all workers.
+    #[actix::test]
+    async fn a_job_keeps_its_turn_after_its_client_has_gone() {
+        let turns = DiskTurns::default();
+        let (begin, begun) = tokio::sync::oneshot::channel();
+        let (disk, answer) = std::sync::mpsc::channel::<()>();
+        let job = turns.run(1, move || (begin.send(()), answer.recv()));
+        begun.await.unwrap();
+        drop(job);
+        // The aborted task ends before this one.
+        actix_rt::spawn(async {}).await.unwrap();
+        assert_eq!(turns.all.available_permits(), JOBS_MAX - 1);
+        assert_eq!(turns.owners.of(1).0.available_permits(), OWNER_JOBS_MAX - 1);
+        drop(disk);
+        drop(turns.all.acquire_many(u32::try_from(JOBS_MAX).unwrap()).await);
     }
 }

@@ -31,6 +31,7 @@ use crate::view::LogView;
 /// Why it comes to none.
 pub(crate) async fn order(
     manage: Manage,
+    owner: u64,
     services: &Services,
     log: &Logger,
 ) -> Result<Order, Refusal> {
@@ -41,7 +42,7 @@ pub(crate) async fn order(
     Ok(match manage.what {
         Change::List => Order::List,
         Change::Since { .. } | Change::Segment(_) => unreachable!("the connection answers it"),
-        Change::Trim(before) => trim(before, services).await?,
+        Change::Trim(before) => trim(before, owner, services).await?,
         Change::Promote(node) => Order::Members(MemberChange::Promote(node)),
         Change::Remove(node) => Order::Members(MemberChange::Remove(node)),
         Change::Lead(node) => Order::Lead(node),
@@ -74,11 +75,11 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
 }
 
 /// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
-async fn trim(before: Offset, services: &Services) -> Result<Order, Refusal> {
-    let _turn = services.trim_turn.lock().await;
+async fn trim(before: Offset, owner: u64, services: &Services) -> Result<Order, Refusal> {
+    let turn = Some(services.search_turns.wait(owner).await);
     let end = services.state.view.committed();
     let Some(age) = services.never_before else {
-        return services.with_log(end, move |log| log.trim(before).0).await;
+        return services.with_log(turn, end, move |log| log.trim(before).0).await;
     };
     let Some(now_ms) = services.order(Order::Cursors).await?.clock_ms else {
         let message = "keep.never_before needs the time, and the members' clocks do not agree on \
@@ -98,7 +99,7 @@ async fn trim(before: Offset, services: &Services) -> Result<Order, Refusal> {
         );
         Err(Refusal::new(Code::Forbidden, message))
     };
-    services.with_log(end, checked).await?
+    services.with_log(turn, end, checked).await?
 }
 
 /// Describes the segment that holds the committed byte at `offset`.

@@ -93,8 +93,8 @@ impl Connection {
             route.audit(change);
         }
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
-        let log = ctx.log().clone();
-        let looking = async move { manage::order(manage, &services, &log).await };
+        let (owner, log) = (self.owner(), ctx.log().clone());
+        let looking = async move { manage::order(manage, owner, &services, &log).await };
         ctx.spawn(wrap_future::<_, Self>(looking).map(move |order, connection, _| {
             match (order, connection.services.consensus.get()) {
                 (Ok(order), Some(consensus)) => {

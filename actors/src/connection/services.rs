@@ -21,10 +21,9 @@ use loglog_proto::response::{
 };
 use loglog_storage::Member;
 
-use super::disk_turns::DiskTurns;
+use super::disk_turns::{DiskTurns, SearchTurn, SearchTurns};
 use crate::admin::health::{self, Health};
 use crate::budget::Budgets;
-use crate::budget::owners::ByOwner;
 use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
@@ -105,12 +104,7 @@ pub struct Services {
     pub(crate) damage_check: Arc<DamageCheck>,
     /// Which closed connections are logged.
     pub(crate) refusals: Seldom,
-    /// Held by the search by time that runs.
-    pub(crate) search_turn: Arc<tokio::sync::Mutex<()>>,
-    /// Lets only one search of each owner wait for that turn.
-    pub(crate) searching_owners: ByOwner<tokio::sync::Mutex<()>>,
-    /// Held by the trim whose place is looked up, which may take thousands of reads.
-    pub(crate) trim_turn: tokio::sync::Mutex<()>,
+    pub(crate) search_turns: SearchTurns,
     /// Younger entries are not trimmed.
     pub(crate) never_before: Option<Duration>,
     /// Where data lies.
@@ -140,14 +134,16 @@ impl Services {
         }
     }
 
-    /// Runs `work` with the log up to the committed offset `end`, on a thread that may block.
+    /// Runs `work` with the log up to the committed offset `end`, on a thread that may block. It
+    /// holds `turn` meanwhile.
     pub(crate) async fn with_log<T: Send + 'static>(
         &self,
+        turn: Option<SearchTurn>,
         end: Offset,
         work: impl FnOnce(CommittedLog) -> T + Send + 'static,
     ) -> Result<T, Refusal> {
         let reader = self.state.view.reader().ok_or_else(unavailable)?;
-        let done = workers::run(move || work(CommittedLog::new(reader, end))).await;
+        let done = workers::run_in_turn(turn, move || work(CommittedLog::new(reader, end))).await;
         done.map_err(|panicked| Refusal::new(Code::Internal, panicked.to_string()))
     }
 

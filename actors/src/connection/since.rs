@@ -1,7 +1,4 @@
 //! Answers where the entries of a moment begin.
-//!
-//! Keeps:  a node runs one search at a time, since each may read a whole segment. Owners take
-//!         turns, however many searches one of them asks for.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,12 +25,9 @@ impl Connection {
     ) {
         let services = Arc::clone(&self.services);
         let searches = self.searches.get_or_insert_default().clone();
-        let own_turn = services.searching_owners.of(self.owner());
+        let owner = self.owner();
         ctx.spawn(wrap_future::<_, Self>(async move {
-            let searching = searches.run_until_cancelled(async {
-                let _own_turn = own_turn.lock().await;
-                search(&services, time, end).await
-            });
+            let searching = searches.run_until_cancelled(search(&services, owner, time, end));
             let ending = || Err(Refusal::new(Code::Unavailable, "the connection is ending"));
             let found = searching.await.unwrap_or_else(ending);
             ticket.answer(found.map_or_else(Answer::Refused, |it| Answer::Managed(Box::new(it))));
@@ -41,8 +35,13 @@ impl Connection {
     }
 }
 
-async fn search(services: &Services, time: Duration, end: Offset) -> Result<Managed, Refusal> {
-    let turn = Arc::clone(&services.search_turn).lock_owned().await;
+async fn search(
+    services: &Services,
+    owner: u64,
+    time: Duration,
+    end: Offset,
+) -> Result<Managed, Refusal> {
+    let turn = services.search_turns.wait(owner).await;
     let view = &services.state.view;
     if let Some(refusal) = view.contradiction() {
         return Err(refusal);
@@ -52,11 +51,6 @@ async fn search(services: &Services, time: Duration, end: Offset) -> Result<Mana
         return Err(Refusal::new(Code::Unavailable, message));
     }
     let start = view.start();
-    let searching = services.with_log(end, move |log| {
-        // The search goes on if its client hangs up.
-        let _turn = turn;
-        log.offset_at(time)
-    });
-    let found = searching.await?;
+    let found = services.with_log(Some(turn), end, move |log| log.offset_at(time)).await?;
     Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })
 }

@@ -107,7 +107,7 @@ async fn trim(
     let mut retention = remembered.take().unwrap_or_else(new_retention);
     let names = known.names.clone();
     let planning = move |log| (retention.plan(&log, now, &names, is_full), retention);
-    let (Plan { trim, hold, full_at }, retention) = services.with_log(end, planning).await?;
+    let (Plan { trim, hold, full_at }, retention) = services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
     view.publish_hold(hold);
     if let Some(order) = trim {

@@ -177,9 +177,16 @@ impl PeerLink {
         }));
     }
 
-    /// Why a peer does not hear this node is told once for each reason; that it is not up yet is
-    /// nothing to tell.
+    /// Logs why there is no link, once for each reason. A peer that is not up yet is not worth it.
     fn tell_refusal(&mut self, error: &io::Error, ctx: &mut Ctx<Self>) {
+        // `WouldBlock` means that there is no thread for the look-up of a name.
+        if loglog_storage::is_shortage(error) || error.kind() == io::ErrorKind::WouldBlock {
+            if std::mem::replace(&mut self.told, error.to_string()) != self.told {
+                warn!(ctx.log(), "no link to a peer: this process is short of threads, file \
+                    descriptors or memory"; "error" => %error);
+            }
+            return;
+        }
         let refusal = socket::refusal(error);
         let Some(refusal) = refusal.filter(|refusal| refusal.code != Code::Unavailable) else {
             return debug!(ctx.log(), "no link to a peer yet"; "error" => %error);

@@ -128,7 +128,13 @@ impl SnapshotReceiver {
                 self.parts.fatal.report(format!("cannot write a snapshot: {failure}"));
             }
             Err(error) => {
-                warn!(ctx.log(), "receiving a snapshot failed"; "error" => %error);
+                let hint = match &error {
+                    ReceiveError::Peers { error: BulkError::Trimmed { .. }, .. } => {
+                        ": if trims overtake it again, raise peers.bulk_bytes_per_second"
+                    }
+                    _ => "",
+                };
+                warn!(ctx.log(), "receiving a snapshot failed{hint}"; "error" => %error);
                 let lacking = match error {
                     ReceiveError::Install(InstallError::NoSpace { needed, free }) => {
                         Some(needed - free)

@@ -61,6 +61,15 @@ pub(crate) fn run<T: Send + 'static>(
     WORKERS.run(work)
 }
 
+/// As [`run`], for work that is limited by a `turn`. That lasts until the work has ended and its
+/// result is taken or dropped. So a client gains no turn by hanging up.
+pub(crate) async fn run_in_turn<T: Send + 'static>(
+    turn: impl Send + 'static,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Panicked> {
+    run(move || (work(), turn)).await.map(|(result, _)| result)
+}
+
 impl Workers {
     const fn new(most: usize) -> Self {
         let queue = Queue { jobs: VecDeque::new(), workers: 0, idle: 0 };

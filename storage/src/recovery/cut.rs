@@ -29,15 +29,19 @@ pub(super) fn copy_aside(
     let from = position(segment.header.base_offset, segment.end);
     let path = free_name(recovery, |number| names::torn(segment.end, number))?;
     let side = recovery.vfs.open(&path, OpenMode::CreateNew).meant("create", &path)?;
-    side.write_all_at(&header.encode(), 0).meant("write", &path)?;
-    let mut at = from;
-    let mut chunk = Vec::new();
-    while at < to {
-        chunk.resize(to_usize((to - at).min(CHUNK)), 0);
-        read_full_at(file, &mut chunk, at).meant("read", &segment.path)?;
-        side.write_all_at(&chunk, HEADER as u64 + at - from).meant("write", &path)?;
-        at += chunk.len() as u64;
-    }
+    let copy = || {
+        side.write_all_at(&header.encode(), 0).meant("write", &path)?;
+        let (mut at, mut chunk) = (from, Vec::new());
+        while at < to {
+            chunk.resize(to_usize((to - at).min(CHUNK)), 0);
+            read_full_at(file, &mut chunk, at).meant("read", &segment.path)?;
+            side.write_all_at(&chunk, HEADER as u64 + at - from).meant("write", &path)?;
+            at += chunk.len() as u64;
+        }
+        Ok::<_, IoFailure>(())
+    };
+    // On a full disk each start would leave another part.
+    copy().inspect_err(|_| drop(recovery.vfs.remove(&path)))?;
     side.sync_all().meant("sync", &path)?;
     recovery.vfs.sync_dir(recovery.dir).meant("sync", recovery.dir)?;
     Ok(path)
