@@ -56,10 +56,9 @@ pub(crate) async fn run(args: &Args, at: &Endpoints) -> Outcome {
     }
     let digests = digests(&reports, args.to)?;
     let mut differences = Vec::new();
-    if args.compare
-        && let Some((first, others)) = reports.split_first()
-    {
-        for other in others {
+    // All pairs: two may differ where a third has nothing.
+    for (at, first) in reports.iter().enumerate().filter(|_| args.compare) {
+        for other in &reports[at + 1..] {
             let found = compare((first.0, &first.1), (other.0, &other.1));
             differences
                 .extend(found.map_err(|error| Stop::failed(format!("cannot compare: {error}")))?);

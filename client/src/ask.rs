@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_proto::error::{Code, Detail};
+use loglog_proto::manage::Change;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
 use tokio::time::sleep;
@@ -40,9 +41,16 @@ pub(crate) async fn ask(
     body: RequestBody,
     wait: Duration,
 ) -> Result<Answer, Error> {
-    let after = hub.options().request_timeout + wait;
-    let mut last = None;
-    match timeout(after, repeat(hub, route, body, wait, &mut last)).await {
+    let limit = hub.options().request_timeout;
+    let (mut after, mut last, again) =
+        (limit + wait, None, may_be_slow(&body).then(|| body.clone()));
+    let mut outcome = timeout(after, repeat(hub, route, body, wait, &mut last)).await;
+    if let (Err(_), None | Some(Error::TimedOut { .. }), Some(body)) = (&outcome, &last, again) {
+        // Short tries find a dead leader soon. One that lives may need a long try.
+        outcome = timeout(3 * limit, repeat(hub, route, body, 2 * limit, &mut last)).await;
+        after += 3 * limit;
+    }
+    match outcome {
         Ok(answer) => answer,
         // The node's last refusal says more than a timeout.
         Err(_) => Err(match last {
@@ -50,6 +58,11 @@ pub(crate) async fn ask(
             last => Error::TimedOut { after, last: last.map(|error| error.to_string()) },
         }),
     }
+}
+
+/// On a thin line the list of names takes seconds, and a change of a name waits behind appends.
+fn may_be_slow(body: &RequestBody) -> bool {
+    matches!(body, RequestBody::Manage(it) if matches!(it.what, Change::Names | Change::Name(_)))
 }
 
 /// Leaves the last failed attempt's error in `last`.

@@ -96,6 +96,7 @@ impl ClientBuilder {
 
     /// The limit for every request except appends, in addition to the time that a read was told to
     /// wait. After a quarter of it without an answer, another node is asked. By default 10 s.
+    /// Requests about [names](Client::names) get four times as long if no node answers in time.
     pub fn request_timeout(mut self, timeout: Duration) -> Self {
         self.hub.request_timeout = timeout;
         self

@@ -100,15 +100,23 @@ fn a_flood_of_hellos_in_the_members_names_keeps_none_out() {
 }
 
 #[test]
-fn checks_leave_the_disk_alone_in_between() {
+fn checks_leave_the_disk_alone_in_between_and_clients_take_turns() {
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();
-    let mut client = RawClient::connect(node.address());
-    client.ask(RequestBody::Append(raw::append(1, Some("entry".into()))));
-    let began = Instant::now();
-    for _ in 0..6 {
-        let answer = client.ask(RequestBody::Check { offset: Offset::ZERO });
-        assert!(matches!(answer, ResponseBody::Checked(_)), "{answer:?}");
+    let mut clients = [1, 9].map(|from| {
+        let socket = net::socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
+        net::bind(&socket, &SocketAddr::from(([127, 0, 0, from], 0))).unwrap();
+        net::connect(&socket, &node.address().parse::<SocketAddr>().unwrap()).unwrap();
+        RawClient::greet(socket.into(), FLOOD_MAX).unwrap()
+    });
+    clients[0].ask(RequestBody::Append(raw::append(1, Some("entry".into()))));
+    let (began, check) = (Instant::now(), RequestBody::Check { offset: Offset::ZERO });
+    for _ in 0..3 {
+        clients.iter_mut().for_each(|client| drop(client.send(check.clone())));
+        for client in &mut clients {
+            let answer = client.receive().unwrap().body;
+            assert!(matches!(answer, ResponseBody::Checked(_)), "{answer:?}");
+        }
     }
     assert!(began.elapsed() >= Duration::from_millis(500), "{:?}", began.elapsed());
 }

@@ -23,6 +23,12 @@ impl<T: Default> ByOwner<T> {
         let value = Arc::clone(lock(&self.0).entry(owner).or_default());
         OfOwner { all: Arc::clone(&self.0), owner, value }
     }
+
+    /// The owner's value, unless something of that owner uses it already.
+    pub(crate) fn alone(&self, owner: u64) -> Option<OfOwner<T>> {
+        // The other reference is the map's.
+        Some(self.of(owner)).filter(|it| Arc::strong_count(&it.value) == 2)
+    }
 }
 
 impl<T> Deref for OfOwner<T> {
@@ -54,6 +60,7 @@ mod tests {
         *lock(&first) = 7;
         drop(first);
         assert_eq!([*lock(&all.of(1)), *lock(&all.of(2))], [7, 0]);
+        assert!(all.alone(1).is_none() && all.alone(2).is_some());
         drop(second);
         assert!(lock(&all.0).is_empty());
     }

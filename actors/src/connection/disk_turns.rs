@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
+use tokio::sync::{Mutex, Semaphore};
 use tokio::task::JoinHandle;
 
 use crate::budget::owners::ByOwner;
@@ -32,8 +32,8 @@ impl Default for OwnerTurns {
     }
 }
 
-/// Searches of the log, for a time or for the place of a trim. A node runs one at a time, since each
-/// may read a whole segment. Owners take turns, however many searches one of them asks for.
+/// Runs one search of the log at a time, since each may read a whole segment. Owners take turns,
+/// however many searches one of them asks for.
 #[derive(Debug, Default)]
 pub(crate) struct SearchTurns {
     running: Arc<Mutex<()>>,
@@ -41,17 +41,24 @@ pub(crate) struct SearchTurns {
     owners: ByOwner<Mutex<()>>,
 }
 
-pub(crate) type SearchTurn = OwnedMutexGuard<()>;
-
 impl SearchTurns {
-    pub(super) async fn wait(&self, owner: u64) -> SearchTurn {
-        let own = self.owners.of(owner);
-        let _first = own.lock().await;
-        Arc::clone(&self.running).lock_owned().await
+    /// Runs `work` on a thread that may block, when it is the owner's turn.
+    pub(super) async fn run<T: Send + 'static>(
+        &self,
+        owner: u64,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Panicked> {
+        let (running, own) = (Arc::clone(&self.running), self.owners.of(owner));
+        let mut job = Job(actix_rt::spawn(async move {
+            let _first = own.lock().await;
+            workers::run_in_turn(running.lock_owned().await, work).await
+        }));
+        job.outcome().await
     }
 }
 
-/// Ends a job's wait when its connection ends.
+/// Waits for a turn in a task of its own, which ends with its connection. The connection may itself
+/// wait in the fair queue, and must hold no turn then.
 struct Job<T>(JoinHandle<T>);
 
 impl Default for DiskTurns {
@@ -73,7 +80,6 @@ impl DiskTurns {
         work: W,
     ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
         let (all, own) = (Arc::clone(&self.all), self.owners.of(owner));
-        // A task of its own: the connection may wait for its turn, and must hold no permit then.
         let mut job = Job(actix_rt::spawn(async move {
             let permits = (Arc::clone(&own.0).acquire_owned().await, all.acquire_owned().await);
             workers::run_in_turn((permits, own), work).await

@@ -18,6 +18,7 @@ use loglog_proto::versions::LEVELS;
 use loglog_proto::{NodeId, Offset, RaftId};
 use loglog_storage::{Member, SegmentInfo};
 use slog::{Logger, info};
+use tokio::sync::MutexGuard;
 use tokio::time::Instant;
 
 use super::services::{Services, unavailable};
@@ -76,7 +77,7 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
 
 /// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
 async fn trim(before: Offset, owner: u64, services: &Services) -> Result<Order, Refusal> {
-    let turn = Some(services.search_turns.wait(owner).await);
+    let turn = Some((&services.trim_searches, owner));
     let end = services.state.view.committed();
     let Some(age) = services.never_before else {
         return services.with_log(turn, end, move |log| log.trim(before).0).await;
@@ -133,8 +134,15 @@ pub(super) fn segment(offset: Offset, services: &Services) -> Result<Managed, Re
     Ok(Managed { start: start.get(), level, segment: Some(segment), ..Managed::default() })
 }
 
+/// Only one order at a time opens connections to other nodes.
+fn look_alone(identity: &SharedIdentity) -> Result<MutexGuard<'_, ()>, Refusal> {
+    let busy = |_| Refusal::new(Code::Busy, "another change is under way: try again soon");
+    identity.looking.try_lock().map_err(busy)
+}
+
 /// The newest level that every member knows.
 async fn common_level(identity: &SharedIdentity) -> Result<u32, Refusal> {
+    let _looking = look_alone(identity)?;
     let others = identity.others();
     let ask = async |member: &Member| match socket::announce(&member.peer_address, identity).await {
         Ok(PeerMessage::Announced(theirs)) if theirs.node == member.id.node() => {
@@ -200,9 +208,7 @@ async fn find(
         let message = "this node has no port for other nodes: start it again with listen.peer";
         return Err(Refusal::new(Code::Forbidden, message));
     }
-    let Ok(_looking) = identity.looking.try_lock() else {
-        return Err(Refusal::new(Code::Busy, "another change is under way: try again soon"));
-    };
+    let _looking = look_alone(identity)?;
     let deadline = Instant::now() + socket::HANDSHAKE;
     match socket::announce(&peer_address, identity).await {
         Ok(PeerMessage::Announced(theirs)) => {

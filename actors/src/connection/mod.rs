@@ -59,6 +59,7 @@ use self::reader::RequestReader;
 use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
 use crate::budget::credits::Credits;
+use crate::budget::owners::OfOwner;
 use crate::budget::unsent_bytes_max;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
@@ -107,6 +108,8 @@ pub struct Connection {
     usage: Usage,
     /// Ends its searches by time: a client that has hung up must not keep others waiting.
     searches: Option<CancellationToken>,
+    /// Its open request for the names, which is the only one of its owner.
+    listing: Option<Box<(RequestId, OfOwner<()>)>>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
@@ -157,6 +160,7 @@ impl Connection {
             writer_prefix: None,
             usage: Usage::default(),
             searches: None,
+            listing: None,
             in_flight: 0,
             is_draining: false,
             count,
@@ -422,6 +426,7 @@ impl Handler<Replies> for Connection {
 
     fn handle(&mut self, Replies(replies): Replies, ctx: &mut Self::Context) {
         self.in_flight = self.in_flight.saturating_sub(replies.len());
+        self.listing.take_if(|listing| replies.iter().any(|it| it.id == listing.0));
         if self.writer_prefix.is_some() {
             let appended = replies.iter().filter(|it| matches!(it.body, ResponseBody::Appended(_)));
             self.usage.entries_appended += appended.count() as u64;

@@ -81,7 +81,16 @@ impl Connection {
             return self
                 .reply(id, segment.map_or_else(ResponseBody::Refused, ResponseBody::Managed));
         }
+        let mut listing = None;
+        if manage.what == Change::Names {
+            let Some(alone) = self.services.listing_owners.alone(self.owner()) else {
+                let message = "this client asks for the names already: try again";
+                return self.refuse(id, Refusal::new(Code::Busy, message));
+            };
+            listing = Some(Box::new((id, alone)));
+        }
         let Some(credit) = self.open_order(id) else { return };
+        self.listing = listing.or(self.listing.take());
         let state = Arc::clone(&self.services.state);
         let route = Route::new(self.client, self.owner(), self.this(ctx), credit.into(), state);
         let ticket = Ticket::new(&route, id);
@@ -109,7 +118,7 @@ impl Connection {
 
     /// Has the bytes around `offset` looked at, off this thread.
     pub(super) fn check(&mut self, id: RequestId, offset: Offset, ctx: &mut Ctx<Self>) {
-        let checking = match self.services.damage_check.check(offset) {
+        let checking = match self.services.damage_check.check(self.owner(), offset) {
             Ok(checking) => checking,
             Err(refusal) => return self.refuse(id, refusal),
         };

@@ -21,9 +21,10 @@ use loglog_proto::response::{
 };
 use loglog_storage::Member;
 
-use super::disk_turns::{DiskTurns, SearchTurn, SearchTurns};
+use super::disk_turns::{DiskTurns, SearchTurns};
 use crate::admin::health::{self, Health};
 use crate::budget::Budgets;
+use crate::budget::owners::ByOwner;
 use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
@@ -104,7 +105,11 @@ pub struct Services {
     pub(crate) damage_check: Arc<DamageCheck>,
     /// Which closed connections are logged.
     pub(crate) refusals: Seldom,
-    pub(crate) search_turns: SearchTurns,
+    pub(crate) time_searches: SearchTurns,
+    /// Apart from those, so that no reader delays an operator's trim.
+    pub(crate) trim_searches: SearchTurns,
+    /// Owners with a list of names that their connection has not taken yet. Each may have 1 MiB.
+    pub(crate) listing_owners: ByOwner<()>,
     /// Younger entries are not trimmed.
     pub(crate) never_before: Option<Duration>,
     /// Where data lies.
@@ -134,17 +139,22 @@ impl Services {
         }
     }
 
-    /// Runs `work` with the log up to the committed offset `end`, on a thread that may block. It
-    /// holds `turn` meanwhile.
+    /// Runs `work` with the log up to the committed offset `end`, on a thread that may block.
+    /// Work for a client waits for the `turn` of its owner.
     pub(crate) async fn with_log<T: Send + 'static>(
         &self,
-        turn: Option<SearchTurn>,
+        turn: Option<(&SearchTurns, u64)>,
         end: Offset,
         work: impl FnOnce(CommittedLog) -> T + Send + 'static,
     ) -> Result<T, Refusal> {
-        let reader = self.state.view.reader().ok_or_else(unavailable)?;
-        let done = workers::run_in_turn(turn, move || work(CommittedLog::new(reader, end))).await;
-        done.map_err(|panicked| Refusal::new(Code::Internal, panicked.to_string()))
+        let view = Arc::clone(&self.state.view);
+        let work = move || Some(work(CommittedLog::new(view.reader()?, end)));
+        let done = match turn {
+            Some((turns, owner)) => turns.run(owner, work).await,
+            None => workers::run(work).await,
+        };
+        let done = done.map_err(|panicked| Refusal::new(Code::Internal, panicked.to_string()))?;
+        done.ok_or_else(unavailable)
     }
 
     pub(crate) fn welcome(&self, version: u32) -> Welcome {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
+use loglog_core::retention::CommittedLog;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
@@ -41,7 +42,6 @@ async fn search(
     time: Duration,
     end: Offset,
 ) -> Result<Managed, Refusal> {
-    let turn = services.search_turns.wait(owner).await;
     let view = &services.state.view;
     if let Some(refusal) = view.contradiction() {
         return Err(refusal);
@@ -50,7 +50,8 @@ async fn search(
         let message = format!("this node has not committed up to {end} yet: try again");
         return Err(Refusal::new(Code::Unavailable, message));
     }
-    let start = view.start();
-    let found = services.with_log(Some(turn), end, move |log| log.offset_at(time)).await?;
+    let (turn, view) = (Some((&services.time_searches, owner)), Arc::clone(view));
+    let search = move |log: CommittedLog| (view.start(), log.offset_at(time));
+    let (start, found) = services.with_log(turn, end, search).await?;
     Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })
 }

@@ -14,18 +14,18 @@
 //!         A restart of the storage group that found nothing is not repeated for a while.
 //! Never:  runs on the network's thread; writes; repairs.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{LogId, Offset};
-use loglog_storage::{DamagedBatch, ReadError, SegmentCheck};
+use loglog_storage::{DamagedBatch, LogReader, ReadError, SegmentCheck};
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 
+use crate::budget::owners::ByOwner;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::repair::source::BulkSource;
@@ -44,6 +44,9 @@ const REST_MIN: Duration = Duration::from_millis(100);
 /// The longest, so that a check which met a hung disk does not hold up repairs.
 const REST_MAX: Duration = Duration::from_secs(30);
 
+/// How long a check waits for those of other owners: half of what a client waits for its answer.
+const TURN_WAIT: Duration = Duration::from_secs(5);
+
 /// What checks work with.
 #[derive(Debug)]
 pub(crate) struct DamageCheck {
@@ -52,7 +55,9 @@ pub(crate) struct DamageCheck {
     measures: Arc<Measures>,
     /// Where what was found goes.
     node: UnboundedSender<Suspected>,
-    is_busy: Arc<AtomicBool>,
+    running: Arc<tokio::sync::Mutex<()>>,
+    /// Those with a check that runs or waits. So owners take turns.
+    owners: ByOwner<()>,
     /// When the next check may read the disk.
     rested: Mutex<Instant>,
     /// When a repair came to nothing last.
@@ -72,21 +77,11 @@ pub(crate) struct Suspected {
 }
 
 /// The right to check; given back when it is dropped.
-#[derive(Debug)]
-pub(crate) struct Lease(Arc<AtomicBool>);
+pub(crate) type Lease = tokio::sync::OwnedMutexGuard<()>;
 
-impl Lease {
-    /// The right, where nobody has it.
-    fn take(is_busy: &Arc<AtomicBool>) -> Option<Self> {
-        let was_busy = is_busy.swap(true, Ordering::Acquire);
-        (!was_busy).then(|| Self(Arc::clone(is_busy)))
-    }
-}
-
-impl Drop for Lease {
-    fn drop(&mut self) {
-        self.0.store(false, Ordering::Release);
-    }
+fn busy() -> Refusal {
+    let message = "another check, or the repair that came of one, goes on: ask again later";
+    Refusal::new(Code::Busy, message)
 }
 
 fn down() -> Refusal {
@@ -105,9 +100,9 @@ impl DamageCheck {
         node: UnboundedSender<Suspected>,
         log: Logger,
     ) -> Self {
-        let (is_busy, fruitless) = (Arc::default(), Mutex::default());
+        let (running, owners, fruitless) = (Arc::default(), ByOwner::default(), Mutex::default());
         let rested = Mutex::new(Instant::now());
-        Self { view, identity, measures, node, is_busy, rested, fruitless, log }
+        Self { view, identity, measures, node, running, owners, rested, fruitless, log }
     }
 
     /// Looks at the segment that holds `offset`, in a task of its own: the client may go, and what
@@ -117,29 +112,36 @@ impl DamageCheck {
     /// The refusal to answer with. One that is known at once costs no task, so floods are cheap.
     pub(crate) fn check(
         self: &Arc<Self>,
+        owner: u64,
         offset: Offset,
     ) -> Result<impl Future<Output = Result<Checked, Refusal>> + use<>, Refusal> {
-        let (committed, generation) = (self.view.committed(), self.view.generation());
-        // Its table is that of the life before while the group is down.
+        self.reader_of(offset)?;
+        let (alone, this) = (self.owners.alone(owner).ok_or_else(busy)?, Arc::clone(self));
+        let checking = actix_rt::spawn(async move {
+            let _alone = alone;
+            let lease = timeout(TURN_WAIT, Arc::clone(&this.running).lock_owned()).await;
+            let lease = lease.map_err(|_| busy())?;
+            let (committed, generation) = (this.view.committed(), this.view.generation());
+            let reader = this.reader_of(offset)?;
+            let read = this.read_rested(move || reader.check(offset, committed)).await;
+            this.judge(read, offset, generation, lease).await
+        });
+        Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
+    }
+
+    /// The log, if it has committed `offset` and still keeps it.
+    fn reader_of(&self, offset: Offset) -> Result<LogReader, Refusal> {
+        // While the storage group is down, the reader's table is out of date.
         let reader =
             self.view.reader().filter(|_| self.view.consensus().is_some()).ok_or_else(down)?;
-        let start = reader.start();
+        let (start, committed) = (reader.start(), self.view.committed());
         if offset < start {
             return Err(Refusal::trimmed(offset, start));
         }
         if offset >= committed {
             return Err(Refusal::beyond_end(offset, committed));
         }
-        let Some(lease) = Lease::take(&self.is_busy) else {
-            let message = "another check, or the repair that came of one, goes on: ask again later";
-            return Err(Refusal::new(Code::Busy, message));
-        };
-        let this = Arc::clone(self);
-        let checking = actix_rt::spawn(async move {
-            let read = this.read_rested(move || reader.check(offset, committed)).await;
-            this.judge(read, offset, generation, lease).await
-        });
-        Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
+        Ok(reader)
     }
 
     /// Reads on another thread, once the disk has rested from the last check.
@@ -267,19 +269,5 @@ impl DamageCheck {
             }
         }
         Err(format!("no other node gives a whole copy of it now{said}"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_lease_is_given_once_and_again_when_it_came_back() {
-        let busy: Arc<AtomicBool> = Arc::default();
-        let first = Lease::take(&busy);
-        assert!(first.is_some() && Lease::take(&busy).is_none() && Lease::take(&busy).is_none());
-        drop(first);
-        assert!(Lease::take(&busy).is_some());
     }
 }

@@ -208,7 +208,7 @@ impl<T> Consensus<T> {
         }
         // S12: a node that starts takes a change for committed if another one was ordered after it.
         let is_coming = self.trial.is_some() || self.raw.store().coming_members().is_some();
-        let is_ordered = self.ordered.iter().any(|it| it.name.is_none());
+        let is_ordered = self.ordered.iter().any(|it| it.is_of_members);
         if is_coming || self.raw.raft.has_pending_conf() || is_ordered {
             return Err(under_way());
         }
@@ -277,8 +277,17 @@ impl<T> Consensus<T> {
         message: String,
         turn: &mut Turn<T>,
     ) {
+        let is_of_members = matches!(control, Control::Members { .. });
         match self.propose_entry(control) {
-            Ok(log_id) => self.ordered.push_back(Ordered { log_id, token, message, name: None }),
+            Ok(log_id) => {
+                self.ordered.push_back(Ordered {
+                    log_id,
+                    token,
+                    message,
+                    name: None,
+                    is_of_members,
+                });
+            }
             Err(refusal) => turn.answers.push((token, Answer::Refused(refusal))),
         }
     }

@@ -126,6 +126,7 @@ impl<T> Consensus<T> {
                     token,
                     message,
                     name: Some(name),
+                    is_of_members: false,
                 });
                 self.ordered.extend(ordered);
                 self.drain(turn);

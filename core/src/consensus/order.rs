@@ -117,6 +117,7 @@ pub(super) struct Ordered<T> {
     pub(super) message: String,
     /// The name that is changed.
     pub(super) name: Option<String>,
+    pub(super) is_of_members: bool,
 }
 
 #[cfg(test)]

@@ -172,13 +172,13 @@ impl UploadBuffer {
         }
     }
 
-    /// Holds payloads until they are taken or expire. Takes the place of earlier uploads that it
-    /// shares a sequence with, of all that came in them.
+    /// Holds payloads until they are taken or expire. Removes earlier uploads that it shares a
+    /// sequence with, even if it is `Busy`. Otherwise refused uploads could visit them for ever.
     ///
     /// # Errors
     /// [`Code::Busy`] if it finds no room, [`Code::Damaged`] if a payload does not match its CRC:
-    /// nothing is held, nothing was dropped but what appends had named. [`Code::BadRequest`] for
-    /// what [`check`](loglog_proto::request::RequestBody::check) does not let pass.
+    /// nothing is held. [`Code::BadRequest`] for what
+    /// [`check`](loglog_proto::request::RequestBody::check) does not let pass.
     pub fn upload(&mut self, client: ClientId, upload: Upload, now_ms: u64) -> Result<(), Refusal> {
         if now_ms != self.expired_ms {
             self.expire(now_ms);
@@ -186,15 +186,9 @@ impl UploadBuffer {
         let (parts, last) = checked(&upload)?;
         let Upload { writer, sequence, payloads, .. } = upload;
         let (key, cost) = ((writer, sequence), cost(parts.len(), payloads.len()));
-        // In their order.
         let replaced: Vec<Key> = self.overlapping(key, last).collect();
-        let (mut freed, mut freed_of_client) = (0, 0);
-        for held in replaced.iter().filter_map(|key| self.held.get(key)) {
-            freed += held.cost();
-            freed_of_client +=
-                if held.client == client && !held.is_used() { held.cost() } else { 0 };
-        }
-        let of_client = self.clients.get(&client).copied().unwrap_or(0) - freed_of_client;
+        replaced.into_iter().for_each(|key| self.drop_upload(key));
+        let of_client = self.clients.get(&client).copied().unwrap_or(0);
         if of_client + cost > self.limits.client_bytes_max {
             return Err(Refusal::new(
                 Code::Busy,
@@ -205,18 +199,14 @@ impl UploadBuffer {
                 ),
             ));
         }
-        let mut passed_over = Vec::new();
-        while self.bytes - freed + cost > self.limits.bytes_max
+        while self.bytes + cost > self.limits.bytes_max
             && let Some((used, arrival)) = self.used.pop_front()
         {
-            if replaced.binary_search(&used).is_ok() {
-                passed_over.push((used, arrival));
-            } else if self.held.get(&used).is_some_and(|held| held.arrival == arrival) {
+            if self.held.get(&used).is_some_and(|held| held.arrival == arrival) {
                 self.drop_upload(used);
             }
         }
-        if self.bytes - freed + cost > self.limits.bytes_max {
-            passed_over.into_iter().rev().for_each(|used| self.used.push_front(used));
+        if self.bytes + cost > self.limits.bytes_max {
             return Err(Refusal::new(
                 Code::Busy,
                 format!(
@@ -225,7 +215,6 @@ impl UploadBuffer {
                 ),
             ));
         }
-        replaced.into_iter().for_each(|key| self.drop_upload(key));
         self.compact();
         self.bytes += cost;
         self.payloads += parts.len();

@@ -55,11 +55,11 @@ fn s33_one_client_cannot_fill_the_buffer_for_others() {
 }
 
 #[test]
-fn a_refused_upload_leaves_the_earlier_one_and_repeats_cost_nothing() {
+fn a_refused_upload_removes_the_earlier_one_and_repeats_cost_nothing() {
     let mut buffer = buffer();
     assert_eq!(put(&mut buffer, 1, 1, 500, 0), None);
     assert_eq!(put(&mut buffer, 1, 1, 5000, 0), Some(Code::Busy));
-    assert_eq!(buffer.get(key(1)).map(|(payload, _)| payload.len()), Some(500));
+    assert_eq!((buffer.holds(key(1)), buffer.bytes()), (false, 0));
     for _ in 0..1000 {
         assert_eq!(put(&mut buffer, 1, 1, 700, 0), None);
     }
@@ -246,15 +246,4 @@ fn s33_notes_of_what_appends_have_named_do_not_pile_up() {
         buffer.mark_used(key(now + 1));
     }
     assert!(buffer.used.len() < 100, "{}", buffer.used.len());
-}
-
-#[test]
-fn what_was_named_yields_after_a_refusal_too() {
-    let mut buffer = UploadBuffer::new(UploadLimits { client_bytes_max: 4000, ..buffer().limits });
-    assert_eq!(put(&mut buffer, 1, 1, 100, 0), None);
-    buffer.mark_used(key(1));
-    assert_eq!(put(&mut buffer, 1, 2, 1000, 0), None);
-    assert_eq!(put(&mut buffer, 1, 1, 1000, 0), Some(Code::Busy));
-    assert_eq!(put(&mut buffer, 1, 3, 300, 0), None, "the first makes room for it");
-    assert!(!buffer.holds(key(1)));
 }

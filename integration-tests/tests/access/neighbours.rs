@@ -89,7 +89,8 @@ fn n33_payloads_of_one_length_and_crc_are_told_apart() {
     bytes[at..at + forged.len()].copy_from_slice(&forged);
     fs::write(&segment, bytes).unwrap();
     printed(&run(loglog().arg("verify").arg(&dirs[1])));
-    assert_says(String::from_utf8_lossy(&compare().stdout), "DIFFERENT");
+    let said = String::from_utf8(compare().stdout).unwrap();
+    assert_eq!(said.matches("DIFFERENT").count(), 2, "all pairs are compared: {said}");
 }
 
 /// Sends 1,024 reads that wait, and returns how many the node keeps.

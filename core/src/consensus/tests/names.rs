@@ -157,3 +157,19 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
     assert!(all.is_full && all.names.len() == 1 && all.names[0].0 == "7", "{all:?}");
     assert_eq!(*trimmed, to);
 }
+
+/// Found by an adversary: on a busy thin line, retention always had a trim under way.
+#[test]
+fn a_trim_that_is_under_way_holds_up_no_other_change() {
+    let mut shell = shell(Offset::ZERO);
+    let last = shell.written.last().unwrap().log_id;
+    let to =
+        LogStart { offset: shell.synced_end(), index: last.index.next(), previous_term: last.term };
+    shell.consensus.manage(1, Order::Trim { asked: to.offset, to }, false);
+    for token in [2, 3] {
+        shell.consensus.manage(token, Order::Upgrade(3), false);
+    }
+    shell.turn();
+    assert_eq!([1, 2].map(|token| shell.answer(token)), [None, None]);
+    assert_eq!(shell.code(3), Some(Code::Busy));
+}
