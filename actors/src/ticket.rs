@@ -148,30 +148,30 @@ impl Drop for Ticket {
 
 /// Answers many, with one message for each connection, however their answers are mixed.
 pub(crate) fn answer_all(answers: impl IntoIterator<Item = (Ticket, Answer)>) {
-    let (mut runs, mut places) = (Vec::<Run>::new(), BTreeMap::new());
+    let (mut pending, mut index_of) = (Vec::<PendingReplies>::new(), BTreeMap::new());
     let mut at = 0;
     for (mut ticket, answer) in answers {
         let appended = u64::from(matches!(answer, Answer::Appended(_)));
         let (route, response) = ticket.close(answer);
-        if runs.get(at).is_none_or(|run| run.route.client != route.client) {
-            at = *places.entry(route.client).or_insert(runs.len());
+        if pending.get(at).is_none_or(|replies| replies.route.client != route.client) {
+            at = *index_of.entry(route.client).or_insert(pending.len());
         }
-        let Some(run) = runs.get_mut(at) else {
-            runs.push(Run { route, appended, responses: vec![response] });
+        let Some(replies) = pending.get_mut(at) else {
+            pending.push(PendingReplies { route, appended, responses: vec![response] });
             continue;
         };
-        if !Arc::ptr_eq(&run.route, &route) {
-            run.measure();
-            (run.route, run.appended) = (route, 0);
+        if !Arc::ptr_eq(&replies.route, &route) {
+            replies.measure();
+            (replies.route, replies.appended) = (route, 0);
         }
-        run.appended += appended;
-        run.responses.push(response);
+        replies.appended += appended;
+        replies.responses.push(response);
     }
-    runs.into_iter().for_each(Run::send);
+    pending.into_iter().for_each(PendingReplies::send);
 }
 
 /// Answers on their way to one connection.
-struct Run {
+struct PendingReplies {
     /// Where the last of them came from.
     route: Arc<Route>,
     /// Acknowledged appends that came from there.
@@ -179,7 +179,7 @@ struct Run {
     responses: Vec<Response>,
 }
 
-impl Run {
+impl PendingReplies {
     /// The time that the appends of one batch of requests took.
     fn measure(&self) {
         self.route.state.measures.acknowledged(self.route.since, self.appended);

@@ -33,8 +33,8 @@ impl Answer {
     }
 }
 
-/// Repeats a request until there is an answer, a final refusal, or no time left. It has the
-/// time of a request and `wait`.
+/// Repeats a request until there is an answer, a final refusal, or no time left. It has the time of
+/// a request and `wait`. One that [`may_be_slow`] and times out gets three request times more.
 pub(crate) async fn ask(
     hub: &Arc<Hub>,
     route: Route,
@@ -42,8 +42,9 @@ pub(crate) async fn ask(
     wait: Duration,
 ) -> Result<Answer, Error> {
     let limit = hub.options().request_timeout;
-    let (mut after, mut last, again) =
-        (limit + wait, None, may_be_slow(&body).then(|| body.clone()));
+    let again = may_be_slow(&body).then(|| body.clone());
+    let mut after = limit + wait;
+    let mut last = None;
     let mut outcome = timeout(after, repeat(hub, route, body, wait, &mut last)).await;
     if let (Err(_), None | Some(Error::TimedOut { .. }), Some(body)) = (&outcome, &last, again) {
         // Short tries find a dead leader soon. One that lives may need a long try.

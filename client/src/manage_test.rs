@@ -51,7 +51,7 @@ async fn what_may_be_granted_later_is_asked_for_again_and_what_stands_is_told_at
     cluster.log.set_busy(u32::MAX);
     let began = Instant::now();
     let Error::Refused(refusal) = client.remove(id(2)).await.unwrap_err() else { panic!() };
-    assert_eq!(refusal.code, Code::Unavailable);
+    assert_eq!(refusal.code, Code::Busy);
     assert!(began.elapsed() > Duration::from_secs(1), "given up at the request's time only");
     cluster.log.set_busy(0);
     client.remove(id(2)).await.unwrap();

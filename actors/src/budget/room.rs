@@ -294,8 +294,9 @@ impl State {
         // Whether all owners that wait hold much already.
         let are_all_large = self.reserve > 0
             && !self.waiting.firsts().any(|(it, need)| self.has_little(it.owner, need.bytes));
-        // The bytes of a modest owner's frame might only refill the reserve, which those owners
-        // cannot use. If its own owner waits, this frame may be what keeps that out of the reserve.
+        // Evicting an owner's only frame, or a frame of an owner that holds little, might only
+        // refill the reserve, which large owners cannot use. But if the frame's own owner waits,
+        // the frame may be what keeps this owner out of the reserve.
         let is_spared = |it: &Pulse| {
             are_all_large
                 && (self.has_little(it.owner, 0) || self.paid.get(&it.owner) == Some(&it.bytes))

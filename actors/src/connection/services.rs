@@ -106,7 +106,7 @@ pub struct Services {
     /// Which closed connections are logged.
     pub(crate) refusals: Seldom,
     pub(crate) time_searches: SearchTurns,
-    /// Apart from those, so that no reader delays an operator's trim.
+    /// Separate from the searches by time, so that no reader delays an operator's trim.
     pub(crate) trim_searches: SearchTurns,
     /// Owners with a list of names that their connection has not taken yet. Each may have 1 MiB.
     pub(crate) listing_owners: ByOwner<()>,

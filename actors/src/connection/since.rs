@@ -50,7 +50,8 @@ async fn search(
         let message = format!("this node has not committed up to {end} yet: try again");
         return Err(Refusal::new(Code::Unavailable, message));
     }
-    let (turn, view) = (Some((&services.time_searches, owner)), Arc::clone(view));
+    let turn = Some((&services.time_searches, owner));
+    let view = Arc::clone(view);
     let search = move |log: CommittedLog| (view.start(), log.offset_at(time));
     let (start, found) = services.with_log(turn, end, search).await?;
     Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })

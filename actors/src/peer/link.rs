@@ -67,7 +67,7 @@ pub struct PeerLink {
     /// The life of our storage that their hellos named.
     life: u64,
     backoff: Duration,
-    /// Why the peer did not hear this node, as it was logged last.
+    /// Why there is no link, as it was logged last.
     told: String,
     /// Raised with each connection and each aim, so that what comes of an old one is not taken
     /// for the new.

@@ -80,7 +80,7 @@ pub struct PeerIdentity {
     asked: tokio::sync::Mutex<Option<Instant>>,
     /// Locked while a note is written.
     notes: tokio::sync::Mutex<notes::Notes>,
-    /// Held while an operator's node is looked for.
+    /// Held while an order opens connections to other nodes.
     pub(crate) looking: tokio::sync::Mutex<()>,
     /// Peers that our links have reached.
     linked: Mutex<BTreeSet<RaftId>>,

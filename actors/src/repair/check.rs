@@ -9,9 +9,9 @@
 //! ```
 //!
 //! Owns:   one check at a time, from the question to the end of the repair that came of it.
-//! Keeps:  a client can only cause that a segment is read, with pauses. Only damage that is
-//!         there twice, and that another node can repair now, starts a repair.
-//!         A restart of the storage group that found nothing is not repeated for a while.
+//! Keeps:  a client can only make the node read a segment, with pauses. Only damage that is found
+//!         twice, and that another node can repair now, starts a repair. A restart of the storage
+//!         group that found nothing is not repeated for a while.
 //! Never:  runs on the network's thread; writes; repairs.
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -41,7 +41,7 @@ const FRUITLESS_PAUSE: Duration = Duration::from_secs(600);
 const REST_FACTOR: u32 = 9;
 /// The shortest such wait, since each check also writes a line to the node's log.
 const REST_MIN: Duration = Duration::from_millis(100);
-/// The longest, so that a check which met a hung disk does not hold up repairs.
+/// The longest such wait, so that a check which met a hung disk delays repairs only this much.
 const REST_MAX: Duration = Duration::from_secs(30);
 
 /// How long a check waits for those of other owners: half of what a client waits for its answer.
@@ -56,7 +56,7 @@ pub(crate) struct DamageCheck {
     /// Where what was found goes.
     node: UnboundedSender<Suspected>,
     running: Arc<tokio::sync::Mutex<()>>,
-    /// Those with a check that runs or waits. So owners take turns.
+    /// Owners with a check that runs or waits. Each has at most one, so they take turns.
     owners: ByOwner<()>,
     /// When the next check may read the disk.
     rested: Mutex<Instant>,
@@ -100,9 +100,17 @@ impl DamageCheck {
         node: UnboundedSender<Suspected>,
         log: Logger,
     ) -> Self {
-        let (running, owners, fruitless) = (Arc::default(), ByOwner::default(), Mutex::default());
-        let rested = Mutex::new(Instant::now());
-        Self { view, identity, measures, node, running, owners, rested, fruitless, log }
+        Self {
+            view,
+            identity,
+            measures,
+            node,
+            running: Arc::default(),
+            owners: ByOwner::default(),
+            rested: Mutex::new(Instant::now()),
+            fruitless: Mutex::default(),
+            log,
+        }
     }
 
     /// Looks at the segment that holds `offset`, in a task of its own: the client may go, and what
@@ -116,7 +124,8 @@ impl DamageCheck {
         offset: Offset,
     ) -> Result<impl Future<Output = Result<Checked, Refusal>> + use<>, Refusal> {
         self.reader_of(offset)?;
-        let (alone, this) = (self.owners.alone(owner).ok_or_else(busy)?, Arc::clone(self));
+        let alone = self.owners.alone(owner).ok_or_else(busy)?;
+        let this = Arc::clone(self);
         let checking = actix_rt::spawn(async move {
             let _alone = alone;
             let lease = timeout(TURN_WAIT, Arc::clone(&this.running).lock_owned()).await;

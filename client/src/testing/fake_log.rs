@@ -96,7 +96,7 @@ impl FakeLog {
             if roster.busy > 0 {
                 roster.busy -= 1;
                 return ResponseBody::Refused(Refusal::new(
-                    Code::Unavailable,
+                    Code::Busy,
                     "another change is under way",
                 ));
             }

@@ -173,10 +173,10 @@ impl UploadBuffer {
     }
 
     /// Holds payloads until they are taken or expire. Removes earlier uploads that it shares a
-    /// sequence with, even if it is `Busy`. Otherwise refused uploads could visit them for ever.
+    /// sequence with, even if it is `Busy`. Otherwise each refused repeat would scan them again.
     ///
     /// # Errors
-    /// [`Code::Busy`] if it finds no room, [`Code::Damaged`] if a payload does not match its CRC:
+    /// [`Code::Busy`] if it does not fit, [`Code::Damaged`] if a payload does not match its CRC:
     /// nothing is held. [`Code::BadRequest`] for what
     /// [`check`](loglog_proto::request::RequestBody::check) does not let pass.
     pub fn upload(&mut self, client: ClientId, upload: Upload, now_ms: u64) -> Result<(), Refusal> {
