@@ -66,7 +66,7 @@ pub(crate) async fn order(
     })
 }
 
-/// Only the leader contacts other nodes for an order.
+/// Only the leader contacts other nodes for an order, and only it knows the members' time.
 fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal> {
     let Some(status) = view.consensus().filter(|status| status.role != Role::Leader) else {
         return Ok(());
@@ -82,7 +82,8 @@ async fn trim(before: Offset, owner: u64, services: &Services) -> Result<Order, 
     let Some(age) = services.never_before else {
         return services.with_log(turn, end, move |log| log.trim(before).0).await;
     };
-    let Some(now_ms) = services.order(Order::Cursors).await?.clock_ms else {
+    check_leads(&services.state.view, &services.identity)?;
+    let Some(now_ms) = services.order(Order::List).await?.clock_ms else {
         let message = "keep.never_before needs the time, and the members' clocks do not agree on \
             it yet: try again, or set the clock that `loglog status` names";
         return Err(Refusal::new(Code::Unavailable, message));

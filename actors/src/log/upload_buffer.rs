@@ -236,6 +236,7 @@ impl Handler<Wanted> for UploadBuffer {
     type Result = ();
 
     fn handle(&mut self, Wanted(wants): Wanted, _ctx: &mut Self::Context) {
+        self.payloads.committed(self.view.committed_index());
         let wanted = self.payloads.want(wants, self.now_ms());
         self.deliver(wanted.delivered);
         if !wanted.unlikely.is_empty()

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::{Length, WriterId, request};
+use loglog_proto::{Index, Length, WriterId, request};
 
 use super::Want;
 use super::join::Join;
@@ -88,6 +88,13 @@ impl<T> Join<T> {
             wanted.unlikely.extend(waiting.filter(|want| self.is_unlikely(want, now_ms)).cloned());
         }
         wanted
+    }
+
+    /// Drops the inline payloads of batches that are committed here. Those that were fetched go on
+    /// waiting, but only so that late uploads of their entries are removed.
+    pub fn committed(&mut self, index: Index) {
+        let wants = self.batches.waiting.values_mut().map(|(want, _)| want);
+        wants.filter(|want| want.log_id.index <= index).for_each(|want| want.covered = Vec::new());
     }
 
     /// Lets go of uploads of these entries: they came with their payloads. Not all that came before

@@ -191,3 +191,14 @@ fn an_upload_is_lent_once() {
     upload(&mut join, 1, 0);
     assert_eq!(join.lend(&seek(Some(crc32c(&payload(1))))), Some(payload(1)));
 }
+
+/// Found by an adversary: followers kept a gigabyte of batches that they had fetched long ago.
+#[test]
+fn s33_a_committed_batch_keeps_no_inline_payloads() {
+    let mut join = join();
+    let mixed = |index| Want { covered: vec![(0, payload(9))], ..want(index, &[index]) };
+    join.want(vec![mixed(1), mixed(2)], 0);
+    join.committed(Index::new(1));
+    let kept = |index| join.batches.waiting[&mixed(index).log_id].0.covered.len();
+    assert_eq!([1, 2].map(kept), [0, 1]);
+}

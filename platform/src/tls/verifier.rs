@@ -12,6 +12,9 @@ use rustls::{
 
 use super::certificate::Certificate;
 
+/// Limits the intermediate certificates of a caller: the search for a path tries all their orders.
+const CHAIN_MAX: usize = 4;
+
 #[derive(Debug)]
 pub(super) struct Verifier(pub(super) Arc<dyn ClientCertVerifier>);
 
@@ -20,6 +23,10 @@ pub(super) struct Verifier(pub(super) Arc<dyn ClientCertVerifier>);
 #[error("{0}")]
 struct Refused(String);
 
+fn refuse(why: String) -> Error {
+    Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(Refused(why)))))
+}
+
 impl ClientCertVerifier for Verifier {
     fn verify_client_cert(
         &self,
@@ -27,6 +34,12 @@ impl ClientCertVerifier for Verifier {
         chain: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
+        if chain.len() > CHAIN_MAX {
+            let count = chain.len();
+            return Err(refuse(format!(
+                "{count} intermediate certificates were sent: put at most {CHAIN_MAX} into tls.crt"
+            )));
+        }
         let says = Certificate::read(certificate);
         let why = match (self.0.verify_client_cert(certificate, chain, now), &says) {
             (_, Err(why)) => why.clone(),
@@ -37,7 +50,7 @@ impl ClientCertVerifier for Verifier {
                 says.names[0]
             ),
         };
-        Err(Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(Refused(why))))))
+        Err(refuse(why))
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
