@@ -11,7 +11,8 @@
 //! its batches once. So two logs that hold a batch of the same index and term are equal up to it
 //! (Log Matching, Raft §5.3), and a segment, whose batches are all of one term, may be copied as
 //! far as the peer holds it. Where our own term is unknown, only a committed batch vouches for what
-//! follows: if ours was another, it was never committed.
+//! follows: if ours was another, it was never committed. That holds only within one history, so
+//! commits prove nothing where peers have forked from each other or from this log (S40).
 //!
 //! Owns:   that decision.
 //! Never:  cuts at or below the mark; takes silence for an answer.
@@ -38,6 +39,15 @@ impl PeerAnswer {
     pub fn without_what_it_holds(self) -> Self {
         let nothing = |located: Located| Located { held: None, ..located };
         Self { first: nothing(self.first), until: self.until.map(nothing) }
+    }
+
+    fn without_commits(self) -> Self {
+        let nothing = |located: Located| Located { committed: None, ..located };
+        Self { first: nothing(self.first), until: self.until.map(nothing) }
+    }
+
+    fn commits(&self) -> impl Iterator<Item = LogId> {
+        [Some(self.first), self.until].into_iter().filter_map(|located| located?.committed)
     }
 }
 
@@ -67,6 +77,8 @@ pub enum Why {
     NotHeld,
     /// What is committed elsewhere contradicts what was committed here: no repair is known.
     Contradiction,
+    /// Peers have committed different batches, or one knows of a fork and so names no commit.
+    Fork,
 }
 
 impl std::fmt::Display for Why {
@@ -76,6 +88,10 @@ impl std::fmt::Display for Why {
             Self::NotHeld => {
                 "no node that answers holds the damaged batch, or has committed another one in \
                  its place"
+            }
+            Self::Fork => {
+                "no node can vouch for the damaged batch: if the others report a fork, stop the \
+                 forked node, then restart the rest (docs/backups.md)"
             }
             Self::Contradiction => {
                 "the other nodes have committed other batches: does this directory belong to their \
@@ -90,6 +106,11 @@ impl std::fmt::Display for Why {
 pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
     if let Some(header) = gap.excess {
         return Step::Trim(header);
+    }
+    let commits = || answers.iter().flatten().flat_map(PeerAnswer::commits);
+    if commits().any(|one| commits().any(|other| one.index == other.index && one != other)) {
+        let answers = answers.iter().map(|answer| answer.map(PeerAnswer::without_commits));
+        return decide(gap, &answers.collect::<Vec<_>>());
     }
     // Whoever holds the last batch of the gap holds all of it.
     let whole = |until: Until| {
@@ -118,11 +139,15 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
     if let Some((peer, last)) = copy {
         return Step::Copy { peer, last };
     }
-    match answers.iter().flatten().any(|answer| contradicts(gap, answer)) {
-        true if gap.is_below_mark() => Step::Wait(Why::Contradiction),
-        true => Step::Cut,
-        false if answers.iter().all(Option::is_none) => Step::Wait(Why::Silence),
-        false => Step::Wait(Why::NotHeld),
+    let names_no_commit = |it: &PeerAnswer| it.first.held.is_some() && it.first.committed.is_none();
+    match answers.iter().flatten().filter_map(|answer| contradicted_at(gap, answer)).max() {
+        Some(index) if gap.is_below_mark() || index <= gap.mark.index => {
+            Step::Wait(Why::Contradiction)
+        }
+        Some(_) => Step::Cut,
+        None if answers.iter().all(Option::is_none) => Step::Wait(Why::Silence),
+        None if answers.iter().flatten().any(names_no_commit) => Step::Wait(Why::Fork),
+        None => Step::Wait(Why::NotHeld),
     }
 }
 
@@ -153,11 +178,11 @@ fn committed_there(index: Index, answer: &PeerAnswer) -> Option<LogId> {
     answer.first.held.filter(|_| answer.first.committed.is_some_and(|it| it.index == index))
 }
 
-/// Whether a peer has committed a batch, at or before the gap's first, that is not ours: then none
+/// Where a peer has committed a batch, at or before the gap's first, that is not ours: then none
 /// of ours from there on ever was.
-fn contradicts(gap: &Gap, answer: &PeerAnswer) -> bool {
-    let Some(committed) = answer.first.committed else { return false };
-    gap.term_at(committed.index).is_some_and(|ours| ours != committed.term.tag())
+fn contradicted_at(gap: &Gap, answer: &PeerAnswer) -> Option<Index> {
+    let committed = answer.first.committed?;
+    (gap.term_at(committed.index)? != committed.term.tag()).then_some(committed.index)
 }
 
 #[cfg(test)]
@@ -313,6 +338,23 @@ mod tests {
             Step::Copy { peer: 0, last: id(3, 25) },
             "what follows is void"
         );
+    }
+
+    /// Found by an adversary: the node copied the forked history, and so changed sides.
+    #[test]
+    fn s40_the_commit_of_a_forked_node_proves_nothing() {
+        let unknown = Gap { term: None, ..gap(10) };
+        let (ours, forked) =
+            (answer(Some(id(3, 22)), id(3, 20)), answer(Some(id(4, 90)), id(4, 20)));
+        assert_eq!(decide(&unknown, &[ours, forked]), Step::Wait(Why::Fork));
+        let aware = forked.map(PeerAnswer::without_commits);
+        assert_eq!(decide(&unknown, &[None, aware]), Step::Wait(Why::Fork));
+        assert_eq!(decide(&unknown, &[ours, aware]), Step::Copy { peer: 0, last: id(3, 22) });
+        assert_eq!(decide(&gap(10), &[ours, forked]), Step::Copy { peer: 0, last: id(3, 22) });
+        let damaged = ours.map(PeerAnswer::without_what_it_holds);
+        assert_eq!(decide(&gap(10), &[damaged, forked]), Step::Wait(Why::Fork), "nothing is cut");
+        let before_our_mark = answer(None, id(4, 9));
+        assert_eq!(decide(&gap(10), &[before_our_mark]), Step::Wait(Why::Contradiction));
     }
 
     #[test]

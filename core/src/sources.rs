@@ -55,13 +55,15 @@ impl Rounds {
 }
 
 /// The peers that may have what a snapshot stands for: the members of now, and those of the
-/// snapshot. The leader comes last, since everybody's appends go over its line.
+/// snapshot. The leader comes last, since everybody's appends go over its line. Each copy that
+/// has `failed` before moves the first one to the end: trims may overtake a slow or silent peer.
 #[must_use]
 pub fn of_snapshot(
     own: RaftId,
     mut peers: Vec<Member>,
     then: &Membership,
     leader: Option<RaftId>,
+    failed: usize,
 ) -> Vec<Member> {
     for member in then.voters.iter().chain(&then.learners) {
         if member.id != own && !peers.iter().any(|known| known.id == member.id) {
@@ -69,6 +71,8 @@ pub fn of_snapshot(
         }
     }
     peers.sort_by_key(|peer| Some(peer.id) == leader);
+    let moved = failed % peers.len().max(1);
+    peers.rotate_left(moved);
     peers
 }
 
@@ -125,8 +129,9 @@ mod tests {
             voters: members(&[1, 2]),
             learners: members(&[5]),
         };
-        let sources = of_snapshot(id(1), members(&[2, 3, 4]), &then, Some(id(2)));
-        assert_eq!(nodes(&sources), [3, 4, 5, 2]);
+        let after = |failed| of_snapshot(id(1), members(&[2, 3, 4]), &then, Some(id(2)), failed);
+        assert_eq!(nodes(&after(0)), [3, 4, 5, 2]);
+        assert_eq!(nodes(&after(5)), [4, 5, 2, 3], "node 3 may have been what held up the copy");
     }
 
     #[test]

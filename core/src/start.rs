@@ -65,14 +65,13 @@ pub fn read_history(
     writer_memory: Length,
 ) -> Result<History, ScanError> {
     let reader = &recovered.reader;
-    let remembered = Writers::begins_at(recovered.end.saturating_back(writer_memory));
+    let mark = recovered.meta.mark().offset;
+    // What follows the mark is committed anew, so the table must have it.
+    let remembered = Writers::begins_at(recovered.end.saturating_back(writer_memory).min(mark));
     let mut from =
         reader.segment_base_at_or_before(remembered).unwrap_or(reader.start()).max(reader.start());
     let mut writers = Writers::new(writer_memory, WRITER_SEQUENCES_MAX, from);
     let (mut times, mut damage) = (Times::default(), None);
-    // What is surely committed is let go as the scan goes on: the table never holds more than it
-    // will.
-    let mark = recovered.meta.mark().offset;
     for segment in reader.segments() {
         if segment.end <= from {
             continue;
@@ -94,6 +93,7 @@ pub fn read_history(
                     writers.names.apply(entry.end(), statement);
                 }
             }
+            // The table lets go of old entries as the scan goes on, which bounds its memory.
             if entry.prefix.last_of_batch && entry.end() <= mark {
                 writers.commit(entry.end());
             }

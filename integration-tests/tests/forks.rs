@@ -48,7 +48,7 @@ pub(crate) fn put_back(cluster: &Cluster, id: u32, copied: &Path) {
 }
 
 /// The same, but as a snapshot of the disk does: the files are those that they were.
-fn revert(cluster: &Cluster, id: u32, copied: &Path) {
+pub(crate) fn revert(cluster: &Cluster, id: u32, copied: &Path) {
     let dir = cluster.data(id);
     for file in fs::read_dir(&dir).unwrap().map(|file| file.unwrap().path()) {
         if !copied.join(file.file_name().unwrap()).exists() {

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use loglog_integration_tests::appender::{Appender, payload};
 use loglog_integration_tests::cluster::Cluster;
+use loglog_integration_tests::http::get;
 use loglog_integration_tests::wait::{until, within};
 use loglog_proto::NodeId;
 use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, NewMember};
 
-use crate::forks::copy;
+use crate::forks::{copy, revert};
 use crate::health::loglog;
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -117,4 +118,37 @@ fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     within("it does not lead again", DEADLINE, || is_outdated(&cluster));
     let leader = cluster.status(2).and_then(|status| status.leader);
     assert!([Some(2), Some(3)].contains(&leader), "{leader:?}");
+}
+
+/// Found by an adversary: both sides reported the fork, and both went on acknowledging appends.
+#[test]
+fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let copies = tempfile::tempdir().unwrap();
+    let copied = |id: u32| copies.path().join(id.to_string());
+    for id in [1, 2] {
+        cluster.stop(id);
+        copy(&cluster.data(id), &copied(id));
+        cluster.restart(id);
+    }
+    for newcomer in [4, 5] {
+        cluster.join(newcomer);
+        cluster.take_in(newcomer);
+    }
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    for id in [1, 2] {
+        revert(&cluster, id, &copied(id));
+        cluster.launch(id);
+    }
+    cluster.all_serve();
+    append(&cluster, 1, &[1, 2]);
+    [3, 4, 5].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    let is_ready = |id| get(&cluster.admin(id), "/health/ready").status == 200;
+    until("only the side with the newer members is ready", 2 * DEADLINE, || {
+        [1, 2, 3, 4, 5].map(is_ready) == [false, false, true, true, true]
+    });
+    append(&cluster, 2, &[3, 4, 5]);
+    assert!(!is_ready(1) && !is_ready(2));
 }

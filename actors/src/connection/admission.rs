@@ -11,6 +11,7 @@ use loglog_proto::request::{Append, Request, RequestBody};
 
 use crate::budget::buffers::Paid;
 use crate::budget::credits::{APPEND_COST, Credit, Credits, QUESTION_COST};
+use crate::budget::owners::OfOwner;
 
 /// Requests that arrived together.
 #[derive(Debug, Default)]
@@ -31,11 +32,13 @@ pub(crate) struct Batch {
 /// Memory that requests hold; it returns when the last of them is answered.
 #[derive(Debug, Default)]
 pub(crate) struct Held {
-    credit: Option<Credit>,
+    pub(super) credit: Option<Credit>,
     /// Where their payloads lie, if that is more than the connection's own.
     pub(crate) buffer: Option<Paid>,
     /// Pays for payloads that its appends get from uploads.
     pub(crate) credits: Option<Arc<Credits>>,
+    /// The owner's one turn to list the names.
+    pub(crate) _listing: Option<OfOwner<()>>,
 }
 
 impl From<Credit> for Held {

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 use crate::budget::owners::ByOwner;
@@ -17,43 +17,22 @@ const JOBS_MAX: usize = 32;
 /// Those of one owner, which leave the rest to others.
 const OWNER_JOBS_MAX: usize = 8;
 
+/// Lets `ALL` jobs run at a time, and `OWN` of them for one owner.
 #[derive(Debug)]
-pub(crate) struct DiskTurns {
+pub(crate) struct DiskTurns<const ALL: usize = JOBS_MAX, const OWN: usize = OWNER_JOBS_MAX> {
     all: Arc<Semaphore>,
-    owners: ByOwner<OwnerTurns>,
+    owners: ByOwner<OwnerTurns<OWN>>,
 }
+
+/// Runs one search of the log at a time, since each may read a whole segment.
+pub(crate) type SearchTurns = DiskTurns<1, 1>;
 
 #[derive(Debug)]
-struct OwnerTurns(Arc<Semaphore>);
+struct OwnerTurns<const OWN: usize>(Arc<Semaphore>);
 
-impl Default for OwnerTurns {
+impl<const OWN: usize> Default for OwnerTurns<OWN> {
     fn default() -> Self {
-        Self(Semaphore::new(OWNER_JOBS_MAX).into())
-    }
-}
-
-/// Runs one search of the log at a time, since each may read a whole segment. Owners take turns,
-/// however many searches one of them asks for.
-#[derive(Debug, Default)]
-pub(crate) struct SearchTurns {
-    running: Arc<Mutex<()>>,
-    /// Lets only one search of each owner wait for `running`.
-    owners: ByOwner<Mutex<()>>,
-}
-
-impl SearchTurns {
-    /// Runs `work` on a thread that may block, when it is the owner's turn.
-    pub(super) async fn run<T: Send + 'static>(
-        &self,
-        owner: u64,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Panicked> {
-        let (running, own) = (Arc::clone(&self.running), self.owners.of(owner));
-        let mut job = Job(actix_rt::spawn(async move {
-            let _first = own.lock().await;
-            workers::run_in_turn(running.lock_owned().await, work).await
-        }));
-        job.outcome().await
+        Self(Semaphore::new(OWN).into())
     }
 }
 
@@ -61,16 +40,16 @@ impl SearchTurns {
 /// wait in the fair queue, and must hold no turn then.
 struct Job<T>(JoinHandle<T>);
 
-impl Default for DiskTurns {
+impl<const ALL: usize, const OWN: usize> Default for DiskTurns<ALL, OWN> {
     fn default() -> Self {
-        Self { all: Semaphore::new(JOBS_MAX).into(), owners: ByOwner::default() }
+        Self { all: Semaphore::new(ALL).into(), owners: ByOwner::default() }
     }
 }
 
-impl DiskTurns {
+impl<const ALL: usize, const OWN: usize> DiskTurns<ALL, OWN> {
     /// Whether so few jobs are in flight that no owner can be waiting for a turn.
     pub(super) fn are_free(&self) -> bool {
-        JOBS_MAX - self.all.available_permits() < OWNER_JOBS_MAX
+        ALL - self.all.available_permits() < OWN
     }
 
     /// Runs `work` on a thread that may block, when it is the owner's turn.
@@ -78,7 +57,7 @@ impl DiskTurns {
         &self,
         owner: u64,
         work: W,
-    ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
+    ) -> impl Future<Output = Result<T, Panicked>> + use<T, W, ALL, OWN> {
         let (all, own) = (Arc::clone(&self.all), self.owners.of(owner));
         let mut job = Job(actix_rt::spawn(async move {
             let permits = (Arc::clone(&own.0).acquire_owned().await, all.acquire_owned().await);
@@ -112,7 +91,7 @@ mod tests {
     #[actix::test]
     #[expect(clippy::await_holding_lock, reason = "the lock stands for a disk that hangs")]
     async fn an_owner_with_many_jobs_has_few_in_flight_and_holds_up_no_other() {
-        let turns = DiskTurns::default();
+        let turns = <DiskTurns>::default();
         let (disk, begun) = (Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
         let hang = disk.write().unwrap();
         let job = |_| {
@@ -133,7 +112,7 @@ mod tests {
     /// Found by an adversary, who hung up after each read and so took all workers.
     #[actix::test]
     async fn a_job_keeps_its_turn_after_its_client_has_gone() {
-        let turns = DiskTurns::default();
+        let turns = <DiskTurns>::default();
         let (begin, begun) = tokio::sync::oneshot::channel();
         let (disk, answer) = std::sync::mpsc::channel::<()>();
         let job = turns.run(1, move || (begin.send(()), answer.recv()));

@@ -13,6 +13,7 @@ use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
 
+use super::admission::Held;
 use super::services::unavailable;
 use super::{Connection, manage};
 use crate::access::AuditedChange;
@@ -90,9 +91,12 @@ impl Connection {
             listing = Some(Box::new((id, alone)));
         }
         let Some(credit) = self.open_order(id) else { return };
+        // The route holds the turn, too: the answer to another request may have the same id.
+        let _listing = listing.is_some().then(|| self.services.listing_owners.of(self.owner()));
+        let held = Held { _listing, ..credit.into() };
         self.listing = listing.or(self.listing.take());
         let state = Arc::clone(&self.services.state);
-        let route = Route::new(self.client, self.owner(), self.this(ctx), credit.into(), state);
+        let route = Route::new(self.client, self.owner(), self.this(ctx), held, state);
         let ticket = Ticket::new(&route, id);
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);

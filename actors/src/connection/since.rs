@@ -43,16 +43,16 @@ async fn search(
     end: Offset,
 ) -> Result<Managed, Refusal> {
     let view = &services.state.view;
-    if let Some(refusal) = view.contradiction() {
-        return Err(refusal);
-    }
+    view.contradiction().map_or(Ok(()), Err)?;
     if view.committed() < end {
         let message = format!("this node has not committed up to {end} yet: try again");
         return Err(Refusal::new(Code::Unavailable, message));
     }
     let turn = Some((&services.time_searches, owner));
-    let view = Arc::clone(view);
-    let search = move |log: CommittedLog| (view.start(), log.offset_at(time));
+    let searched = Arc::clone(view);
+    let search = move |log: CommittedLog| (searched.start(), log.offset_at(time));
     let (start, found) = services.with_log(turn, end, search).await?;
+    // The wait for a turn may have been long.
+    view.contradiction().map_or(Ok(()), Err)?;
     Ok(Managed { start: start.get(), found: Some(found), ..Managed::default() })
 }

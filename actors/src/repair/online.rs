@@ -119,11 +119,13 @@ async fn fetch(
     let mut rounds = Rounds::default();
     loop {
         let (before, mut said) = (transfer.reached(), String::new());
-        for peer in &mut *peers {
-            match peer.chunk(&mut transfer, last).await {
+        for _ in 0..peers.len() {
+            match peers[0].chunk(&mut transfer, last).await {
                 Ok(chunk) => return Ok(chunk),
-                Err(error) => said += &format!("; node {}: {error}", peer.peer().id.node()),
+                Err(error) => said += &format!("; node {}: {error}", peers[0].peer().id.node()),
             }
+            // The next chunk does not wait for a silent peer again.
+            peers.rotate_left(1);
         }
         if transfer.reached() != before {
             rounds = Rounds::default();

@@ -46,6 +46,8 @@ const UNLINK_WAIT: Duration = Duration::from_secs(1);
 pub struct SnapshotReceiver {
     parts: ReceiverParts,
     is_busy: bool,
+    /// Copies that have failed since the last whole one.
+    failed: usize,
 }
 
 /// What it works with.
@@ -112,11 +114,12 @@ enum ReceiveError {
 impl SnapshotReceiver {
     /// Receives nothing yet.
     pub const fn new(parts: ReceiverParts) -> Self {
-        Self { parts, is_busy: false }
+        Self { parts, is_busy: false, failed: 0 }
     }
 
     fn finished(&mut self, result: Result<Received, ReceiveError>, ctx: &Ctx<Self>) {
         self.is_busy = false;
+        self.failed = if result.is_ok() { 0 } else { self.failed + 1 };
         match result {
             Ok(received) => {
                 info!(ctx.log(), "received a snapshot";
@@ -157,10 +160,11 @@ impl SnapshotReceiver {
 async fn receive(
     parts: ReceiverParts,
     receive: Receive,
+    failed: usize,
     log: Logger,
 ) -> Result<Received, ReceiveError> {
     let dir = Arc::clone(&parts.dir);
-    let received = copy(parts, receive, log).await;
+    let received = copy(parts, receive, failed, log).await;
     if received.is_err() {
         blocking(move || dir.discard_install()).await??;
     }
@@ -171,6 +175,7 @@ async fn receive(
 async fn copy(
     parts: ReceiverParts,
     receive: Receive,
+    failed: usize,
     log: Logger,
 ) -> Result<Received, ReceiveError> {
     let Receive { install: Install { last, content }, state, generation, leader } = receive;
@@ -192,8 +197,8 @@ async fn copy(
     while next <= last.index {
         let (before, mut answers) = (transfer.reached(), Vec::new());
         let identity = &parts.identity;
-        let own = identity.raft_id();
-        for peer in sources::of_snapshot(own, identity.others(), &content.membership, leader) {
+        let (own, others) = (identity.raft_id(), identity.others());
+        for peer in sources::of_snapshot(own, others, &content.membership, leader, failed) {
             let mut source = BulkSource::new(Arc::clone(identity), peer);
             let mut reached = transfer.reached();
             while next <= last.index {
@@ -281,7 +286,7 @@ impl Handler<Receive> for SnapshotReceiver {
         let Install { last, content } = &message.install;
         info!(ctx.log(), "receiving a snapshot";
             "start" => content.start.offset.get(), "end" => content.end.get(), "last" => %last);
-        let receiving = receive(self.parts.clone(), message, ctx.log().clone());
+        let receiving = receive(self.parts.clone(), message, self.failed, ctx.log().clone());
         ctx.spawn(
             wrap_future::<_, Self>(receiving)
                 .map(|result, receiver, ctx| receiver.finished(result, ctx)),

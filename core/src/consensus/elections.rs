@@ -1,5 +1,4 @@
-//! Elections: in which term this node campaigns, for whom it votes, and which nodes it no longer
-//! listens to.
+//! Elections: in which term this node campaigns, and for whom it votes.
 //!
 //! Raft holds as long as no voter forgets what it has promised. A directory that was put back from
 //! an older copy has forgotten, and so may one whose last write was damaged. What then keeps the
@@ -9,22 +8,19 @@
 //!   no two leaders share a term                        (S38)  so term and index name one batch, always
 //!   a node in doubt about its own promises             (S39)  votes only where that can lose nothing
 //!   a node that knows of a committed batch             (S39)  votes for nobody whose log ends before it
-//!   two nodes that have committed different batches    (S40)  exchange no more of Raft's messages, and both say so
 //! ```
-//!
-//! Never:  decides which of two forked logs is the right one: that is for people.
 
 use bytes::Bytes;
-use loglog_proto::peer::{RaftKind, RaftMessage};
+use loglog_proto::peer::RaftMessage;
 use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 use loglog_storage::{Member, Membership};
 use raft::eraftpb::{Message, MessageType};
 use raft::{RawNode, StateRole};
 use rand::Rng;
 
-use super::{Consensus, Fork, LogStore, Role, Turn, messages, own_id};
+use super::{Consensus, LogStore, Role, Turn, own_id};
 use crate::admission::Admission;
-use crate::control::{Control, SnapshotContent};
+use crate::control::Control;
 
 /// So many election timeouts after its start a node in doubt neither hears a leader nor votes. A
 /// leader that has lost its majority has stepped down by then: it could have lost it by a vote that
@@ -41,72 +37,13 @@ const ABSENT_TIMEOUTS: u64 = 30;
 const LEADERLESS_TIMEOUTS: usize = 2;
 
 impl<T> Consensus<T> {
-    /// Notes what a message says about the log of its sender. False: that log has forked from ours,
-    /// and nothing of the message is to be heard (S40).
-    pub(super) fn agrees(&mut self, message: &RaftMessage) -> bool {
-        let (from, told) =
-            (message.from, LogId { term: message.commit_term, index: message.commit });
-        if told.term > Term::ZERO && !self.promises.has_forked_from(from) {
-            self.promises.committed.insert(from, told);
-        }
-        // A leader holds all that was ever committed (Raft §5.4); one that was deposed may hold
-        // anything above it.
-        let is_leaders = matches!(message.kind, RaftKind::Append | RaftKind::Snapshot)
-            && message.term.get() >= self.raw.raft.term;
-        // A snapshot may end after our log, and begin within it or after it.
-        let snapshot = (message.kind == RaftKind::Snapshot)
-            .then(|| SnapshotContent::decode(&message.context).ok())
-            .flatten();
-        let trimmed = snapshot.and_then(|SnapshotContent { start, trimmed, .. }| {
-            let index = start.index.previous().min(self.committed.index);
-            let known = (index.next() == start.index).then_some(start.previous_term);
-            Some(LogId { term: known.or_else(|| trimmed.term_of(index))?, index })
-        });
-        let before = LogId { term: message.log_term, index: message.index };
-        let entries = message.entries.iter().map(|entry| entry.log_id);
-        let sent = trimmed.into_iter().chain([before]).chain(entries);
-        let sent = sent.take_while(|it| is_leaders && it.index <= self.committed.index);
-        if let Some(fork) =
-            std::iter::once(told).chain(sent).find_map(|theirs| self.fork_at(from, theirs))
-        {
-            self.promises.fork_from(fork);
-        }
-        let Some(fork) = self.promises.forks.get(&from) else { return true };
-        if !messages::is_objection(message) {
-            self.object(from, fork.ours);
-        }
-        false
-    }
-
-    /// What others have committed is compared again as this node commits more.
-    pub(super) fn compare_histories(&mut self) {
-        let told = self.promises.committed.iter();
-        let forks: Vec<Fork> =
-            told.filter_map(|(peer, theirs)| self.fork_at(*peer, *theirs)).collect();
-        forks.into_iter().for_each(|fork| self.promises.fork_from(fork));
-    }
-
-    fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {
-        let is_comparable = theirs.term > Term::ZERO && theirs.index <= self.committed.index;
-        let (log, index) = (self.raw.store(), Some(theirs.index).filter(|_| is_comparable)?);
-        let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index))?;
-        let fork = Fork { peer, ours: LogId { term: ours, index }, theirs: theirs.term };
-        (ours != theirs.term).then_some(fork)
-    }
-
-    /// Tells a peer of a committed batch that its log lacks.
-    fn object(&mut self, peer: RaftId, committed: LogId) {
-        let term = Term::new(self.raw.raft.term);
-        self.objections.push(messages::objection(own_id(&self.meta), peer, term, committed));
-    }
-
     /// Whether this node takes part in an election that a node wins whose log ends
     /// with `last` (S39). `coming` is the index of a change of members that the candidate has not
     /// applied, or zero.
     fn may_be_led_by(&self, candidate: RaftId, last: LogId, coming: Index) -> bool {
         let (promises, own) = (&self.promises, own_id(&self.meta));
         // A leader without a committed batch would take it from the others, too.
-        if promises.committed.values().any(|committed| last < *committed) {
+        if promises.ahead_of(last).is_some() || self.rival().is_some() {
             return false;
         }
         if !promises.is_in_doubt() {
@@ -205,12 +142,21 @@ impl<T> Consensus<T> {
     }
 
     fn may_lead(&self) -> bool {
-        let log = &self.raw.raft.raft_log;
-        let last = LogId { term: Term::new(log.last_term()), index: Index::new(log.last_index()) };
-        self.may_be_led_by(own_id(&self.meta), last, Index::ZERO)
+        self.may_be_led_by(own_id(&self.meta), self.last_of_raft(), Index::ZERO)
     }
 
-    /// Whether a request for a vote is heard. Who lacks a committed batch is told so.
+    fn last_of_raft(&self) -> LogId {
+        let log = &self.raw.raft.raft_log;
+        LogId { term: Term::new(log.last_term()), index: Index::new(log.last_index()) }
+    }
+
+    /// A node that has committed more than this one holds, while there is no leader.
+    pub(super) fn awaited(&self) -> Option<NodeId> {
+        let is_leaderless = self.raw.raft.leader_id == raft::INVALID_ID;
+        self.promises.ahead_of(self.last_of_raft()).filter(|_| is_leaderless).map(RaftId::node)
+    }
+
+    /// Whether a request for a vote is heard.
     pub(super) fn hears_candidate(&mut self, message: &RaftMessage) -> bool {
         let raft = &mut self.raw.raft;
         if raft.leader_id == message.from.get() && message.term.get() > raft.term {
@@ -219,11 +165,6 @@ impl<T> Consensus<T> {
             raft.leader_id = raft::INVALID_ID;
         }
         let last = LogId { term: message.log_term, index: message.index };
-        let missing =
-            self.promises.committed.values().copied().filter(|committed| last < *committed).max();
-        if let Some(missing) = missing {
-            self.object(message.from, missing);
-        }
         self.may_be_led_by(message.from, last, message.reject_hint)
     }
 
@@ -355,4 +296,4 @@ impl<T> Consensus<T> {
 
 #[cfg(test)]
 #[path = "elections_test.rs"]
-mod tests;
+pub(super) mod tests;

@@ -1,28 +1,28 @@
 //! A follower with a log of its own, and what leaders and candidates of other histories tell it.
 
 use bytes::Bytes;
-use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry};
+use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry, RaftKind};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Incarnation, NodeId, Offset};
-use loglog_storage::{LogStart, Mark, Member, MetaState, TrimmedTerms};
+use loglog_storage::{Mark, Member, MetaState};
 
 use super::super::tests::{Shell, meta};
-use super::super::{Flow, Settings};
+use super::super::{Flow, Settings, messages};
 use super::*;
 use crate::Times;
 use crate::batch::Content;
 use crate::effects::Effect;
 
-fn id(node: u32) -> RaftId {
+pub(crate) fn id(node: u32) -> RaftId {
     RaftId::new(NodeId::new(node).unwrap(), Incarnation::new(7).unwrap())
 }
 
-fn batch(term: u64, index: u64) -> LogId {
+pub(crate) fn batch(term: u64, index: u64) -> LogId {
     LogId { term: Term::new(term), index: Index::new(index) }
 }
 
 /// Node 1 of three, with genesis and nothing behind it.
-fn follower() -> Shell {
+pub(crate) fn follower() -> Shell {
     let mut meta = meta();
     for node in 2..=3 {
         let (peer_address, client_address) = (format!("p{node}"), format!("c{node}"));
@@ -35,7 +35,13 @@ fn holds(last: LogId) -> PeerAccepted {
     PeerAccepted { life: 1, last, term: last.term }
 }
 
-fn message(kind: RaftKind, from: u32, term: u64, last: LogId, committed: LogId) -> RaftMessage {
+pub(crate) fn message(
+    kind: RaftKind,
+    from: u32,
+    term: u64,
+    last: LogId,
+    committed: LogId,
+) -> RaftMessage {
     RaftMessage {
         kind,
         from: id(from),
@@ -53,14 +59,14 @@ fn message(kind: RaftKind, from: u32, term: u64, last: LogId, committed: LogId) 
 }
 
 /// The leader's noop of its term, the batch behind genesis.
-fn append(leader: u32, term: u64, committed: LogId) -> RaftMessage {
+pub(crate) fn append(leader: u32, term: u64, committed: LogId) -> RaftMessage {
     let content = Content::Noop(Bytes::from(vec![0; 8])).encode();
     let entries = vec![RaftEntry { log_id: batch(term, 2), content, inline: Bytes::new() }];
     RaftMessage { entries, ..message(RaftKind::Append, leader, term, batch(1, 1), committed) }
 }
 
 /// What the node says to it.
-fn told(shell: &mut Shell, message: RaftMessage) -> Vec<RaftMessage> {
+pub(crate) fn told(shell: &mut Shell, message: RaftMessage) -> Vec<RaftMessage> {
     shell.consensus.step(1, message).unwrap();
     shell.consensus.messages()
 }
@@ -364,65 +370,6 @@ fn s38_a_candidate_that_others_let_campaign_draws_its_term() {
 }
 
 #[test]
-fn s40_a_leader_with_another_committed_batch_gets_no_acknowledgement_and_is_told() {
-    let mut shell = follower();
-    shell.consensus.step(1, append(2, 5, batch(5, 2))).unwrap();
-    shell.settle();
-    assert_eq!(shell.consensus.status().committed.index, Index::new(2));
-    let answers = told(&mut shell, append(3, 6, batch(1, 1)));
-    assert!(answers.iter().all(|it| it.kind != RaftKind::AppendResponse), "{answers:?}");
-    let objection = answers.iter().find(|it| it.to == id(3)).expect("it is told");
-    assert!(messages::is_objection(objection));
-    assert_eq!((objection.commit, objection.commit_term), (Index::new(2), Term::new(5)));
-    let status = shell.consensus.status();
-    let fork = Fork { peer: id(3), ours: batch(5, 2), theirs: Term::new(6) };
-    assert_eq!(status.fork, Some(fork));
-    assert!(status.trouble().unwrap().contains("node 3 has committed another batch 2"));
-    // An objection is not answered: else two nodes would object for ever.
-    let objection = message(RaftKind::HeartbeatResponse, 3, 6, batch(0, 0), batch(6, 2));
-    assert!(told(&mut shell, RaftMessage { reject: true, ..objection }).is_empty());
-}
-
-/// Found by a reviewer: a node that was away until the leader had trimmed its log hears of a
-/// snapshot first. It acknowledged all that it had committed itself, or let the snapshot replace it.
-#[test]
-fn s40_a_snapshot_of_another_history_is_neither_acknowledged_nor_installed() {
-    let genesis = LogStart::GENESIS;
-    let later = LogStart { index: Index::new(4), previous_term: Term::new(6), ..genesis };
-    let behind = LogStart { index: Index::new(8), ..later };
-    let mut trimmed = TrimmedTerms::default();
-    trimmed.note(Term::new(6), Index::new(2), Index::new(7));
-    for (last, start, differs) in [(3, genesis, 3), (2, genesis, 2), (9, later, 3), (9, behind, 3)]
-    {
-        let mut shell = follower();
-        let noop = |index| {
-            let content = Content::Noop(Bytes::from(vec![0; 8])).encode();
-            RaftEntry { log_id: batch(5, index), content, inline: Bytes::new() }
-        };
-        let entries = vec![noop(2), noop(3)];
-        shell.consensus.step(1, RaftMessage { entries, ..append(2, 5, batch(5, 3)) }).unwrap();
-        shell.settle();
-        assert_eq!(shell.consensus.status().committed.index, Index::new(3));
-        let state = &shell.consensus.meta;
-        let content = SnapshotContent {
-            start,
-            end: Offset::new(100),
-            trimmed: trimmed.clone(),
-            segment_bytes_max: state.segment_bytes_max,
-            membership: state.membership.clone(),
-        };
-        let snapshot = message(RaftKind::Snapshot, 3, 6, batch(6, last), batch(0, 0));
-        let answers = told(&mut shell, RaftMessage { context: content.encode(), ..snapshot });
-        assert!(answers.iter().all(messages::is_objection), "{answers:?}");
-        let fork = Fork { peer: id(3), ours: batch(5, differs), theirs: Term::new(6) };
-        assert_eq!(
-            (answers[0].commit, shell.consensus.status().fork),
-            (fork.ours.index, Some(fork))
-        );
-    }
-}
-
-#[test]
 fn s23_a_heartbeat_commits_no_batch_of_another_history() {
     let mut shell = follower();
     shell.consensus.step(1, append(2, 5, batch(1, 1))).unwrap();
@@ -457,8 +404,9 @@ fn s39_nobody_gets_a_vote_who_lacks_a_committed_batch() {
     }
     let vote = |last| message(RaftKind::RequestVote, 2, 6 << 32, last, batch(1, 1));
     let answers = told(&mut shell, vote(batch(5, 39)));
-    assert!(answers.iter().all(messages::is_objection), "{answers:?}");
-    assert_eq!(answers[0].commit, Index::new(40));
+    assert_eq!(answers, [], "it gets no vote, and node 3's commit is not passed on");
+    let trouble = shell.consensus.status().trouble().unwrap();
+    assert!(trouble.contains("all that node 3 has committed"), "{trouble}");
     let answers = told(&mut shell, vote(batch(5, 40)));
     assert!(
         answers.iter().any(|it| it.kind == RaftKind::RequestVoteResponse && !it.reject),

@@ -119,8 +119,8 @@ pub(super) fn node_to_lead(message: &RaftMessage) -> Option<NodeId> {
     NodeId::new(u32::from_le_bytes(message.context.as_ref().try_into().ok()?))
 }
 
-/// Tells a peer of a committed batch that its log lacks, or has another in place of. raft-rs knows
-/// no such message.
+/// Tells a peer of a batch that is committed here, so that it compares its own. raft-rs knows no
+/// such message.
 pub(super) fn objection(from: RaftId, to: RaftId, term: Term, committed: LogId) -> RaftMessage {
     RaftMessage {
         reject: true,

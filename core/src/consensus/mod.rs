@@ -17,6 +17,7 @@ mod apply;
 mod clocks;
 mod disk;
 mod elections;
+mod forks;
 mod hand_over;
 mod line;
 mod log_store;

@@ -35,6 +35,14 @@ impl fmt::Display for Fork {
     }
 }
 
+/// The other side of a fork, which has a majority of its own members.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rival {
+    pub(super) fork: Fork,
+    /// Index of the change that made those members.
+    pub(super) members: Index,
+}
+
 /// What this node knows of the promises of others, and of its own.
 #[derive(Debug, Default)]
 pub(super) struct Promises {
@@ -42,6 +50,9 @@ pub(super) struct Promises {
     pub(super) committed: BTreeMap<RaftId, LogId>,
     /// Nodes with another history.
     pub(super) forks: BTreeMap<RaftId, Fork>,
+    pub(super) rival: Option<Rival>,
+    /// Ticks for which this node has known both a fork and a leader.
+    pub(super) led_ticks: usize,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
@@ -85,6 +96,11 @@ impl Promises {
     /// The first node with another history.
     pub(super) fn fork(&self) -> Option<Fork> {
         self.forks.values().next().copied()
+    }
+
+    /// A node that has committed a batch after `last`.
+    pub(super) fn ahead_of(&self, last: LogId) -> Option<RaftId> {
+        self.committed.iter().find(|(_, committed)| last < **committed).map(|(id, _)| *id)
     }
 
     pub(super) fn has_forked_from(&self, peer: RaftId) -> bool {

@@ -43,6 +43,8 @@ pub struct ConsensusStatus {
     pub is_majority_full: bool,
     /// Another node whose committed log contradicts this one's (S40).
     pub fork: Option<Fork>,
+    /// While there is no leader: a node that has committed batches that this one lacks (S39).
+    pub awaited: Option<NodeId>,
     /// Whether this node doubts its own promises, and so does not vote as it likes (S39).
     pub is_in_doubt: bool,
     /// Whether this node has had a leader since its start. Else it may run on a copy, and the
@@ -116,6 +118,14 @@ impl ConsensusStatus {
             )
         });
         let known = removed.or(copied).or(full).map(str::to_owned);
+        let awaited = || {
+            self.awaited.map(|node| {
+                format!(
+                    "no leader is known, and only a node that has all that node {node} has \
+                     committed can lead: start one. If node {node} has forked, restart this node"
+                )
+            })
+        };
         let clock = || {
             self.wrong_clock.map(|WrongClock { node, ahead_s }| {
                 let direction = if ahead_s < 0 { "behind" } else { "ahead of" };
@@ -135,6 +145,7 @@ impl ConsensusStatus {
             .or(ahead)
             .or(predecessor)
             .or(known)
+            .or_else(awaited)
             .or_else(silent)
             .or_else(clock)
             .or(log_ahead.map(str::to_owned))
@@ -206,7 +217,8 @@ impl<T> Consensus<T> {
             writers: self.writers.len(),
             disk_full: self.disk_full(self.refused_bytes),
             is_majority_full: self.is_majority_full(self.refused_bytes),
-            fork: self.promises.fork(),
+            fork: self.rival().or_else(|| self.promises.fork()),
+            awaited: self.awaited(),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,
             learner_ahead: self.learner_ahead(),

@@ -19,9 +19,15 @@ use crate::system::send_pieces;
 
 /// Others on a thread have their turn after so many reads that complete no record.
 const READS_AT_ONCE: usize = 16;
-/// A session ends that has received more than this without a byte for the caller. New keys and
-/// empty records take less.
-const IDLE_BYTES_MAX: usize = 1 << 20;
+/// They also have it after so many records, since a record costs the same time however small it is.
+const RECORDS_AT_ONCE: usize = 256;
+
+/// Limits [`State::waste`], since each new key costs much time. An unfinished record takes less.
+const WASTE_MAX: usize = 24 << 10;
+/// So many bytes for the caller make up for one byte of waste.
+const BYTES_PER_WASTE: usize = 64;
+/// What a record without padding adds: header, content type and tag (RFC 8446 §5.2).
+const RECORD_OVERHEAD: usize = 22;
 
 /// The most plain bytes in one TLS record (RFC 8446 §5.1).
 const RECORD_BYTES: usize = 16 << 10;
@@ -55,14 +61,16 @@ struct State {
     /// The caller still has them and offers them again: they count as sent once they are.
     offered: usize,
     burst: Option<SemaphorePermit<'static>>,
-    /// Bytes received since there was one for the caller.
-    idle_bytes: usize,
+    /// Bytes received that have brought the caller nothing so far: new keys, empty records, padding.
+    waste: usize,
+    /// Records that the caller got since others last had their turn.
+    records: usize,
 }
 
 impl Session {
     pub(super) fn new(tls: Connection, certificate: Option<Certificate>) -> Self {
         Self {
-            state: Mutex::new(State { tls, offered: 0, burst: None, idle_bytes: 0 }),
+            state: Mutex::new(State { tls, offered: 0, burst: None, waste: 0, records: 0 }),
             certificate,
         }
     }
@@ -90,14 +98,14 @@ impl Session {
         let step = ready!(coop::poll_proceed(task));
         let mut state = self.lock();
         let before = into.filled().len();
-        for _ in 0..READS_AT_ONCE {
+        let reads = if state.records < RECORDS_AT_ONCE { READS_AT_ONCE } else { 0 };
+        for _ in 0..reads {
             let received = match state.hand_over(into)? {
                 Left::Nothing => state.receive_into(tcp, into),
-                Left::BytesOrEnd => Ok(0),
+                Left::BytesOrEnd => Ok(()),
             };
             if state.hand_over(into)? == Left::BytesOrEnd || into.filled().len() > before {
                 // An error comes again at the next read, or the end does.
-                state.idle_bytes = 0;
                 step.made_progress();
                 return Poll::Ready(Ok(()));
             }
@@ -105,14 +113,11 @@ impl Session {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     ready!(tcp.poll_read_ready(task))?;
                 }
-                received => state.idle_bytes += received?,
-            }
-            if state.idle_bytes > IDLE_BYTES_MAX {
-                let message = "the other side sends TLS records with nothing in them";
-                return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, message)));
+                received => received?,
             }
         }
         // Others on this thread have their turn.
+        state.records = 0;
         task.waker().wake_by_ref();
         Poll::Pending
     }
@@ -136,6 +141,12 @@ impl Session {
             let read = file.read_at(piece, position)?;
             self.lock().offer(&[IoSlice::new(&piece[..read])], &mut Wire::Thread(tcp))
         })
+    }
+
+    /// Sends a key update (RFC 8446 §4.6.3) before the next bytes.
+    #[cfg(test)]
+    pub(super) fn update_keys(&self) {
+        self.lock().tls.refresh_traffic_keys().unwrap();
     }
 
     pub(crate) const fn certificate(&self) -> Option<&Certificate> {
@@ -177,17 +188,23 @@ impl State {
                 return Ok(Left::BytesOrEnd);
             }
             into.put_slice(&bytes[..count]);
+            // rustls gives one record at a time.
+            let ended = usize::from(count == bytes.len());
+            let useful = count + count / BYTES_PER_WASTE + ended * RECORD_OVERHEAD;
+            (self.waste, self.records) = (self.waste.saturating_sub(useful), self.records + ended);
             reader.consume(count);
         }
     }
 
     /// As [`receive`], with one system call for many records. It receives no more than the caller
     /// takes, so at most the record that had begun is left over, and rustls has space for that.
-    fn receive_into(&mut self, tcp: &TcpStream, into: &mut ReadBuf<'_>) -> io::Result<usize> {
-        // Reports a damaged record that came behind the bytes of the last call.
+    fn receive_into(&mut self, tcp: &TcpStream, into: &mut ReadBuf<'_>) -> io::Result<()> {
+        // These report what was wrong behind the bytes of the last call.
         decrypt(&mut self.tls, tcp)?;
+        self.check_waste()?;
         if into.remaining() < RECORD_BYTES {
-            return receive(&mut self.tls, tcp);
+            self.waste += receive(&mut self.tls, tcp)?;
+            return Ok(());
         }
         SCRATCH.with_borrow_mut(|scratch| {
             let received = tcp.try_read(&mut scratch[..into.remaining().min(BURST_BYTES)])?;
@@ -195,12 +212,24 @@ impl State {
             loop {
                 let taken = self.tls.read_tls(&mut rest)?;
                 decrypt(&mut self.tls, tcp)?;
+                self.waste += taken;
                 self.hand_over(into)?;
+                self.check_waste()?;
                 if rest.is_empty() || taken == 0 {
-                    return Ok(received);
+                    return Ok(());
                 }
             }
         })
+    }
+
+    /// Once this has failed it fails for good, since the rest of what was received is dropped.
+    fn check_waste(&mut self) -> io::Result<()> {
+        if self.waste <= WASTE_MAX {
+            return Ok(());
+        }
+        self.waste = usize::MAX;
+        let message = "the other side sends too many TLS key updates, empty records or padding";
+        Err(io::Error::new(io::ErrorKind::InvalidData, message))
     }
 
     fn offer(&mut self, pieces: &[IoSlice<'_>], wire: &mut Wire<'_>) -> io::Result<usize> {

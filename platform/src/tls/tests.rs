@@ -111,6 +111,58 @@ async fn bytes_arrive_whole_and_in_order_whatever_the_socket_takes() {
     assert!(received == sent && echoed == sent);
 }
 
+/// Sends so many records of one byte, each after so many key updates. Returns what the other side
+/// reads, and how often another task had its turn meanwhile.
+async fn read_tiny_records(records: usize, updates: usize) -> (io::Result<usize>, usize) {
+    let authority = authority();
+    let [server, client] =
+        [SERVER, "orders"].map(|name| credentials(&authority, &authority, &[name]));
+    let (server, client) = shake(&server, &client, PROTOCOL).await;
+    let (_back, mut send) = client.unwrap().into_split();
+    for _ in 0..records {
+        let crate::SendHalf::Tls(_, session) = &send else { panic!("it is encrypted") };
+        (0..updates).for_each(|_| session.update_keys());
+        send.write_all(b"x").await.unwrap();
+    }
+    drop(send);
+    let (mut server, mut read, mut turns) = (server.unwrap(), [0; 100], 0);
+    let mut reading = std::pin::pin!(tokio::task::coop::unconstrained(async {
+        let mut total = 0;
+        while let count @ 1.. = server.read(&mut read).await? {
+            total += count;
+        }
+        Ok(total)
+    }));
+    let outcome = std::future::poll_fn(|task| {
+        turns += 1;
+        reading.as_mut().poll(task)
+    });
+    (outcome.await, turns)
+}
+
+/// Found by an adversary: each stopped a node for seconds.
+#[tokio::test]
+async fn tiny_records_leave_others_their_turns_and_a_flood_of_key_updates_ends_the_session() {
+    let (read, turns) = read_tiny_records(3000, 0).await;
+    assert!(read.unwrap() == 3000 && turns >= 10, "{turns} turns");
+    assert_eq!(read_tiny_records(100, 1).await.0.unwrap(), 100);
+    let error = read_tiny_records(50, 31).await.0.unwrap_err().to_string();
+    assert!(error.contains("too many TLS key updates"), "{error}");
+}
+
+#[tokio::test]
+async fn a_long_chain_is_refused_before_it_is_searched() {
+    let authority = authority();
+    let dir = tempfile::tempdir().unwrap();
+    issue(dir.path(), &authority, &authority, &["orders"], 30);
+    let path = dir.path().join("tls.crt");
+    fs::write(&path, fs::read_to_string(&path).unwrap() + &authority.pem().repeat(5)).unwrap();
+    let server = credentials(&authority, &authority, &[SERVER]);
+    let (refused, _) = shake(&server, &Credentials::read(dir.path()).unwrap(), PROTOCOL).await;
+    let error = refused.unwrap_err().to_string();
+    assert!(error.starts_with("5 intermediate certificates were sent"), "{error}");
+}
+
 #[tokio::test]
 async fn who_is_not_vouched_for_is_refused_in_words() {
     let (authority, other) = (authority(), authority());

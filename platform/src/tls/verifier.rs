@@ -40,12 +40,11 @@ impl ClientCertVerifier for Verifier {
                 "{count} intermediate certificates were sent: put at most {CHAIN_MAX} into tls.crt"
             )));
         }
-        let says = Certificate::read(certificate);
-        let why = match (self.0.verify_client_cert(certificate, chain, now), &says) {
-            (_, Err(why)) => why.clone(),
-            (Err(error), Ok(says)) => explain(&error, &format!("'{}'", says.names[0]), now),
-            (Ok(verified), Ok(says)) if says.is_for_clients => return Ok(verified),
-            (Ok(_), Ok(says)) => format!(
+        let says = Certificate::read(certificate).map_err(refuse)?;
+        let why = match self.0.verify_client_cert(certificate, chain, now) {
+            Err(error) => explain(&error, &format!("'{}'", says.names[0]), now),
+            Ok(verified) if says.is_for_clients => return Ok(verified),
+            Ok(_) => format!(
                 "the certificate of '{}' lacks the extended key usage clientAuth: issue a new one",
                 says.names[0]
             ),

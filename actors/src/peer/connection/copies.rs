@@ -12,7 +12,7 @@ use loglog_core::copies;
 use loglog_core::turns::Turns;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, PeerMessage, Seek};
-use loglog_proto::{LogId, RaftId};
+use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::NewBatch;
 use slog::warn;
 use tokio::io::AsyncWriteExt;
@@ -25,9 +25,10 @@ use crate::runtime::context::Ctx;
 use crate::runtime::workers;
 
 impl PeerConnection {
-    /// Answers from what is known in memory.
+    /// Answers from what is known in memory. A node that may have forked names no commit (S40).
     pub(super) fn locate(&self, locate: Locate, ctx: &mut Ctx<Self>) {
-        let committed = self.view.committed_index();
+        let may_have_forked = self.view.contradiction().is_some();
+        let committed = if may_have_forked { Index::ZERO } else { self.view.committed_index() };
         let located = match self.view.reader() {
             Some(reader) => copies::locate(&reader, committed, locate),
             None => Err(Refusal::new(Code::Unavailable, "the log is being recovered")),

@@ -1,0 +1,122 @@
+//! Forks: nodes that have committed different batches at one index ignore each other (S40).
+//!
+//! Keeps:  a node names only batches that it has committed itself. A commit that it passed on could
+//!         be a forked node's, and would go on blocking elections after that node has gone.
+//! Never:  decides which of two forked logs is the right one: that is for people.
+
+use loglog_proto::peer::{RaftKind, RaftMessage};
+use loglog_proto::{Index, LogId, RaftId, Term};
+
+use super::promises::Rival;
+use super::{Consensus, Fork, Role, messages, own_id};
+use crate::control::SnapshotContent;
+
+/// A node that knows a leader for so many election timeouts has a majority on its side. Without
+/// one, the leader steps down after two, and its followers forget it after two more.
+const MAJORITY_TIMEOUTS: usize = 5;
+
+impl<T> Consensus<T> {
+    /// Notes what a message says about the log of its sender. False: that log has forked from ours,
+    /// and nothing of the message is to be heard.
+    pub(super) fn agrees(&mut self, message: &RaftMessage) -> bool {
+        let (from, told) =
+            (message.from, LogId { term: message.commit_term, index: message.commit });
+        if !self.promises.has_forked_from(from) {
+            if told.term > Term::ZERO {
+                self.promises.committed.insert(from, told);
+            }
+            let mut named = std::iter::once(told).chain(self.committed_by_leader(message));
+            let fork = named.find_map(|theirs| self.fork_at(from, theirs));
+            drop(named);
+            if let Some(fork) = fork {
+                self.promises.fork_from(fork);
+                self.object(from, fork.ours);
+            }
+        }
+        if let Some(&fork) = self.promises.forks.get(&from) {
+            if messages::is_objection(message) && message.index > self.meta.membership.index {
+                self.yield_to(Rival { fork, members: message.index });
+            }
+            return false;
+        }
+        let is_candidate = matches!(message.kind, RaftKind::RequestVote | RaftKind::RequestPreVote);
+        if is_candidate && told.index > self.committed.index {
+            // Only the candidate can compare the two logs, and it may get no other answer.
+            let index = self.committed.index;
+            let term = self.raw.store().term_of(index).unwrap_or_default();
+            self.object(from, LogId { term, index });
+        }
+        true
+    }
+
+    /// The batches that a leader's message names at indexes that are committed here. A leader holds
+    /// all that was ever committed (Raft §5.4); one that was deposed may hold anything above it.
+    fn committed_by_leader(&self, message: &RaftMessage) -> impl Iterator<Item = LogId> {
+        let is_leaders = matches!(message.kind, RaftKind::Append | RaftKind::Snapshot)
+            && message.term.get() >= self.raw.raft.term;
+        // A snapshot may end after our log, and begin within it or after it.
+        let snapshot = (message.kind == RaftKind::Snapshot)
+            .then(|| SnapshotContent::decode(&message.context).ok())
+            .flatten();
+        let trimmed = snapshot.and_then(|SnapshotContent { start, trimmed, .. }| {
+            let index = start.index.previous().min(self.committed.index);
+            let known = (index.next() == start.index).then_some(start.previous_term);
+            Some(LogId { term: known.or_else(|| trimmed.term_of(index))?, index })
+        });
+        let before = LogId { term: message.log_term, index: message.index };
+        let entries = message.entries.iter().map(|entry| entry.log_id);
+        let sent = trimmed.into_iter().chain([before]).chain(entries);
+        sent.take_while(move |it| is_leaders && it.index <= self.committed.index)
+    }
+
+    /// A tick has passed. What others have committed is compared again, since this node may have
+    /// committed more, and each forked node is told of the fork.
+    pub(super) fn compare_histories(&mut self) {
+        let told = self.promises.committed.iter();
+        let found: Vec<Fork> =
+            told.filter_map(|(peer, theirs)| self.fork_at(*peer, *theirs)).collect();
+        found.into_iter().for_each(|fork| self.promises.fork_from(fork));
+        let forks: Vec<Fork> = self.promises.forks.values().copied().collect();
+        let is_led = self.raw.raft.leader_id != raft::INVALID_ID && !forks.is_empty();
+        self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
+        forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
+    }
+
+    fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {
+        let is_comparable = theirs.term > Term::ZERO && theirs.index <= self.committed.index;
+        let (log, index) = (self.raw.store(), Some(theirs.index).filter(|_| is_comparable)?);
+        let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index))?;
+        let fork = Fork { peer, ours: LogId { term: ours, index }, theirs: theirs.term };
+        (ours != theirs.term).then_some(fork)
+    }
+
+    /// Tells a peer of a batch that is committed here, and which members this node goes by if it
+    /// has a majority of them.
+    fn object(&mut self, peer: RaftId, committed: LogId) {
+        let term = Term::new(self.raw.raft.term);
+        let objection = messages::objection(own_id(&self.meta), peer, term, committed);
+        let has_majority =
+            self.promises.led_ticks > MAJORITY_TIMEOUTS * self.settings.election_ticks;
+        let index = if has_majority { self.meta.membership.index } else { Index::ZERO };
+        self.objections.push(RaftMessage { index, ..objection });
+    }
+
+    /// Each side of a fork can have a majority of its own members. The side with the older members
+    /// stops until it is restarted, so that only one acknowledges appends.
+    fn yield_to(&mut self, rival: Rival) {
+        self.promises.rival = Some(rival);
+        if self.role == Role::Leader {
+            self.step_down();
+        }
+    }
+
+    /// The fork whose other side goes on by newer members than this node's.
+    pub(super) fn rival(&self) -> Option<Fork> {
+        let rival = self.promises.rival.filter(|it| it.members > self.meta.membership.index);
+        rival.map(|it| it.fork)
+    }
+}
+
+#[cfg(test)]
+#[path = "forks_test.rs"]
+mod tests;
