@@ -23,6 +23,8 @@ use loglog_proto::versions::{LEVELS, Versions};
 use loglog_proto::{ClusterId, Index, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
+mod histories;
+
 /// Who is believed.
 #[derive(Clone, Debug)]
 pub struct Admission {
@@ -42,6 +44,12 @@ pub struct Admission {
     was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
+    /// Index of the newest members for which such a speaker has shown this node's own receipt.
+    receipted: Index,
+    /// Members whose logs have forked from ours. The members that they name are of another history.
+    forked: BTreeSet<RaftId>,
+    is_led: bool,
+    has_been_led: bool,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
     configured: BTreeMap<NodeId, String>,
@@ -99,6 +107,10 @@ impl Admission {
             had_term: false,
             was_copy: false,
             claimed: Index::ZERO,
+            receipted: Index::ZERO,
+            forked: BTreeSet::new(),
+            is_led: false,
+            has_been_led: false,
             configured: BTreeMap::new(),
             spent: BTreeMap::new(),
             reserved_for: None,
@@ -133,6 +145,12 @@ impl Admission {
     #[must_use]
     pub fn members(&self) -> Option<&Membership> {
         self.told.as_ref().or(self.logged.as_ref())
+    }
+
+    /// Index of the batch that made [`Admission::members`], or 0.
+    #[must_use]
+    pub fn index(&self) -> Index {
+        self.members().map_or(Index::ZERO, |it| it.index)
     }
 
     /// Every node that this one knows as a member: those of the log stay beside newer ones that
@@ -333,7 +351,8 @@ impl Admission {
         }
         // Those that it goes by are the members, also where this node has not heard of them, or
         // waits to be taken in.
-        let known = self.members().map_or(Index::ZERO, |it| it.index);
+        let (known, members) =
+            (self.index(), members.filter(|_| !self.forked.contains(&hello.from)));
         let newer =
             members.filter(|it| it.index > known && names(it, self.own) && names(it, hello.from));
         if newer.is_some() {
@@ -366,8 +385,7 @@ impl Admission {
     }
 
     /// Whether the members know one of them to be at `address`.
-    #[must_use]
-    pub fn is_member_address(&self, address: &String) -> bool {
+    fn is_member_address(&self, address: &String) -> bool {
         self.known().any(|member| member.peer_address == *address)
     }
 
@@ -381,14 +399,16 @@ impl Admission {
         };
         let are_enough =
             !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len();
-        let believed =
-            answers.into_iter().filter(|it| !are_enough || self.is_member_address(&it.address));
+        let believed = answers.into_iter().filter(|it| match are_enough {
+            true => self.is_sound_member_address(&it.address),
+            false => !self.is_forked_address(&it.address),
+        });
         self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
     }
 
     /// Takes what believed nodes have said of who the members are.
     pub fn learn(&mut self, answers: &[Membership]) {
-        let known = self.members().map_or(Index::ZERO, |it| it.index);
+        let known = self.index();
         let (with_us, without): (Vec<_>, Vec<_>) =
             answers.iter().partition(|it| names(it, self.own));
         // Most of them: one may run on an old copy of its directory and have gone on by itself,

@@ -35,6 +35,8 @@ fn hello(from: u32, membership: u64, secret: u64) -> PeerHello {
         secret,
         address: format!("claimed:{from}"),
         admin_address: String::new(),
+        given: None,
+        shown: None,
     }
 }
 

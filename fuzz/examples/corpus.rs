@@ -197,6 +197,8 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         secret: 9,
         address: member.peer_address,
         admin_address: "127.0.0.1:19196".to_owned(),
+        given: None,
+        shown: None,
     };
     let confirm = Confirm {
         levels: LEVELS,

@@ -152,3 +152,24 @@ fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
     append(&cluster, 2, &[3, 4, 5]);
     assert!(!is_ready(1) && !is_ready(2));
 }
+
+/// Found by an adversary: it led alone beside the others, and nobody reported a fork.
+#[test]
+fn s40_a_node_that_is_reverted_to_when_it_was_alone_stops() {
+    let copied = tempfile::tempdir().unwrap();
+    let mut cluster = grown(copied.path());
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    revert(&cluster, 1, copied.path());
+    cluster.restart(1);
+    append(&cluster, 1, &[1]);
+    [2, 3].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    until("only the others are ready", DEADLINE, || {
+        let health = [1, 2, 3].map(|id| get(&cluster.admin(id), "/health/ready").status);
+        health == [503, 200, 200]
+    });
+    let trouble = cluster.status(1).and_then(|status| status.trouble).unwrap();
+    assert!(trouble.contains("put back to before some members joined"), "{trouble}");
+    append(&cluster, 2, &[1, 2, 3]);
+}

@@ -48,6 +48,8 @@ pub(crate) fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
         secret: 7,
         address: address.to_owned(),
         admin_address: String::new(),
+        given: None,
+        shown: None,
     }
 }
 

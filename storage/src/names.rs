@@ -19,7 +19,8 @@ pub(crate) const FORMING_TEMPORARY: &str = "forming.tmp";
 pub(crate) const INTRODUCTION: &str = "introduction";
 /// The entries of `cluster.nodes` that count no more.
 pub(crate) const SPENT: &str = "spent";
-/// Renamed to `introduction` or `spent`. Recovery keeps it: a write may be in progress.
+pub(crate) const RECEIPTS: &str = "receipts";
+/// Renamed to one of the three notes above. Recovery keeps it: a write may be in progress.
 pub(crate) const NOTE_TEMPORARY: &str = "note.new";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +44,7 @@ impl Name {
         let Some(name) = name.to_str() else { return Self::Foreign };
         match name {
             LOCK => return Self::Lock,
-            INTRODUCTION | SPENT | NOTE_TEMPORARY => return Self::Note,
+            INTRODUCTION | SPENT | RECEIPTS | NOTE_TEMPORARY => return Self::Note,
             META => return Self::Meta,
             META_TEMPORARY | REPAIR_TEMPORARY | FORMING | FORMING_TEMPORARY => {
                 return Self::Temporary;

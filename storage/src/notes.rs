@@ -17,6 +17,8 @@ pub enum Note {
     Introduction,
     /// The entries of `cluster.nodes` that count no more.
     Spent,
+    /// The key of this node's receipts, and the receipts of other members (S40).
+    Receipts,
 }
 
 impl Note {
@@ -24,6 +26,7 @@ impl Note {
         match self {
             Self::Introduction => names::INTRODUCTION,
             Self::Spent => names::SPENT,
+            Self::Receipts => names::RECEIPTS,
         }
     }
 }

@@ -18,6 +18,8 @@ use loglog_proto::{Index, RaftId};
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
 use slog::warn;
 
+use super::notes::Notes;
+use super::receipts::Receipts;
 use super::{PeerIdentity, digest, socket};
 use crate::runtime::stats::lock;
 
@@ -34,9 +36,23 @@ impl PeerIdentity {
     /// # Errors
     /// The refusal to answer with.
     pub(super) async fn admit(&self, hello: &PeerHello) -> Result<bool, Refusal> {
-        let is_new = self.check_speaker(hello).await?;
+        let is_new = self.check_speaker(hello).await.inspect_err(|_| self.check_receipt(hello))?;
+        self.hold_receipt(hello);
         self.keep_notes().await?;
         Ok(is_new)
+    }
+
+    fn check_receipt(&self, hello: &PeerHello) {
+        if let Some(receipt) = hello.shown.filter(|it| lock(&self.receipts).has_issued(*it)) {
+            self.admission_mut().note_receipt(hello.from, receipt.members);
+        }
+    }
+
+    fn hold_receipt(&self, hello: &PeerHello) {
+        let others = self.others();
+        let held = &mut lock(&self.receipts).held;
+        held.extend(hello.given.map(|receipt| (hello.from, receipt)));
+        held.retain(|id, _| others.iter().any(|member| member.id == *id));
     }
 
     /// Tells the node at `address`, which waits to be taken in, to believe only `planned` members.
@@ -79,6 +95,12 @@ impl PeerIdentity {
                 None => notes.lacks_introduction = true,
             }
         }
+        notes.receipts = dir.note(Note::Receipts)?.unwrap_or_default();
+        if let Some(receipts) = Receipts::decode(&notes.receipts) {
+            *lock(&self.receipts) = receipts;
+        }
+        // The key has to be in every snapshot of the volume, also of a node that is alone.
+        self.keep_receipts(&mut notes).await;
         let spent = dir.note(Note::Spent)?.unwrap_or_default();
         notes.spent = String::from_utf8(spent).unwrap_or_default();
         Ok(self.admission_mut().recall_spent(&notes.spent))
@@ -104,7 +126,16 @@ impl PeerIdentity {
                 Err(_) => {}
             }
         }
+        self.keep_receipts(&mut notes).await;
         Ok(())
+    }
+
+    /// If this fails, the next hello tries again.
+    async fn keep_receipts(&self, notes: &mut Notes) {
+        let bytes = lock(&self.receipts).encode();
+        if bytes != notes.receipts && notes.keep(Note::Receipts, bytes.clone()).await.is_ok() {
+            notes.receipts = bytes;
+        }
     }
 
     async fn check_speaker(&self, hello: &PeerHello) -> Result<bool, Refusal> {
@@ -141,11 +172,12 @@ impl PeerIdentity {
             while let Some(answer) = asking.next().await {
                 let Ok((answer, _)) = answer else { continue };
                 let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
-                    && self.admission().is_member_address(&answer.address);
+                    && self.admission().is_sound_member_address(&answer.address);
                 answers.push(answer);
                 if is_enough {
                     // The other voters were not waited for, so they must not count as absent.
-                    return answers.retain(|it| self.admission().is_member_address(&it.address));
+                    return answers
+                        .retain(|it| self.admission().is_sound_member_address(&it.address));
                 }
             }
         };

@@ -99,6 +99,14 @@ impl Links {
         self.parts.identity.admission()
     }
 
+    /// Lets consensus correct what this node was told. `correct` says whether the members changed.
+    pub(crate) fn correct(&self, correct: impl FnOnce(&mut Admission) -> bool) {
+        let has_changed = correct(&mut self.parts.identity.admission_mut());
+        if has_changed {
+            self.aim();
+        }
+    }
+
     /// Aims a link at each other member that this node knows of by now.
     pub(super) fn aim(&self) {
         let mut links = self.lock();

@@ -28,6 +28,7 @@ pub mod parts;
 pub mod places;
 mod pool;
 pub(crate) mod port;
+mod receipts;
 pub(crate) mod socket;
 pub mod traffic;
 
@@ -43,9 +44,10 @@ use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
 use loglog_storage::{Member, Membership};
-use sha2::{Digest as _, Sha256};
 
+use self::receipts::{Receipts, keyed_hash};
 use crate::access::{Access, SharedAccess};
+use crate::runtime::stats::lock;
 
 /// Who we are to our peers, and who they are.
 #[derive(Debug)]
@@ -76,6 +78,7 @@ pub struct PeerIdentity {
     /// The digest that was last answered at each member's address. It gives a hello a place among
     /// a flood of false ones, and proves nothing.
     digests: Mutex<BTreeMap<RaftId, u64>>,
+    receipts: Mutex<Receipts>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
     /// Locked while a note is written.
@@ -113,6 +116,7 @@ impl PeerIdentity {
             admission: RwLock::new(Admission::new(cluster, id)),
             planned: Mutex::default(),
             digests: Mutex::default(),
+            receipts: Mutex::new(Receipts::draw()),
             asked: tokio::sync::Mutex::default(),
             notes: tokio::sync::Mutex::default(),
             looking: tokio::sync::Mutex::default(),
@@ -161,17 +165,22 @@ impl PeerIdentity {
     /// The first message to a peer.
     #[must_use]
     pub fn hello(&self, to: RaftId) -> PeerHello {
+        let membership = self.membership_index();
+        let is_led = self.admission().is_led();
+        let receipts = lock(&self.receipts).clone();
         PeerHello {
             levels: self.levels(),
             cluster: self.cluster,
             from: self.raft_id(),
             to,
-            membership: self.membership_index(),
+            membership,
             life: self.life(),
             secret: self.secret,
             // It may listen at 0.0.0.0, or be known by a name.
             address: self.member(self.raft_id()).map_or(self.address.clone(), |it| it.peer_address),
             admin_address: self.admin_address.clone(),
+            given: Some(receipts.issue(membership)),
+            shown: receipts.held.get(&to).copied().filter(|_| is_led),
         }
     }
 
@@ -187,7 +196,7 @@ impl PeerIdentity {
         let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
-            members: encode_membership(self.admission().members().or(planned.as_ref())),
+            members: encode_membership(self.admission().answer().or(planned.as_ref())),
             digest: Some(digest(self.raft_id(), self.secret)),
         })
     }
@@ -304,7 +313,7 @@ impl PeerIdentity {
     }
 
     fn membership_index(&self) -> Index {
-        self.admission().members().map_or(Index::ZERO, |membership| membership.index)
+        self.admission().index()
     }
 
     /// Every member, once there are members.
@@ -358,8 +367,7 @@ impl PeerIdentity {
 
 /// Tells the hello of a process from false ones, and does not give its secret away.
 fn digest(speaker: RaftId, secret: u64) -> u64 {
-    let hash = Sha256::digest([speaker.get().to_be_bytes(), secret.to_be_bytes()].as_flattened());
-    u64::from_be_bytes(*hash.first_chunk().expect("a hash has 32 bytes"))
+    keyed_hash(speaker.get(), secret)
 }
 
 /// Shared by everything that speaks to peers.

@@ -14,6 +14,7 @@ pub(super) struct Notes {
     pub(super) dir: Weak<DataDir>,
     pub(super) lacks_introduction: bool,
     pub(super) spent: String,
+    pub(super) receipts: Vec<u8>,
     pub(super) has_warned: bool,
     /// Serializes writes: one may continue after its hello was cancelled.
     writing: Arc<Mutex<()>>,

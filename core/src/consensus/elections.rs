@@ -43,7 +43,7 @@ impl<T> Consensus<T> {
     fn may_be_led_by(&self, candidate: RaftId, last: LogId, coming: Index) -> bool {
         let (promises, own) = (&self.promises, own_id(&self.meta));
         // A leader without a committed batch would take it from the others, too.
-        if promises.ahead_of(last).is_some() || self.rival().is_some() {
+        if promises.ahead_of(last).is_some() || self.rival().is_some() || promises.is_reverted {
             return false;
         }
         if !promises.is_in_doubt() {
@@ -75,10 +75,10 @@ impl<T> Consensus<T> {
         self.has_waited(DOUBT_TIMEOUTS) && self.newest_members().is_some_and(all_have_spoken)
     }
 
-    /// Takes what others say of the members, beside the log: before each tick, and before a
-    /// peer is heard.
+    /// Takes what others say of the members, beside the log, before a peer is heard.
     pub fn heed(&mut self, admission: &Admission) {
         self.set_removed(admission.is_removed());
+        self.set_reverted(admission.is_reverted());
         if self.promises.is_in_doubt() || self.is_sole_voter() {
             self.promises.claimed = admission.claimed();
             let told = admission.members();
@@ -170,8 +170,8 @@ impl<T> Consensus<T> {
 
     /// Whether a leader of this term is heard already.
     pub(super) fn hears_leader(&self, term: Term) -> bool {
-        !self.promises.is_in_doubt()
-            || self.has_waited(DOUBT_TIMEOUTS) && !self.may_be_led_after(term)
+        let is_safe = || self.has_waited(DOUBT_TIMEOUTS) && !self.may_be_led_after(term);
+        !self.promises.is_reverted && (!self.promises.is_in_doubt() || is_safe())
     }
 
     /// Whether a majority may have elected a leader after `term`. This node may have served that

@@ -130,6 +130,8 @@ fn hello(logged: &Membership, membership: u64) -> Admission {
         secret: 1,
         address: String::new(),
         admin_address: String::new(),
+        given: None,
+        shown: None,
     };
     let _ = admission.judge(&hello, true);
     admission

@@ -9,6 +9,7 @@ use loglog_proto::{Index, LogId, RaftId, Term};
 
 use super::promises::Rival;
 use super::{Consensus, Fork, Role, messages, own_id};
+use crate::admission::Admission;
 use crate::control::SnapshotContent;
 
 /// A node that knows a leader for so many election timeouts has a majority on its side. Without
@@ -80,6 +81,31 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID && !forks.is_empty();
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
+    }
+
+    /// Tells `admission` what the log proves, before each tick. True if it has forgotten members
+    /// that it was told: they may be those of a forked log. If they are not, it is told again.
+    pub fn correct(&mut self, admission: &mut Admission) -> bool {
+        admission.set_led(self.raw.raft.leader_id != raft::INVALID_ID);
+        let has_new_fork = admission.set_forked(self.promises.forks.keys().copied().collect());
+        let is_refuted = admission.has_hearsay() && self.is_current();
+        self.promises.hearsay_ticks = if is_refuted { self.promises.hearsay_ticks + 1 } else { 0 };
+        let is_lasting =
+            self.promises.hearsay_ticks > MAJORITY_TIMEOUTS * self.settings.election_ticks;
+        let forgets = admission.has_hearsay() && (has_new_fork || is_lasting);
+        if forgets {
+            admission.forget_hearsay();
+        }
+        self.heed(admission);
+        forgets
+    }
+
+    /// A reverted node neither leads nor follows: every leader that it can hear has older members.
+    pub(super) fn set_reverted(&mut self, is_reverted: bool) {
+        if is_reverted && !self.promises.is_reverted {
+            self.step_down();
+        }
+        self.promises.is_reverted = is_reverted;
     }
 
     fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {

@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use loglog_proto::Offset;
 use loglog_proto::peer::RaftEntry;
-use loglog_storage::{LogStart, TrimmedTerms};
+use loglog_storage::{LogStart, Membership, TrimmedTerms};
 
 use super::super::elections::tests::{append, batch, follower, id, message, told};
 use super::super::tests::Shell;
 use super::*;
+use crate::admission::Confirmation;
 use crate::batch::Content;
 
 /// Node 1 of three, which follows node 2 and has committed its batch 2 of term 5.
@@ -128,4 +129,61 @@ fn s40_a_node_claims_a_majority_only_once_its_leader_has_lasted() {
         claims.collect::<Vec<_>>().pop().unwrap().get()
     };
     assert_eq!([claim(40, true), claim(20, true), claim(20, false)], [0, 1, 0]);
+}
+
+/// What the node knows once node 3 has named the same members with index 7.
+fn told_by_third(shell: &Shell) -> (Admission, Confirmation) {
+    let logged = shell.consensus.meta.membership.clone();
+    let members = Some(Membership { index: Index::new(7), ..logged.clone() });
+    let answer = Confirmation { address: "p3".to_owned(), is_speaker: false, members };
+    let mut admission = Admission::new(shell.consensus.meta.cluster, id(1));
+    admission.follow(logged);
+    admission.learn_from_answers(vec![answer.clone()]);
+    assert_eq!(admission.index(), Index::new(7));
+    (admission, answer)
+}
+
+/// Found by an adversary: the sound nodes went by the members of the forked one, and told each other.
+#[test]
+fn s40_the_members_that_a_forked_node_names_are_forgotten_and_not_passed_on() {
+    let mut shell = led();
+    let (mut admission, answer) = told_by_third(&shell);
+    assert_eq!(admission.answer().unwrap().index, Index::new(7), "before it has had a leader");
+    assert!(!shell.consensus.correct(&mut admission));
+    assert_eq!(admission.answer().unwrap().index, Index::new(1));
+    told(&mut shell, objection(0));
+    assert!(shell.consensus.correct(&mut admission));
+    admission.learn_from_answers(vec![answer]);
+    assert_eq!(admission.index(), Index::new(1));
+}
+
+/// A follower may never speak with the forked node.
+#[test]
+fn s40_members_that_a_lasting_leader_never_brings_are_forgotten() {
+    for (is_led, index) in [(true, 1), (false, 7)] {
+        let mut shell = led();
+        let (mut admission, _) = told_by_third(&shell);
+        for _ in 0..60 {
+            if is_led {
+                told(&mut shell, message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2)));
+            }
+            shell.consensus.correct(&mut admission);
+            shell.consensus.tick();
+        }
+        assert_eq!(admission.index(), Index::new(index));
+    }
+}
+
+#[test]
+fn s40_a_receipt_of_an_unknown_node_for_newer_members_stops_a_node() {
+    for (speaker, members, is_reverted) in [(9, 7, true), (9, 1, false), (3, 7, false)] {
+        let mut shell = led();
+        let mut admission = Admission::new(shell.consensus.meta.cluster, id(1));
+        admission.follow(shell.consensus.meta.membership.clone());
+        admission.note_receipt(id(speaker), Index::new(members));
+        shell.consensus.heed(&admission);
+        told(&mut shell, message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2)));
+        assert_eq!(shell.consensus.status().is_contradicted(), is_reverted);
+        assert_eq!(campaigns(&mut shell), !is_reverted);
+    }
 }

@@ -53,6 +53,10 @@ pub(super) struct Promises {
     pub(super) rival: Option<Rival>,
     /// Ticks for which this node has known both a fork and a leader.
     pub(super) led_ticks: usize,
+    /// Ticks for which this node has been current, and has gone by members that its log lacks.
+    pub(super) hearsay_ticks: usize,
+    /// Whether a receipt proves that this node has forgotten members which have a leader.
+    pub(super) is_reverted: bool,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.

@@ -43,6 +43,9 @@ pub struct ConsensusStatus {
     pub is_majority_full: bool,
     /// Another node whose committed log contradicts this one's (S40).
     pub fork: Option<Fork>,
+    /// Whether a receipt proves that this directory was reverted, and that newer members go on
+    /// without it (S40).
+    pub is_reverted: bool,
     /// While there is no leader: a node that has committed batches that this one lacks (S39).
     pub awaited: Option<NodeId>,
     /// Whether this node doubts its own promises, and so does not vote as it likes (S39).
@@ -76,10 +79,14 @@ impl ConsensusStatus {
             up to date, or once all voters are reachable. This includes learners that may have \
             become voters. With data.accept_loss = true it waits for them for 30 election timeouts";
         let outdated = "another node, which this one does not know, says that members came since: \
-            this directory may be a copy \
-                        from before. Name the peer addresses of all members in cluster.nodes \
-                        here, and restart (docs/backups.md)";
+            this directory may be a copy from before. If only this node was put back, replace it. \
+            If all were, name their peer addresses in cluster.nodes here, and restart \
+            (docs/backups.md)";
+        let reverted = "the log may have forked: this directory was put back to before some \
+            members joined, and these have a leader. Stop this node and keep its directory; \
+            docs/backups.md says how to go on";
         let fork = self.fork.map(|fork| fork.to_string());
+        let fork = fork.or_else(|| self.is_reverted.then(|| reverted.to_owned()));
         let copied =
             if self.is_outdated { Some(outdated) } else { self.is_in_doubt.then_some(doubt) };
         let no_space = self.lacking.map(|bytes| {
@@ -98,8 +105,10 @@ impl ConsensusStatus {
                  data.accept_loss = true"
             )
         });
-        let removed = (self.place == MemberRole::Gone)
-            .then_some("this node was removed from its cluster: stop it, and delete its directory");
+        let removed = (self.place == MemberRole::Gone).then_some(
+            "this node was removed from its cluster: stop it, and delete its directory if \
+                `loglog members list` at the leader lacks it",
+        );
         let full = self.disk_full.then_some(
             "appends are refused, reads go on: the disk is nearly full here, or on so many members \
              that no majority has room (check bytes and inodes)",
@@ -155,7 +164,7 @@ impl ConsensusStatus {
     /// it, and no leader that agrees with it is known.
     #[must_use]
     pub const fn is_contradicted(&self) -> bool {
-        self.fork.is_some() && self.leader.is_none()
+        (self.fork.is_some() || self.is_reverted) && self.leader.is_none()
     }
 }
 
@@ -197,9 +206,7 @@ impl<T> Consensus<T> {
             role: self.role,
             term: Term::new(self.raw.raft.term),
             leader,
-            is_current: self.role == Role::Leader
-                || leader.is_some_and(|leader| self.is_active(leader))
-                    && self.leader_committed[0] <= self.committed.index,
+            is_current: self.is_current(),
             is_caught_up: self.role == Role::Leader
                 || self.to_catch_up.is_some_and(|index| index <= self.committed.index),
             is_held_up: self.is_held_up,
@@ -218,6 +225,7 @@ impl<T> Consensus<T> {
             disk_full: self.disk_full(self.refused_bytes),
             is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.rival().or_else(|| self.promises.fork()),
+            is_reverted: self.promises.is_reverted,
             awaited: self.awaited(),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,
@@ -229,6 +237,14 @@ impl<T> Consensus<T> {
             wrong_clock: self.clocks.wrong,
             is_log_ahead: self.log_ahead().is_some(),
         }
+    }
+
+    /// See [`ConsensusStatus::is_current`].
+    pub(super) fn is_current(&self) -> bool {
+        let leader = RaftId::from_raw(self.raw.raft.leader_id);
+        self.role == Role::Leader
+            || leader.is_some_and(|leader| self.is_active(leader))
+                && self.leader_committed[0] <= self.committed.index
     }
 
     fn place(&self) -> MemberRole {

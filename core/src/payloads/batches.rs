@@ -124,18 +124,14 @@ impl<T> Join<T> {
     /// Gives a batch all that it lacks, if that is here; else it waits on. Its first `found`
     /// payloads were here before: uploads come one by one, and a batch has thousands.
     fn deliver(&mut self, want: Want, found: usize) -> Option<Delivery> {
-        let mut found =
-            found + self.uploads.held_of(want.references.get(found..).unwrap_or_default());
-        if found == want.references.len() {
-            match self.uploads.take(&want) {
-                Ok(payloads) => {
-                    self.note_delivered(&want);
-                    return Some((want, payloads));
-                }
-                // Some were dropped since, to make room; or they are other bytes than the leader's,
-                // which do not count (S31).
-                Err(held) => found = held,
-            }
+        let found = found + self.uploads.held_of(want.references.get(found..).unwrap_or_default());
+        // If some were dropped since, or are other bytes than the leader's (S31), the batch is
+        // fetched. A second try would let each small upload cost the hash of a whole batch.
+        if found == want.references.len()
+            && let Ok(payloads) = self.uploads.take(&want)
+        {
+            self.note_delivered(&want);
+            return Some((want, payloads));
         }
         if let Some(missing) = want.references.get(found) {
             self.batches.by_payload.insert((missing.writer, missing.sequence), want.log_id);

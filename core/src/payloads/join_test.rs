@@ -145,6 +145,20 @@ fn a_batch_is_delivered_once_its_last_payload_is_uploaded() {
     assert_eq!(join.uploads().payloads(), 0, "what was delivered is not held again");
 }
 
+/// Found by an adversary: each forged upload of 2 KiB had the follower hash 4 MB.
+#[test]
+fn s31_the_uploads_for_a_batch_are_compared_with_its_fingerprint_only_once() {
+    let mut join = join();
+    let want = want(1, &[1]);
+    let mut forged = payload(1).to_vec();
+    forged.iter_mut().zip([0xf1, 0x76, 0xec, 0x05, 0x01]).for_each(|(byte, bits)| *byte ^= bits);
+    assert_eq!(crc32c(&forged), want.references[0].payload_crc);
+    join.want(vec![want], 0);
+    let forged = request::Upload::one(WRITER, Sequence::new(1), forged.into());
+    assert!(join.upload(CLIENT, forged, 0).unwrap().is_empty());
+    assert!(upload(&mut join, 1, 0).is_empty());
+}
+
 #[test]
 fn a_batch_is_fetched_at_once_if_its_writer_does_not_upload() {
     let mut join = join();

@@ -156,11 +156,19 @@ async fn a_long_chain_is_refused_before_it_is_searched() {
     let dir = tempfile::tempdir().unwrap();
     issue(dir.path(), &authority, &authority, &["orders"], 30);
     let path = dir.path().join("tls.crt");
-    fs::write(&path, fs::read_to_string(&path).unwrap() + &authority.pem().repeat(5)).unwrap();
+    let own = fs::read_to_string(&path).unwrap();
+    let names: Vec<String> = (0..500).map(|it| format!("{it:030}")).collect();
+    let large = rcgen::generate_simple_self_signed(names).unwrap().cert.pem();
     let server = credentials(&authority, &authority, &[SERVER]);
-    let (refused, _) = shake(&server, &Credentials::read(dir.path()).unwrap(), PROTOCOL).await;
-    let error = refused.unwrap_err().to_string();
-    assert!(error.starts_with("5 intermediate certificates were sent"), "{error}");
+    for (chain, why) in [
+        (authority.pem().repeat(5), "5 intermediate certificates were sent"),
+        (large, "bytes of certificates were sent"),
+    ] {
+        fs::write(&path, format!("{own}{chain}")).unwrap();
+        let (refused, _) = shake(&server, &Credentials::read(dir.path()).unwrap(), PROTOCOL).await;
+        let error = refused.unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+    }
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme,
 };
 
-use super::certificate::Certificate;
+use super::certificate::{BYTES_MAX, Certificate};
 
 /// Limits the intermediate certificates of a caller: the search for a path tries all their orders.
 const CHAIN_MAX: usize = 4;
@@ -38,6 +38,13 @@ impl ClientCertVerifier for Verifier {
             let count = chain.len();
             return Err(refuse(format!(
                 "{count} intermediate certificates were sent: put at most {CHAIN_MAX} into tls.crt"
+            )));
+        }
+        // Each path parses the certificates anew, and the connection keeps them.
+        let bytes = certificate.len() + chain.iter().map(|it| it.len()).sum::<usize>();
+        if bytes > BYTES_MAX {
+            return Err(refuse(format!(
+                "{bytes} bytes of certificates were sent: put at most {BYTES_MAX} into tls.crt"
             )));
         }
         let says = Certificate::read(certificate).map_err(refuse)?;

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use super::{
     Announcement, Confirm, Confirmed, Copied, Copy, Locate, Located, PeerAccepted, PeerHello,
-    PeerMessage, PeerStanding, RAFT_ENTRIES_MAX, RaftEntry, RaftKind, RaftMessage, Seek,
+    PeerMessage, PeerStanding, RAFT_ENTRIES_MAX, RaftEntry, RaftKind, RaftMessage, Receipt, Seek,
     SilentVoter,
 };
 use crate::frame::{FrameError, Reader, Writer};
@@ -42,7 +42,7 @@ impl PeerMessage {
             Self::Announce(announcement) => write_announcement(out, kind::ANNOUNCE, announcement),
             Self::Announced(announcement) => write_announcement(out, kind::ANNOUNCED, announcement),
             Self::Hello(hello) => {
-                let mut to = Writer::begin(out, kind::HELLO, NO_ID, 10);
+                let mut to = Writer::begin(out, kind::HELLO, NO_ID, 14);
                 to.versions(hello.levels);
                 to.uint(hello.cluster.get());
                 to.uint(hello.from.get());
@@ -52,6 +52,10 @@ impl PeerMessage {
                 to.uint(hello.secret);
                 to.text(&hello.address);
                 to.text(&hello.admin_address);
+                for receipt in [hello.given, hello.shown] {
+                    to.optional(receipt.map(|it| it.members.get()));
+                    to.optional(receipt.map(|it| it.tag));
+                }
                 to.finish();
             }
             Self::Confirm(confirm) => {
@@ -163,6 +167,8 @@ impl PeerMessage {
                 secret: from.uint("secret")?,
                 address: from.text("address")?.to_owned(),
                 admin_address: from.text("admin address")?.to_owned(),
+                given: read_receipt(&mut from)?,
+                shown: read_receipt(&mut from)?,
             }),
             kind::CONFIRM => Self::Confirm(Confirm {
                 levels: from.versions()?,
@@ -272,6 +278,14 @@ impl PeerMessage {
         }
         Ok(message)
     }
+}
+
+fn read_receipt(from: &mut Reader<'_>) -> Result<Option<Receipt>, FrameError> {
+    if from.left() < 2 {
+        return Ok(None);
+    }
+    let members = from.optional("members of a receipt")?.map(Index::new);
+    Ok(members.zip(from.optional("tag")?).map(|(members, tag)| Receipt { members, tag }))
 }
 
 fn write_announcement(out: &mut BytesMut, kind: u8, it: &Announcement) {

@@ -56,6 +56,8 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         secret: 9,
         address: "a:1".to_owned(),
         admin_address: "a:2".to_owned(),
+        given: Some(Receipt { members: Index::new(1), tag: 8 }),
+        shown: None,
     };
     let confirm = Confirm {
         levels: Versions { oldest: 1, newest: 1 },
@@ -100,8 +102,8 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         (PeerMessage::Announced(announcement), "0000000b 99 21 00 01 01 ccab 02 07 c2 64"),
         (
             PeerMessage::Hello(hello),
-            "00000024 9c 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 a3613a31 \
-             a3613a32",
+            "0000002a dc0010 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 a3613a31 \
+             a3613a32 01 08 c0 c0",
         ),
         (PeerMessage::Confirm(confirm), "00000013 98 2c 00 01 01 ccab cf0000000700000001 09 a161"),
         (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
@@ -216,6 +218,12 @@ proptest! {
 
 #[test]
 fn what_nodes_of_different_versions_say_may_grow() {
+    let older = Bytes::from_static(
+        b"\x9c\x22\x00\x01\x01\x01\xcf\0\0\0\x07\0\0\0\x01\
+          \xcf\0\0\0\x07\0\0\0\x02\x01\x06\x09\xa0\xa0",
+    );
+    let older = PeerMessage::decode(&older);
+    assert!(matches!(older, Ok(PeerMessage::Hello(PeerHello { given: None, shown: None, .. }))));
     // An announcement with one field more.
     let later = Bytes::from_static(b"\x9a\x20\x00\x01\x03\xcc\xab\x02\x07\xc2\x64\xa3new");
     let Ok(PeerMessage::Announce(announcement)) = PeerMessage::decode(&later) else {

@@ -100,6 +100,19 @@ pub struct PeerHello {
     pub address: String,
     /// Where others reach the speaker's admin endpoint; empty if they cannot.
     pub admin_address: String,
+    /// For the listener to keep. Older programs leave it out.
+    pub given: Option<Receipt>,
+    /// The last one that the listener has given, if the speaker knows a leader.
+    pub shown: Option<Receipt>,
+}
+
+/// Proves to the node that gave it that it once knew these members (S40).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Receipt {
+    /// Index of the batch that made the members.
+    pub members: Index,
+    /// A hash of the index and of a key that only that node has.
+    pub tag: u64,
 }
 
 /// Asks the process at a member's address about a hello in that member's name.

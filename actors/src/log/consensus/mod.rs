@@ -221,7 +221,7 @@ impl Consensus {
         // Armed anew after each tick: time lost to a stall is not made up for in a burst (S18).
         let timer = ctx.run_later(self.tick_interval(), |consensus, ctx| {
             consensus.rest_tick = None;
-            consensus.core.heed(&consensus.parts.peers.links.admission());
+            consensus.parts.peers.links.correct(|admission| consensus.core.correct(admission));
             consensus.core.tick();
             consensus.turn(ctx);
             consensus.publish_peers();
