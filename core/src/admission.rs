@@ -44,11 +44,11 @@ pub struct Admission {
     was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
-    /// Index of the newest members for which such a speaker has shown this node's own receipt.
-    receipted: Index,
+    /// A speaker that was refused, and the members for which it has shown this node's own receipt.
+    witness: Option<(RaftId, Index)>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
-    is_led: bool,
+    leader: Option<RaftId>,
     has_been_led: bool,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
@@ -107,9 +107,9 @@ impl Admission {
             had_term: false,
             was_copy: false,
             claimed: Index::ZERO,
-            receipted: Index::ZERO,
+            witness: None,
             forked: BTreeSet::new(),
-            is_led: false,
+            leader: None,
             has_been_led: false,
             configured: BTreeMap::new(),
             spent: BTreeMap::new(),
@@ -351,8 +351,9 @@ impl Admission {
         }
         // Those that it goes by are the members, also where this node has not heard of them, or
         // waits to be taken in.
-        let (known, members) =
-            (self.index(), members.filter(|_| !self.forked.contains(&hello.from)));
+        let known = self.index();
+        let members =
+            members.filter(|it| !self.forked.contains(&hello.from) && self.keeps_leader(it));
         let newer =
             members.filter(|it| it.index > known && names(it, self.own) && names(it, hello.from));
         if newer.is_some() {
@@ -369,6 +370,7 @@ impl Admission {
             self.configured.retain(|named, at| *named != node || *at == address);
         }
         self.confirmed.insert(hello.from, hello.secret);
+        self.witness.take_if(|(speaker, _)| *speaker == hello.from);
         Ok(())
     }
 
@@ -403,7 +405,9 @@ impl Admission {
             true => self.is_sound_member_address(&it.address),
             false => !self.is_forked_address(&it.address),
         });
-        self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
+        let members = believed.filter_map(|it| it.members);
+        let members = members.filter(|it| it.index <= self.index() || self.keeps_leader(it));
+        self.learn(&members.collect::<Vec<_>>());
     }
 
     /// Takes what believed nodes have said of who the members are.

@@ -151,3 +151,30 @@ fn a_node_whose_disk_is_frozen_keeps_nobody_from_new_entries() {
     check(&cluster, &[appender]);
     drop(disks);
 }
+
+/// Found by an adversary: a hello waited until its receipt was saved, so a leader kept the lead.
+#[test]
+fn a_node_whose_disk_is_frozen_accepts_links_after_a_change_of_members() {
+    let mut cluster = Cluster::laid_out(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3));
+    let Some(disks) = disks(&cluster, &[Kind::Ext4, Kind::Ext4, Kind::Ext4]) else { return };
+    cluster.ids().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    cluster.join(4);
+    cluster.take_in(4);
+    let _ = cluster.converge();
+    let (leader, _) = cluster.leader();
+    let followers: Vec<u32> = (1..=3).filter(|id| *id != leader).collect();
+    let (hung, caller) = (followers[0], followers[1]);
+    let links = |cluster: &Cluster| {
+        let records = cluster.records(caller);
+        let to_hung = records.iter().filter(|it| it["actor"] == format!("peer-link-{hung}"));
+        to_hung.filter(|it| it["msg"] == "linked to a peer").count()
+    };
+    cluster.stop(caller);
+    let frozen = disks[&hung].freeze();
+    cluster.restart(caller);
+    until("it is linked", RESUME, || links(&cluster) > 0);
+    drop(frozen);
+    cluster.ids().for_each(|id| cluster.kill(id));
+    drop(disks);
+}

@@ -163,13 +163,15 @@ fn s40_a_node_that_is_reverted_to_when_it_was_alone_stops() {
     revert(&cluster, 1, copied.path());
     cluster.restart(1);
     append(&cluster, 1, &[1]);
-    [2, 3].into_iter().for_each(|id| cluster.launch(id));
-    cluster.all_serve();
+    cluster.restart(2);
+    until("it stops, though the others have no leader", DEADLINE, || {
+        let trouble = cluster.status(1).and_then(|status| status.trouble);
+        trouble.is_some_and(|it| it.contains("put back to before node 2 joined"))
+    });
+    cluster.restart(3);
     until("only the others are ready", DEADLINE, || {
         let health = [1, 2, 3].map(|id| get(&cluster.admin(id), "/health/ready").status);
         health == [503, 200, 200]
     });
-    let trouble = cluster.status(1).and_then(|status| status.trouble).unwrap();
-    assert!(trouble.contains("put back to before some members joined"), "{trouble}");
     append(&cluster, 2, &[1, 2, 3]);
 }

@@ -34,7 +34,7 @@ use crate::runtime::thread::Thread;
 
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Handshakes of one port at a time, each of some 20 KiB. Without TLS, places of its lobby.
+/// Handshakes of one port at a time, each of up to 100 KiB. Without TLS, places of its lobby.
 const HANDSHAKES_MAX: usize = 1024;
 /// They take at most one in so many file descriptors: the log needs some, too.
 const DESCRIPTORS_SHARE: usize = 24;

@@ -26,6 +26,9 @@ use super::queue::{Need, Origin, Queue, Turn};
 /// behind it looks whether it is the first now.
 const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
+/// Memory that returns has all frames looked at only so often: thousands of answers may return
+/// theirs in one turn.
+const LOOK_AFTER_RETURN: Duration = Duration::from_millis(5);
 
 /// No frame is evicted for its owner's share so soon. On a fast line the largest one arrives.
 const EVICTION_GRACE: Duration = Duration::from_millis(100);
@@ -53,6 +56,8 @@ struct State {
     next: u64,
     arriving: BTreeMap<u64, Arc<Pulse>>,
     waiting: Queue,
+    /// When all frames were looked at last.
+    looked: Option<Instant>,
 }
 
 /// Bytes of a room; they return when it is dropped.
@@ -109,7 +114,8 @@ impl Room {
     pub(super) fn new(total: usize, reserve: usize) -> Arc<Self> {
         let (paid, arriving, waiting) = (BTreeMap::new(), BTreeMap::new(), Queue::default());
         let free = total + reserve;
-        Arc::new(Self(Mutex::new(State { free, total, reserve, paid, next: 0, arriving, waiting })))
+        let state = State { free, total, reserve, paid, next: 0, arriving, waiting, looked: None };
+        Arc::new(Self(Mutex::new(state)))
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -163,7 +169,7 @@ impl Room {
                 let mut state = self.lock();
                 let is_first = state.waiting.is_first(turn);
                 if is_first {
-                    state.serve();
+                    state.serve(Duration::ZERO);
                 }
                 if is_first { LOOK } else { LOOK_BEHIND }
             };
@@ -245,12 +251,13 @@ impl State {
         while self.reserve > 0 && self.serve_first(self.free, Self::has_little) {}
     }
 
-    /// Gives what is free to those that wait, in their order, and has others make way for the rest.
-    fn serve(&mut self) {
+    /// Gives what is free to those that wait, in their order, and has others make way for the rest,
+    /// unless that was done within `pause`.
+    fn serve(&mut self, pause: Duration) {
         while self.serve_first(self.unreserved(), |_, _, _| true) {}
         self.serve_from_reserve();
-        if !self.waiting.is_empty() {
-            let now = Instant::now();
+        if !self.waiting.is_empty() && self.looked.is_none_or(|at| at.elapsed() >= pause) {
+            let now = *self.looked.insert(Instant::now());
             self.make_way(self.waiting.all().map(|need| (need.bytes, need.time)), now);
             self.even_out(now);
         }
@@ -424,7 +431,7 @@ impl Drop for Payment {
     fn drop(&mut self) {
         let mut state = self.room.lock();
         state.refund(self.bytes, self.owner);
-        state.serve();
+        state.serve(LOOK_AFTER_RETURN);
     }
 }
 
@@ -447,7 +454,7 @@ impl Drop for Waiting<'_> {
             // It was served in this moment.
             state.refund(self.bytes, self.origin.owner);
         }
-        state.serve();
+        state.serve(LOOK_AFTER_RETURN);
     }
 }
 

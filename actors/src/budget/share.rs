@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use tokio::sync::Notify;
-
+use crate::runtime::handle::Life;
 use crate::runtime::stats::lock;
 
 /// An owner that holds more than one in so many units is the only one that is evicted.
@@ -26,7 +25,7 @@ struct Holders {
 struct Holder {
     owner: u64,
     taken: usize,
-    evicted: Arc<Notify>,
+    life: Option<Life>,
 }
 
 /// One connection's share.
@@ -39,7 +38,8 @@ pub struct Share {
     own: usize,
     /// Its key among the holders. It was evicted if the pool lacks this key.
     key: Option<u64>,
-    evicted: Arc<Notify>,
+    /// Its connection. An eviction kills it: it would hold the memory until its next turn.
+    pub life: Option<Life>,
     /// The same amount of what all connections of the client's name may hold.
     of_name: Option<Box<Self>>,
 }
@@ -54,14 +54,7 @@ impl Pool {
     /// A connection's share, of which `own` is always there.
     #[must_use]
     pub fn share(&self, own: usize) -> Share {
-        Share {
-            pool: self.clone(),
-            owner: 0,
-            own,
-            key: None,
-            evicted: Arc::default(),
-            of_name: None,
-        }
+        Share { pool: self.clone(), owner: 0, own, key: None, life: None, of_name: None }
     }
 }
 
@@ -93,7 +86,7 @@ impl Holders {
             }
             if freed >= lacking {
                 let evicted = evicted.iter().filter_map(|key| self.all.remove(key));
-                evicted.for_each(|holder| holder.evicted.notify_one());
+                evicted.filter_map(|holder| holder.life).for_each(|life| life.kill());
                 self.free += freed;
                 return;
             }
@@ -105,7 +98,7 @@ impl Share {
     /// From now on it is also taken from `pool`.
     pub fn limit_by(&mut self, pool: &Pool) {
         let mut of_name = pool.share(self.own + lock(&self.pool.0).taken(self.key));
-        of_name.evicted = Arc::clone(&self.evicted);
+        of_name.life.clone_from(&self.life);
         self.of_name = Some(Box::new(of_name));
     }
 
@@ -150,17 +143,11 @@ impl Share {
         self.key = (wanted > 0).then_some(key);
         match wanted {
             0 => holders.all.remove(&key),
-            taken => holders.all.insert(
-                key,
-                Holder { owner: self.owner, taken, evicted: Arc::clone(&self.evicted) },
-            ),
+            taken => holders
+                .all
+                .insert(key, Holder { owner: self.owner, taken, life: self.life.clone() }),
         };
         true
-    }
-
-    /// Completes once it is evicted. Its connection must then end, since others have its memory.
-    pub fn eviction(&self) -> impl Future<Output = ()> + use<> {
-        Arc::clone(&self.evicted).notified_owned()
     }
 }
 
@@ -174,9 +161,11 @@ impl Drop for Share {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt as _;
-
     use super::*;
+
+    fn is_evicted(share: &Share) -> bool {
+        share.key.is_some_and(|key| !lock(&share.pool.0).all.contains_key(&key))
+    }
 
     /// Found by an adversary: beside clients that read nothing, the node closed one that read all.
     #[test]
@@ -187,7 +176,7 @@ mod tests {
         assert!(!all[0].insist(41), "none is older");
         assert!(!all[3].insist(101), "all of them would not be enough");
         assert!(all[3].insist(41));
-        let evicted = all.each_ref().map(|share| share.eviction().now_or_never().is_some());
+        let evicted = all.each_ref().map(is_evicted);
         assert_eq!(evicted, [true, true, false, false]);
         assert!(!all[0].resize(0) && all[2].resize(69) && !all[2].resize(70));
         drop(all);
@@ -205,7 +194,7 @@ mod tests {
         });
         assert!(all[..4].iter_mut().all(|share| share.resize(25)));
         assert!(all[4].insist(25) && all[0].insist(26));
-        let evicted = all.each_ref().map(|share| share.eviction().now_or_never().is_some());
+        let evicted = all.each_ref().map(is_evicted);
         assert_eq!(evicted, [false, true, true, false, false]);
     }
 

@@ -44,7 +44,7 @@ impl Connection {
         let access = Arc::clone(&self.services.state.access);
         let mut words = access.words(&self.caller.who);
         for Request { id, body } in requests {
-            if self.is_greeted
+            if self.is_greeted()
                 && let Err(refusal) = self.permit(words, &body)
             {
                 self.refuse(id, refusal);
@@ -58,7 +58,7 @@ impl Connection {
                     }
                     words = access.words(&self.caller.who);
                 }
-                _ if !self.is_greeted => {
+                _ if !self.is_greeted() => {
                     let message = "a connection begins with a hello";
                     self.refuse(id, Refusal::new(Code::BadRequest, message));
                 }

@@ -62,7 +62,7 @@ impl Connection {
             let message = format!("this is a node of cluster {ours}, not of {other}");
             return Err(Refusal::new(Code::WrongCluster, message));
         }
-        if !std::mem::replace(&mut self.is_greeted, true) {
+        if !self.is_greeted.swap(true, Ordering::Relaxed) {
             ctx.cancel_future(self.hello_timer);
         }
         self.place.greeted();

@@ -32,13 +32,12 @@ mod since;
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use actix::ActorFutureExt;
 use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
-use futures_util::future::OptionFuture;
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
 use loglog_platform::SendHalf;
@@ -60,7 +59,7 @@ use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
 use crate::budget::credits::Credits;
 use crate::budget::owners::OfOwner;
-use crate::budget::unsent_bytes_max;
+use crate::budget::{OWN_BYTES, unsent_bytes_max};
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
@@ -96,7 +95,8 @@ pub struct Connection {
     is_reading: bool,
     /// Others have their turn before it goes on.
     is_yielding: bool,
-    is_greeted: bool,
+    /// Whether a hello was accepted. Its reader looks at this, too.
+    is_greeted: Arc<AtomicBool>,
     hello_timer: SpawnHandle,
     /// Kept, since a new address takes three allocations.
     this: Option<Arc<Handle<Self>>>,
@@ -152,7 +152,7 @@ impl Connection {
             reads,
             is_reading: false,
             is_yielding: false,
-            is_greeted: false,
+            is_greeted: Arc::default(),
             hello_timer: SpawnHandle::default(),
             this: None,
             caller,
@@ -181,12 +181,14 @@ impl Connection {
                 receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
                 let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
-                let mut outbox = Outbox::new(send, &budgets.answers, choke);
-                outbox.count_for(self.owner());
-                self.outbox = Some(outbox);
+                let mut share = budgets.answers.share(OWN_BYTES);
+                (share.owner, share.life) = (self.owner(), Some(ctx.this().life()));
+                self.outbox = Some(Outbox::new(send, share, choke));
                 let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
                 let (awake, owner) = (Arc::clone(&self.awake), Arc::clone(&self.owner));
-                let reader = RequestReader::new(receive, memory, is_choked, awake, owner);
+                let is_greeted = Arc::clone(&self.is_greeted);
+                let reader =
+                    RequestReader::new(receive, memory, is_choked, awake, owner, is_greeted);
                 portions::add_stream(
                     ctx,
                     unfold(reader, |mut reader| async move {
@@ -207,6 +209,10 @@ impl Connection {
             }
         }
         Ok(())
+    }
+
+    fn is_greeted(&self) -> bool {
+        self.is_greeted.load(Ordering::Relaxed)
     }
 
     fn owner(&self) -> u64 {
@@ -314,14 +320,7 @@ impl Connection {
     /// Goes on once the socket is writable.
     fn flush_later(&mut self, socket: Arc<SendHalf>, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
-        let eviction = self.outbox.as_ref().and_then(Outbox::eviction);
-        let writable = Box::pin(async move {
-            tokio::select! {
-                biased;
-                writable = socket.writable() => writable,
-                Some(()) = OptionFuture::from(eviction) => Ok(()),
-            }
-        });
+        let writable = Box::pin(async move { socket.writable().await });
         ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
             connection.is_flushing = false;
             match result {

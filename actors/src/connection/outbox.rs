@@ -98,9 +98,9 @@ pub(crate) struct FileSend {
 }
 
 impl Outbox {
-    /// An empty one; `answers` is what all connections may hold of answers that are not sent.
-    pub(crate) fn new(socket: SendHalf, answers: &Pool, is_choked: watch::Sender<bool>) -> Self {
-        let (pieces, open, share) = (VecDeque::new(), BytesMut::new(), answers.share(OWN_BYTES));
+    /// An empty one; `share` pays for answers that are not sent.
+    pub(crate) fn new(socket: SendHalf, share: Share, is_choked: watch::Sender<bool>) -> Self {
+        let (pieces, open) = (VecDeque::new(), BytesMut::new());
         Self::Socket(SocketOutbox {
             socket: Arc::new(socket),
             pieces,
@@ -214,14 +214,6 @@ impl Outbox {
         match self {
             Self::Socket(outbox) => outbox.settle(),
             Self::Local(..) => Ok(()),
-        }
-    }
-
-    /// Completes once other connections have taken the memory of its answers.
-    pub(crate) fn eviction(&self) -> Option<impl Future<Output = ()> + use<>> {
-        match self {
-            Self::Socket(outbox) => Some(outbox.share.eviction()),
-            Self::Local(..) => None,
         }
     }
 
@@ -434,7 +426,8 @@ mod tests {
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
         let (_receive, send) = Socket::from(ours).into_split();
-        let mut outbox = Outbox::new(send, &Pool::new(64 << 20), watch::channel(false).0);
+        let share = Pool::new(64 << 20).share(OWN_BYTES);
+        let mut outbox = Outbox::new(send, share, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));
         outbox.push(Response { id: RequestId::new(1), body });
         let (Outbox::Socket(outbox), mut taken) = (&mut outbox, vec![0; 1 << 20]) else { return };

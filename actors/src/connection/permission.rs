@@ -98,7 +98,7 @@ impl Handler<RightsChanged> for Connection {
     type Result = ();
 
     fn handle(&mut self, _changed: RightsChanged, ctx: &mut Self::Context) {
-        if !self.is_greeted {
+        if !self.is_greeted() {
             return;
         }
         let (access, who) = (&self.services.state.access, &self.caller.who);

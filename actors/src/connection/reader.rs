@@ -11,7 +11,7 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Poll, ready};
 use std::time::Duration;
 
@@ -69,8 +69,9 @@ pub(crate) struct RequestReader {
     /// True while the client does not take its answers.
     is_choked: watch::Receiver<bool>,
     awake: Arc<Awake>,
-    /// Until the first hello only small frames are taken: nobody is known yet.
-    is_greeted: bool,
+    /// Until a hello is accepted, only small frames are taken. A hello ends its batch, so it is
+    /// answered before the next frame is looked at.
+    is_greeted: Arc<AtomicBool>,
     /// The last read filled the room there was.
     is_filled: bool,
     /// Many requests come at a time.
@@ -87,6 +88,7 @@ impl RequestReader {
         is_choked: watch::Receiver<bool>,
         awake: Arc<Awake>,
         owner: Arc<AtomicU64>,
+        is_greeted: Arc<AtomicBool>,
     ) -> Self {
         Self {
             socket,
@@ -98,7 +100,7 @@ impl RequestReader {
             admission: Admission::new(credits),
             is_choked,
             awake,
-            is_greeted: false,
+            is_greeted,
             is_filled: false,
             is_stream: false,
             to_skip: 0,
@@ -284,8 +286,9 @@ impl RequestReader {
         let mut batch = Batch::default();
         let (mut bytes, mut answers) = (0, 0);
         let most = if self.buffer.is_some() { BATCH_REQUESTS } else { OWN_REQUESTS };
+        let is_greeted = self.is_greeted.load(Ordering::Relaxed);
+        let max = if is_greeted { FRAME_BYTES_MAX } else { HELLO_BYTES_MAX };
         while bytes < BATCH_BYTES && batch.requests.len() < most && answers < ANSWERS_AT_ONCE {
-            let max = if self.is_greeted { FRAME_BYTES_MAX } else { HELLO_BYTES_MAX };
             let whole = self.frame_bytes();
             if self.received.len() < whole && whole <= LENGTH + max {
                 break;
@@ -324,7 +327,6 @@ impl RequestReader {
             }
             match request {
                 Ok(request) => {
-                    self.is_greeted |= matches!(request.body, RequestBody::Hello { .. });
                     self.known.has_sent(frame.len());
                     batch.requests.push(request);
                 }

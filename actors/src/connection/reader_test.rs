@@ -1,6 +1,7 @@
 //! Requests from sockets that pause, and buffers that others want.
 
 use loglog_platform::Socket;
+use loglog_proto::versions::PROTOCOL;
 use tokio::io::AsyncWriteExt;
 use tokio::net::UnixStream;
 use tokio::time::Instant;
@@ -15,7 +16,11 @@ fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
     let (choke, is_choked) = watch::channel(false);
     let memory = (credits.connection(&Arc::default()), buffers.clone());
     let awake = Arc::new(Awake::new(Duration::ZERO));
-    (RequestReader::new(receive, memory, is_choked, awake, Arc::default()), (send, choke, credits))
+    let (owner, is_greeted) = (Arc::default(), Arc::default());
+    (
+        RequestReader::new(receive, memory, is_choked, awake, owner, is_greeted),
+        (send, choke, credits),
+    )
 }
 
 /// Found by an adversary: some hundred connections that began requests of 16 MB kept all
@@ -25,7 +30,7 @@ async fn who_waits_for_a_large_buffer_keeps_no_small_one_from_others() {
     let (mut client, node) = UnixStream::pair().unwrap();
     let buffers = Buffers::new(0);
     let (mut reader, _rest) = reader(node, &buffers);
-    reader.is_greeted = true;
+    reader.is_greeted.store(true, Ordering::Relaxed);
     let frame = |has| buffers.frame((has, FRAME_BYTES_MAX), None, Known::default());
     let _largest = (frame(3 << 20).await, frame(3 << 20).await, frame(3 << 20).await);
     let small = || buffers.frame((40 << 10, 256 << 10), None, Known::default());
@@ -62,7 +67,7 @@ async fn a_large_request_waits_for_its_buffer_and_is_not_sent_again() {
     let (mut client, node) = UnixStream::pair().unwrap();
     let buffers = Buffers::new(0);
     let (mut reader, _rest) = reader(node, &buffers);
-    reader.is_greeted = true;
+    reader.is_greeted.store(true, Ordering::Relaxed);
     let frame = |has| buffers.frame((has, FRAME_BYTES_MAX), None, Known::default());
     let largest = (frame(3 << 20).await, frame(3 << 20).await, frame(3 << 20).await);
     let middle = || buffers.frame((1 << 20, 2 << 20), None, Known::default());
@@ -92,7 +97,7 @@ async fn who_takes_an_answer_gives_memory_back_and_keeps_its_connection() {
         let (mut client, node) = UnixStream::pair().unwrap();
         let buffers = Buffers::new(0);
         let (mut reader, _rest) = reader(node, &buffers);
-        reader.is_greeted = true;
+        reader.is_greeted.store(true, Ordering::Relaxed);
         // Half of the larger one, and all of the other.
         let sent = [&u32::to_be_bytes(frame)[..], &[0; 1 << 20]].concat();
         let receiving = async {
@@ -165,4 +170,20 @@ async fn few_requests_are_decoded_at_once_from_a_connections_own_bytes() {
         let requests = reader.next().await.unwrap().unwrap().requests;
         assert_eq!((requests.len(), requests.capacity()), (count, count));
     }
+}
+
+/// Found by an adversary: strangers whose hello was refused held the memory for large frames.
+#[tokio::test]
+async fn a_hello_that_was_not_accepted_allows_no_large_frame() {
+    let (mut client, node) = UnixStream::pair().unwrap();
+    let buffers = Buffers::new(0);
+    let (mut reader, _rest) = reader(node, &buffers);
+    let mut sent = BytesMut::new();
+    let body = RequestBody::Hello { versions: PROTOCOL, cluster: None, credentials: None };
+    Request { id: RequestId::new(1), body }.encode(&mut sent);
+    sent.extend_from_slice(&100_000_u32.to_be_bytes());
+    client.write_all(&sent).await.unwrap();
+    drop(client);
+    assert_eq!(reader.next().await.unwrap().unwrap().requests.len(), 1);
+    assert_eq!(reader.next().await.unwrap().unwrap().last.unwrap().code, Code::TooLarge);
 }

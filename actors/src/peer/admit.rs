@@ -44,7 +44,7 @@ impl PeerIdentity {
 
     fn check_receipt(&self, hello: &PeerHello) {
         if let Some(receipt) = hello.shown.filter(|it| lock(&self.receipts).has_issued(*it)) {
-            self.admission_mut().note_receipt(hello.from, receipt.members);
+            self.admission_mut().note_receipt(hello, receipt.members);
         }
     }
 
@@ -95,12 +95,13 @@ impl PeerIdentity {
                 None => notes.lacks_introduction = true,
             }
         }
-        notes.receipts = dir.note(Note::Receipts)?.unwrap_or_default();
-        if let Some(receipts) = Receipts::decode(&notes.receipts) {
+        let saved = dir.note(Note::Receipts)?.unwrap_or_default();
+        if let Some(receipts) = Receipts::decode(&saved) {
             *lock(&self.receipts) = receipts;
         }
+        notes.receipts = Arc::new(saved.into());
         // The key has to be in every snapshot of the volume, also of a node that is alone.
-        self.keep_receipts(&mut notes).await;
+        self.keep_receipts(&notes).await;
         let spent = dir.note(Note::Spent)?.unwrap_or_default();
         notes.spent = String::from_utf8(spent).unwrap_or_default();
         Ok(self.admission_mut().recall_spent(&notes.spent))
@@ -126,15 +127,24 @@ impl PeerIdentity {
                 Err(_) => {}
             }
         }
-        self.keep_receipts(&mut notes).await;
+        // No hello waits for this: a leader whose disk hangs needs new links to hand over.
+        actix_rt::spawn(self.keep_receipts(&notes));
         Ok(())
     }
 
     /// If this fails, the next hello tries again.
-    async fn keep_receipts(&self, notes: &mut Notes) {
-        let bytes = lock(&self.receipts).encode();
-        if bytes != notes.receipts && notes.keep(Note::Receipts, bytes.clone()).await.is_ok() {
-            notes.receipts = bytes;
+    fn keep_receipts(&self, notes: &Notes) -> impl Future<Output = ()> + use<> {
+        let (receipts, notes) = (Arc::clone(&self.receipts), notes.clone());
+        async move {
+            // A write that is under way looks for changes when it ends.
+            let Ok(mut saved) = notes.receipts.try_lock() else { return };
+            loop {
+                let bytes = lock(&receipts).encode();
+                if bytes == *saved || notes.keep(Note::Receipts, bytes.clone()).await.is_err() {
+                    return;
+                }
+                *saved = bytes;
+            }
         }
     }
 

@@ -90,8 +90,16 @@ impl Links {
 
     /// The log names these members: there is a link to each other one, and to nobody else.
     pub fn follow(&self, membership: &Membership) {
+        let unsaved: Vec<NodeId> = self.admission().unsaved().map(|it| it.id.node()).collect();
         self.parts.identity.follow(membership);
         self.aim();
+        let still: Vec<NodeId> = self.admission().unsaved().map(|it| it.id.node()).collect();
+        for (node, link) in &*self.lock() {
+            if unsaved.contains(node) && !still.contains(node) {
+                // Another hello gives that member a receipt for members that include it (S40).
+                let _ = link.handle.tell(Retarget);
+            }
+        }
     }
 
     /// Who the members are, as far as this node was told.

@@ -78,7 +78,7 @@ pub struct PeerIdentity {
     /// The digest that was last answered at each member's address. It gives a hello a place among
     /// a flood of false ones, and proves nothing.
     digests: Mutex<BTreeMap<RaftId, u64>>,
-    receipts: Mutex<Receipts>,
+    receipts: Arc<Mutex<Receipts>>,
     /// When the members were last asked who the members are; held meanwhile.
     asked: tokio::sync::Mutex<Option<Instant>>,
     /// Locked while a note is written.
@@ -116,7 +116,7 @@ impl PeerIdentity {
             admission: RwLock::new(Admission::new(cluster, id)),
             planned: Mutex::default(),
             digests: Mutex::default(),
-            receipts: Mutex::new(Receipts::draw()),
+            receipts: Arc::new(Mutex::new(Receipts::draw())),
             asked: tokio::sync::Mutex::default(),
             notes: tokio::sync::Mutex::default(),
             looking: tokio::sync::Mutex::default(),
@@ -165,22 +165,21 @@ impl PeerIdentity {
     /// The first message to a peer.
     #[must_use]
     pub fn hello(&self, to: RaftId) -> PeerHello {
-        let membership = self.membership_index();
-        let is_led = self.admission().is_led();
+        let saved = self.admission().saved_index();
         let receipts = lock(&self.receipts).clone();
         PeerHello {
             levels: self.levels(),
             cluster: self.cluster,
             from: self.raft_id(),
             to,
-            membership,
+            membership: self.membership_index(),
             life: self.life(),
             secret: self.secret,
             // It may listen at 0.0.0.0, or be known by a name.
             address: self.member(self.raft_id()).map_or(self.address.clone(), |it| it.peer_address),
             admin_address: self.admin_address.clone(),
-            given: Some(receipts.issue(membership)),
-            shown: receipts.held.get(&to).copied().filter(|_| is_led),
+            given: Some(receipts.issue(saved)),
+            shown: receipts.held.get(&to).copied(),
         }
     }
 

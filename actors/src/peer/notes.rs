@@ -9,12 +9,13 @@ use crate::runtime::stats::lock;
 use crate::runtime::workers;
 
 /// What the data directory holds of a node's notes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Notes {
     pub(super) dir: Weak<DataDir>,
     pub(super) lacks_introduction: bool,
     pub(super) spent: String,
-    pub(super) receipts: Vec<u8>,
+    /// Locked while they are written.
+    pub(super) receipts: Arc<tokio::sync::Mutex<Vec<u8>>>,
     pub(super) has_warned: bool,
     /// Serializes writes: one may continue after its hello was cancelled.
     writing: Arc<Mutex<()>>,

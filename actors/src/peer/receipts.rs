@@ -1,9 +1,9 @@
 //! Receipts: how a node finds out from a caller that it does not know that its own directory was
 //! reverted (S40).
 //!
-//! Each hello gives the listener a receipt for the members that the speaker knows. Only the
-//! speaker's directory has the key. So a receipt for members that a node does not know proves that
-//! it has forgotten them, whoever shows it.
+//! Each hello gives the listener a receipt for the members that the speaker has saved. Only
+//! the speaker's directory has the key. So a receipt for members that a node does not know proves
+//! that it has forgotten them, whoever shows it.
 
 use std::collections::BTreeMap;
 

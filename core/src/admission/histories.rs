@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use loglog_proto::{Index, RaftId};
-use loglog_storage::Membership;
+use loglog_proto::peer::PeerHello;
+use loglog_proto::{Index, NodeId, RaftId};
+use loglog_storage::{Member, Membership};
 
-use super::{Admission, names};
+use super::{Admission, all, names};
 
 impl Admission {
     /// The members that this node names when it is asked. Once it has had a leader, it passes on
@@ -21,28 +22,43 @@ impl Admission {
         self.logged.as_ref().filter(|it| self.is_formed() && names(it, self.own))
     }
 
-    /// Whether this node knows a leader.
+    pub(crate) const fn set_leader(&mut self, leader: Option<RaftId>) {
+        self.leader = leader;
+        self.has_been_led |= leader.is_some();
+    }
+
+    /// Whether this node would still hear its leader by these members. If not, they may be of a
+    /// forked log, and only that leader could prove them wrong.
+    pub(super) fn keeps_leader(&self, members: &Membership) -> bool {
+        self.leader.is_none_or(|leader| {
+            all(members).any(|it| it.id == leader && self.address(leader) == Some(&it.peer_address))
+        })
+    }
+
+    /// Index of the members for which this node gives receipts. `meta` has them, so that no crash
+    /// makes it forget them.
     #[must_use]
-    pub const fn is_led(&self) -> bool {
-        self.is_led
+    pub fn saved_index(&self) -> Index {
+        self.logged.as_ref().map_or(Index::ZERO, |it| it.index)
     }
 
-    pub(crate) const fn set_led(&mut self, is_led: bool) {
-        self.is_led = is_led;
-        self.has_been_led |= is_led;
+    /// The members that this node knows only because it was told.
+    pub fn unsaved(&self) -> impl Iterator<Item = &Member> {
+        self.known().filter(|member| !self.logged.iter().flat_map(all).any(|it| it == *member))
     }
 
-    /// A speaker that was refused has shown a receipt of this node for these `members`.
-    pub fn note_receipt(&mut self, speaker: RaftId, members: Index) {
-        // A known speaker can be heard, and then the two logs are compared.
-        if self.address(speaker).is_none() && members > self.index() {
-            self.receipted = self.receipted.max(members);
+    /// A hello that was refused has shown a receipt of this node for these `members`.
+    pub fn note_receipt(&mut self, hello: &PeerHello, members: Index) {
+        if (hello.cluster, hello.to) == (self.cluster, self.own) && members > self.index() {
+            self.witness = Some((hello.from, members));
         }
     }
 
-    /// Whether this node has forgotten members that go on without it.
-    pub(crate) fn is_reverted(&self) -> bool {
-        self.receipted > self.index()
+    /// A node that this one cannot hear, because its directory was reverted. If a fork is known,
+    /// the two sides hear each other, and the one with a majority goes on.
+    pub(crate) fn forgotten(&self) -> Option<NodeId> {
+        let (speaker, members) = self.witness?;
+        (members > self.index() && self.forked.is_empty()).then(|| speaker.node())
     }
 
     /// Whether this node goes by something that it was told, and that its log does not say.

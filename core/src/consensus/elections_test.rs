@@ -120,7 +120,12 @@ fn s38_candidates_of_one_round_have_different_terms() {
 fn hello(logged: &Membership, membership: u64) -> Admission {
     let mut admission = Admission::new(ClusterId::new(1).unwrap(), id(1));
     admission.follow(logged.clone());
-    let hello = PeerHello {
+    let _ = admission.judge(&stranger(membership), true);
+    admission
+}
+
+pub(crate) fn stranger(membership: u64) -> PeerHello {
+    PeerHello {
         levels: LEVELS,
         cluster: ClusterId::new(1).unwrap(),
         from: id(9),
@@ -132,9 +137,7 @@ fn hello(logged: &Membership, membership: u64) -> Admission {
         admin_address: String::new(),
         given: None,
         shown: None,
-    };
-    let _ = admission.judge(&hello, true);
-    admission
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! Never:  decides which of two forked logs is the right one: that is for people.
 
 use loglog_proto::peer::{RaftKind, RaftMessage};
-use loglog_proto::{Index, LogId, RaftId, Term};
+use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 
 use super::promises::Rival;
 use super::{Consensus, Fork, Role, messages, own_id};
@@ -86,7 +86,7 @@ impl<T> Consensus<T> {
     /// Tells `admission` what the log proves, before each tick. True if it has forgotten members
     /// that it was told: they may be those of a forked log. If they are not, it is told again.
     pub fn correct(&mut self, admission: &mut Admission) -> bool {
-        admission.set_led(self.raw.raft.leader_id != raft::INVALID_ID);
+        admission.set_leader(RaftId::from_raw(self.raw.raft.leader_id));
         let has_new_fork = admission.set_forked(self.promises.forks.keys().copied().collect());
         let is_refuted = admission.has_hearsay() && self.is_current();
         self.promises.hearsay_ticks = if is_refuted { self.promises.hearsay_ticks + 1 } else { 0 };
@@ -101,11 +101,12 @@ impl<T> Consensus<T> {
     }
 
     /// A reverted node neither leads nor follows: every leader that it can hear has older members.
-    pub(super) fn set_reverted(&mut self, is_reverted: bool) {
-        if is_reverted && !self.promises.is_reverted {
+    pub(super) fn set_forgotten(&mut self, forgotten: Option<NodeId>) {
+        if forgotten.is_some() && self.promises.forgotten.is_none() {
             self.step_down();
         }
-        self.promises.is_reverted = is_reverted;
+        // Several may call in turn, and each new sentence of the status is logged.
+        self.promises.forgotten = forgotten.and(self.promises.forgotten.or(forgotten));
     }
 
     fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {

@@ -1,11 +1,11 @@
 //! A node with a log of its own, and what nodes of other histories tell it.
 
 use bytes::Bytes;
-use loglog_proto::Offset;
 use loglog_proto::peer::RaftEntry;
+use loglog_proto::{ClusterId, Offset};
 use loglog_storage::{LogStart, Membership, TrimmedTerms};
 
-use super::super::elections::tests::{append, batch, follower, id, message, told};
+use super::super::elections::tests::{append, batch, follower, id, message, stranger, told};
 use super::super::tests::Shell;
 use super::*;
 use crate::admission::Confirmation;
@@ -174,16 +174,35 @@ fn s40_members_that_a_lasting_leader_never_brings_are_forgotten() {
     }
 }
 
+/// Found by an adversary: a forked learner named another incarnation of the leader.
 #[test]
-fn s40_a_receipt_of_an_unknown_node_for_newer_members_stops_a_node() {
-    for (speaker, members, is_reverted) in [(9, 7, true), (9, 1, false), (3, 7, false)] {
+fn s40_members_without_the_leader_are_believed_only_once_it_is_gone() {
+    let mut shell = led();
+    let (mut admission, mut answer) = told_by_third(&shell);
+    let members = answer.members.as_mut().unwrap();
+    members.index = Index::new(8);
+    members.voters.retain(|it| it.id != id(2));
+    for index in [7, 8] {
+        shell.consensus.correct(&mut admission);
+        admission.learn_from_answers(vec![answer.clone()]);
+        assert_eq!(admission.index(), Index::new(index));
+        assert!(campaigns(&mut shell));
+    }
+}
+
+#[test]
+fn s40_a_receipt_for_newer_members_stops_a_node_that_knows_no_fork() {
+    for (members, knows_fork, stops) in [(7, false, true), (1, false, false), (7, true, false)] {
         let mut shell = led();
-        let mut admission = Admission::new(shell.consensus.meta.cluster, id(1));
+        if knows_fork {
+            told(&mut shell, objection(0));
+        }
+        let mut admission = Admission::new(ClusterId::new(1).unwrap(), id(1));
         admission.follow(shell.consensus.meta.membership.clone());
-        admission.note_receipt(id(speaker), Index::new(members));
-        shell.consensus.heed(&admission);
+        admission.note_receipt(&stranger(members), Index::new(members));
+        shell.consensus.correct(&mut admission);
         told(&mut shell, message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2)));
-        assert_eq!(shell.consensus.status().is_contradicted(), is_reverted);
-        assert_eq!(campaigns(&mut shell), !is_reverted);
+        assert_eq!(shell.consensus.status().is_contradicted(), stops);
+        assert_eq!(campaigns(&mut shell), !stops);
     }
 }

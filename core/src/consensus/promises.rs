@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use loglog_proto::peer::PeerAccepted;
-use loglog_proto::{ClusterId, Index, LogId, RaftId, Term};
+use loglog_proto::{ClusterId, Index, LogId, NodeId, RaftId, Term};
 use loglog_storage::Membership;
 
 /// Another node has committed another batch at an index where this node has committed one: the log
@@ -55,8 +55,8 @@ pub(super) struct Promises {
     pub(super) led_ticks: usize,
     /// Ticks for which this node has been current, and has gone by members that its log lacks.
     pub(super) hearsay_ticks: usize,
-    /// Whether a receipt proves that this node has forgotten members which have a leader.
-    pub(super) is_reverted: bool,
+    /// A member that this node has forgotten, as a receipt proves.
+    pub(super) forgotten: Option<NodeId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.

@@ -43,9 +43,9 @@ pub struct ConsensusStatus {
     pub is_majority_full: bool,
     /// Another node whose committed log contradicts this one's (S40).
     pub fork: Option<Fork>,
-    /// Whether a receipt proves that this directory was reverted, and that newer members go on
-    /// without it (S40).
-    pub is_reverted: bool,
+    /// A member that this node has forgotten: a receipt proves that its directory was reverted
+    /// (S40).
+    pub forgotten: Option<NodeId>,
     /// While there is no leader: a node that has committed batches that this one lacks (S39).
     pub awaited: Option<NodeId>,
     /// Whether this node doubts its own promises, and so does not vote as it likes (S39).
@@ -82,11 +82,17 @@ impl ConsensusStatus {
             this directory may be a copy from before. If only this node was put back, replace it. \
             If all were, name their peer addresses in cluster.nodes here, and restart \
             (docs/backups.md)";
-        let reverted = "the log may have forked: this directory was put back to before some \
-            members joined, and these have a leader. Stop this node and keep its directory; \
-            docs/backups.md says how to go on";
-        let fork = self.fork.map(|fork| fork.to_string());
-        let fork = fork.or_else(|| self.is_reverted.then(|| reverted.to_owned()));
+        let reverted = || {
+            self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
+                format!(
+                    "the log may have forked: this directory was put back to before node {node} \
+                     joined or moved. Stop this node and keep its directory; docs/backups.md says \
+                     how to go on. To give up the newer entries, stop all such nodes and restart \
+                     this one"
+                )
+            })
+        };
+        let fork = self.fork.map(|fork| fork.to_string()).or_else(reverted);
         let copied =
             if self.is_outdated { Some(outdated) } else { self.is_in_doubt.then_some(doubt) };
         let no_space = self.lacking.map(|bytes| {
@@ -164,7 +170,7 @@ impl ConsensusStatus {
     /// it, and no leader that agrees with it is known.
     #[must_use]
     pub const fn is_contradicted(&self) -> bool {
-        (self.fork.is_some() || self.is_reverted) && self.leader.is_none()
+        (self.fork.is_some() || self.forgotten.is_some()) && self.leader.is_none()
     }
 }
 
@@ -225,7 +231,7 @@ impl<T> Consensus<T> {
             disk_full: self.disk_full(self.refused_bytes),
             is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.rival().or_else(|| self.promises.fork()),
-            is_reverted: self.promises.is_reverted,
+            forgotten: self.promises.forgotten,
             awaited: self.awaited(),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,

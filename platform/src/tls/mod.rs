@@ -98,6 +98,9 @@ impl Credentials {
     }
 }
 
+/// Limits what a caller sends in a handshake, since rustls keeps it: a hello, and a whole chain.
+const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
+
 async fn shake_hands(
     socket: Socket,
     mut tls: Connection,
@@ -105,7 +108,12 @@ async fn shake_hands(
     turn: &Semaphore,
 ) -> io::Result<Socket> {
     let tcp = socket.into_tcp()?;
+    let mut received = 0;
     while tls.is_handshaking() || tls.wants_write() {
+        if received > HANDSHAKE_BYTES_MAX && matches!(tls, Connection::Server(_)) {
+            let message = format!("its handshake has more than {HANDSHAKE_BYTES_MAX} bytes");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
         let ready = if tls.wants_write() {
             session::send(&mut tls, &mut Wire::Task(&tcp))
         } else {
@@ -115,7 +123,7 @@ async fn shake_hands(
             yield_now().await;
             match session::receive(&mut tls, &tcp) {
                 Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
-                received => received.map(drop),
+                more => more.map(|more| received += more),
             }
         };
         match ready {

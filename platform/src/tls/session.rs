@@ -21,13 +21,16 @@ use crate::system::send_pieces;
 const READS_AT_ONCE: usize = 16;
 /// They also have it after so many records, since a record costs the same time however small it is.
 const RECORDS_AT_ONCE: usize = 256;
+/// The steps that tokio gives a task in one turn.
+const TASK_BUDGET: usize = 128;
 
 /// Limits [`State::waste`], since each new key costs much time. An unfinished record takes less.
 const WASTE_MAX: usize = 24 << 10;
 /// So many bytes for the caller make up for one byte of waste.
 const BYTES_PER_WASTE: usize = 64;
-/// What a record without padding adds: header, content type and tag (RFC 8446 §5.2).
-const RECORD_OVERHEAD: usize = 22;
+/// What a record may add: header, content type and tag (RFC 8446 §5.2), and twice the padding that
+/// Java gives each record.
+const RECORD_OVERHEAD: usize = 22 + 2 * 16;
 
 /// The most plain bytes in one TLS record (RFC 8446 §5.1).
 const RECORD_BYTES: usize = 16 << 10;
@@ -116,8 +119,13 @@ impl Session {
                 received => received?,
             }
         }
-        // Others on this thread have their turn.
+        // Others on this thread have their turn. One `Pending` would not do: the caller may poll
+        // again at once. So the task's whole budget is used up.
         state.records = 0;
+        step.made_progress();
+        for _ in 0..TASK_BUDGET {
+            ready!(coop::poll_proceed(task)).made_progress();
+        }
         task.waker().wake_by_ref();
         Poll::Pending
     }

@@ -1,6 +1,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::task::Poll;
 use std::time::{Duration, SystemTime};
 
 use rcgen::{
@@ -126,16 +127,17 @@ async fn read_tiny_records(records: usize, updates: usize) -> (io::Result<usize>
     }
     drop(send);
     let (mut server, mut read, mut turns) = (server.unwrap(), [0; 100], 0);
-    let mut reading = std::pin::pin!(tokio::task::coop::unconstrained(async {
+    let mut reading = std::pin::pin!(async {
         let mut total = 0;
         while let count @ 1.. = server.read(&mut read).await? {
             total += count;
         }
         Ok(total)
-    }));
+    });
     let outcome = std::future::poll_fn(|task| {
         turns += 1;
-        reading.as_mut().poll(task)
+        // A caller may poll many times in one turn.
+        (0..20).map(|_| reading.as_mut().poll(task)).find(Poll::is_ready).unwrap_or(Poll::Pending)
     });
     (outcome.await, turns)
 }
@@ -145,7 +147,8 @@ async fn read_tiny_records(records: usize, updates: usize) -> (io::Result<usize>
 async fn tiny_records_leave_others_their_turns_and_a_flood_of_key_updates_ends_the_session() {
     let (read, turns) = read_tiny_records(3000, 0).await;
     assert!(read.unwrap() == 3000 && turns >= 10, "{turns} turns");
-    assert_eq!(read_tiny_records(100, 1).await.0.unwrap(), 100);
+    // A key update takes more bytes than Java's padding.
+    assert_eq!(read_tiny_records(1500, 1).await.0.unwrap(), 1500);
     let error = read_tiny_records(50, 31).await.0.unwrap_err().to_string();
     assert!(error.contains("too many TLS key updates"), "{error}");
 }
@@ -162,6 +165,7 @@ async fn a_long_chain_is_refused_before_it_is_searched() {
     let server = credentials(&authority, &authority, &[SERVER]);
     for (chain, why) in [
         (authority.pem().repeat(5), "5 intermediate certificates were sent"),
+        (large.repeat(3), "its handshake has more than"),
         (large, "bytes of certificates were sent"),
     ] {
         fs::write(&path, format!("{own}{chain}")).unwrap();

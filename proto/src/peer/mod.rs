@@ -102,11 +102,11 @@ pub struct PeerHello {
     pub admin_address: String,
     /// For the listener to keep. Older programs leave it out.
     pub given: Option<Receipt>,
-    /// The last one that the listener has given, if the speaker knows a leader.
+    /// The last one that the listener has given.
     pub shown: Option<Receipt>,
 }
 
-/// Proves to the node that gave it that it once knew these members (S40).
+/// Proves to the node that gave it that it once saved these members (S40).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Receipt {
     /// Index of the batch that made the members.
