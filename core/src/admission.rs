@@ -48,7 +48,6 @@ pub struct Admission {
     witness: Option<(RaftId, Index)>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
-    leader: Option<RaftId>,
     has_been_led: bool,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
@@ -109,7 +108,6 @@ impl Admission {
             claimed: Index::ZERO,
             witness: None,
             forked: BTreeSet::new(),
-            leader: None,
             has_been_led: false,
             configured: BTreeMap::new(),
             spent: BTreeMap::new(),
@@ -352,8 +350,7 @@ impl Admission {
         // Those that it goes by are the members, also where this node has not heard of them, or
         // waits to be taken in.
         let known = self.index();
-        let members =
-            members.filter(|it| !self.forked.contains(&hello.from) && self.keeps_leader(it));
+        let members = members.filter(|_| !self.forked.contains(&hello.from));
         let newer =
             members.filter(|it| it.index > known && names(it, self.own) && names(it, hello.from));
         if newer.is_some() {
@@ -405,9 +402,7 @@ impl Admission {
             true => self.is_sound_member_address(&it.address),
             false => !self.is_forked_address(&it.address),
         });
-        let members = believed.filter_map(|it| it.members);
-        let members = members.filter(|it| it.index <= self.index() || self.keeps_leader(it));
-        self.learn(&members.collect::<Vec<_>>());
+        self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
     }
 
     /// Takes what believed nodes have said of who the members are.

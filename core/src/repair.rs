@@ -77,7 +77,7 @@ pub enum Why {
     NotHeld,
     /// What is committed elsewhere contradicts what was committed here: no repair is known.
     Contradiction,
-    /// Peers have committed different batches, or one knows of a fork and so names no commit.
+    /// Peers have committed different batches, or one names no commit because it may have forked.
     Fork,
 }
 

@@ -125,6 +125,19 @@ impl Socket {
         Self { receive, send: SendHalf::Tls(send, session) }
     }
 
+    /// Reads and drops up to so many bytes of the wire. Nothing is decrypted, so this is cheap.
+    ///
+    /// # Errors
+    /// Of the socket.
+    pub async fn discard(self, bytes_max: u64) -> io::Result<()> {
+        let wire = match self.receive {
+            ReceiveHalf::Tls(tcp, _) => ReceiveHalf::Tcp(tcp),
+            plain => plain,
+        };
+        let mut wire = tokio::io::AsyncReadExt::take(wire, bytes_max);
+        tokio::io::copy(&mut wire, &mut tokio::io::sink()).await.map(drop)
+    }
+
     /// Takes a TCP connection out of this thread's runtime.
     pub fn detach(self) -> io::Result<DetachedSocket> {
         let (tcp, session) = match (self.receive, self.send) {

@@ -20,7 +20,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
 use rustix::process::{Resource, getrlimit};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy, sink};
+use tokio::io::AsyncWriteExt as _;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{sleep, timeout};
@@ -201,7 +201,7 @@ async fn refuse(mut socket: Socket, port: Port, refusal: Refusal) -> io::Result<
     socket.write_all(&answer).await?;
     socket.shutdown().await?;
     // If bytes are unread when a socket is closed, the caller may lose the answer.
-    copy(&mut socket.take(REFUSED_BYTES_MAX), &mut sink()).await.map(drop)
+    socket.discard(REFUSED_BYTES_MAX).await
 }
 
 /// Lets this thread sleep for a moment after each costly step of a handshake. The kernel would let

@@ -26,8 +26,8 @@ use super::queue::{Need, Origin, Queue, Turn};
 /// behind it looks whether it is the first now.
 const LOOK: Duration = Duration::from_millis(20);
 const LOOK_BEHIND: Duration = Duration::from_millis(250);
-/// Memory that returns has all frames looked at only so often: thousands of answers may return
-/// theirs in one turn.
+/// The least time between two scans of all frames when memory is freed. Thousands of answers may
+/// free memory in one turn.
 const LOOK_AFTER_RETURN: Duration = Duration::from_millis(5);
 
 /// No frame is evicted for its owner's share so soon. On a fast line the largest one arrives.

@@ -25,7 +25,7 @@ struct Holders {
 struct Holder {
     owner: u64,
     taken: usize,
-    life: Option<Life>,
+    connection: Option<Life>,
 }
 
 /// One connection's share.
@@ -38,8 +38,8 @@ pub struct Share {
     own: usize,
     /// Its key among the holders. It was evicted if the pool lacks this key.
     key: Option<u64>,
-    /// Its connection. An eviction kills it: it would hold the memory until its next turn.
-    pub life: Option<Life>,
+    /// An eviction kills this connection. Otherwise it would hold the memory until its next turn.
+    pub connection: Option<Life>,
     /// The same amount of what all connections of the client's name may hold.
     of_name: Option<Box<Self>>,
 }
@@ -54,7 +54,7 @@ impl Pool {
     /// A connection's share, of which `own` is always there.
     #[must_use]
     pub fn share(&self, own: usize) -> Share {
-        Share { pool: self.clone(), owner: 0, own, key: None, life: None, of_name: None }
+        Share { pool: self.clone(), owner: 0, own, key: None, connection: None, of_name: None }
     }
 }
 
@@ -86,7 +86,9 @@ impl Holders {
             }
             if freed >= lacking {
                 let evicted = evicted.iter().filter_map(|key| self.all.remove(key));
-                evicted.filter_map(|holder| holder.life).for_each(|life| life.kill());
+                evicted
+                    .filter_map(|holder| holder.connection)
+                    .for_each(|connection| connection.kill());
                 self.free += freed;
                 return;
             }
@@ -98,7 +100,7 @@ impl Share {
     /// From now on it is also taken from `pool`.
     pub fn limit_by(&mut self, pool: &Pool) {
         let mut of_name = pool.share(self.own + lock(&self.pool.0).taken(self.key));
-        of_name.life.clone_from(&self.life);
+        of_name.connection.clone_from(&self.connection);
         self.of_name = Some(Box::new(of_name));
     }
 
@@ -143,9 +145,10 @@ impl Share {
         self.key = (wanted > 0).then_some(key);
         match wanted {
             0 => holders.all.remove(&key),
-            taken => holders
-                .all
-                .insert(key, Holder { owner: self.owner, taken, life: self.life.clone() }),
+            taken => holders.all.insert(
+                key,
+                Holder { owner: self.owner, taken, connection: self.connection.clone() },
+            ),
         };
         true
     }

@@ -182,7 +182,7 @@ impl Connection {
                 let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
                 let mut share = budgets.answers.share(OWN_BYTES);
-                (share.owner, share.life) = (self.owner(), Some(ctx.this().life()));
+                (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
                 self.outbox = Some(Outbox::new(send, share, choke));
                 let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
                 let (awake, owner) = (Arc::clone(&self.awake), Arc::clone(&self.owner));

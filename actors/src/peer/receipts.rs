@@ -1,5 +1,4 @@
-//! Receipts: how a node finds out from a caller that it does not know that its own directory was
-//! reverted (S40).
+//! Receipts: an unknown peer proves to this node that this node's directory was reverted (S40).
 //!
 //! Each hello gives the listener a receipt for the members that the speaker has saved. Only
 //! the speaker's directory has the key. So a receipt for members that a node does not know proves

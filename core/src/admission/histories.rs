@@ -10,8 +10,8 @@ use loglog_storage::{Member, Membership};
 use super::{Admission, all, names};
 
 impl Admission {
-    /// The members that this node names when it is asked. Once it has had a leader, it passes on
-    /// nothing that it was told: the members of a forked log would circulate for ever.
+    /// The members that this node names when it is asked. A member that has had a leader names only
+    /// those of its log: otherwise the members of a forked log would circulate for ever.
     #[must_use]
     pub fn answer(&self) -> Option<&Membership> {
         self.own_members().filter(|_| self.has_been_led).or(self.members())
@@ -22,17 +22,8 @@ impl Admission {
         self.logged.as_ref().filter(|it| self.is_formed() && names(it, self.own))
     }
 
-    pub(crate) const fn set_leader(&mut self, leader: Option<RaftId>) {
-        self.leader = leader;
-        self.has_been_led |= leader.is_some();
-    }
-
-    /// Whether this node would still hear its leader by these members. If not, they may be of a
-    /// forked log, and only that leader could prove them wrong.
-    pub(super) fn keeps_leader(&self, members: &Membership) -> bool {
-        self.leader.is_none_or(|leader| {
-            all(members).any(|it| it.id == leader && self.address(leader) == Some(&it.peer_address))
-        })
+    pub(crate) const fn note_leader(&mut self) {
+        self.has_been_led = true;
     }
 
     /// Index of the members for which this node gives receipts. `meta` has them, so that no crash
@@ -54,8 +45,8 @@ impl Admission {
         }
     }
 
-    /// A node that this one cannot hear, because its directory was reverted. If a fork is known,
-    /// the two sides hear each other, and the one with a majority goes on.
+    /// A member that this node has forgotten, because this node's directory was reverted. `None` if
+    /// a fork is known: `Consensus::yield_to` then decides which side stops.
     pub(crate) fn forgotten(&self) -> Option<NodeId> {
         let (speaker, members) = self.witness?;
         (members > self.index() && self.forked.is_empty()).then(|| speaker.node())

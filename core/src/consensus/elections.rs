@@ -42,9 +42,8 @@ impl<T> Consensus<T> {
     /// applied, or zero.
     fn may_be_led_by(&self, candidate: RaftId, last: LogId, coming: Index) -> bool {
         let (promises, own) = (&self.promises, own_id(&self.meta));
-        let is_stopped = self.rival().is_some() || promises.forgotten.is_some();
         // A leader without a committed batch would take it from the others, too.
-        if promises.ahead_of(last).is_some() || is_stopped {
+        if promises.ahead_of(last).is_some() || self.is_stopped() {
             return false;
         }
         if !promises.is_in_doubt() {
@@ -79,7 +78,7 @@ impl<T> Consensus<T> {
     /// Takes what others say of the members, beside the log, before a peer is heard.
     pub fn heed(&mut self, admission: &Admission) {
         self.set_removed(admission.is_removed());
-        self.set_forgotten(admission.forgotten());
+        self.set_forgotten(admission.forgotten().filter(|_| !self.is_loss_accepted()));
         if self.promises.is_in_doubt() || self.is_sole_voter() {
             self.promises.claimed = admission.claimed();
             let told = admission.members();
@@ -172,7 +171,7 @@ impl<T> Consensus<T> {
     /// Whether a leader of this term is heard already.
     pub(super) fn hears_leader(&self, term: Term) -> bool {
         let is_safe = || self.has_waited(DOUBT_TIMEOUTS) && !self.may_be_led_after(term);
-        self.promises.forgotten.is_none() && (!self.promises.is_in_doubt() || is_safe())
+        !self.is_stopped() && (!self.promises.is_in_doubt() || is_safe())
     }
 
     /// Whether a majority may have elected a leader after `term`. This node may have served that

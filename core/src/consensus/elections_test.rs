@@ -159,6 +159,20 @@ fn s39_a_copy_from_when_a_node_was_alone_leads_only_if_nobody_has_come_since() {
     assert_eq!(outcome(false, 9), (true, true), "one that is no copy leads on, and says so");
 }
 
+/// Found by an adversary: a learner that had joined after the backup kept all copies from leading.
+#[test]
+fn s40_a_receipt_stops_no_node_that_accepts_the_loss() {
+    let mut admission = hello(&meta().membership, 9);
+    admission.note_receipt(&stranger(9), Index::new(9));
+    for accept_loss in [false, true] {
+        let mut node = started(meta(), false, 1);
+        node.settings.accept_loss = accept_loss;
+        (0..400).for_each(|_| node.tick());
+        node.heed(&admission);
+        assert_eq!(node.status().forgotten.is_none(), accept_loss);
+    }
+}
+
 #[test]
 fn s39_a_copy_that_led_alone_stops_when_it_hears_of_newer_members() {
     let mut copy = started(meta(), true, 1);

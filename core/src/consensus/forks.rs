@@ -1,7 +1,7 @@
 //! Forks: nodes that have committed different batches at one index ignore each other (S40).
 //!
-//! Keeps:  a node names only batches that it has committed itself. A commit that it passed on could
-//!         be a forked node's, and would go on blocking elections after that node has gone.
+//! Keeps:  a node reports only its own commits. A commit of another node could come from a forked
+//!         log, and would block elections even after that node has gone.
 //! Never:  decides which of two forked logs is the right one: that is for people.
 
 use loglog_proto::peer::{RaftKind, RaftMessage};
@@ -86,10 +86,13 @@ impl<T> Consensus<T> {
     /// Tells `admission` what the log proves, before each tick. True if it has forgotten members
     /// that it was told: they may be those of a forked log. If they are not, it is told again.
     pub fn correct(&mut self, admission: &mut Admission) -> bool {
-        admission.set_leader(RaftId::from_raw(self.raw.raft.leader_id));
+        if self.raw.raft.leader_id != raft::INVALID_ID {
+            admission.note_leader();
+        }
         let has_new_fork = admission.set_forked(self.promises.forks.keys().copied().collect());
-        let is_refuted = admission.has_hearsay() && self.is_current();
-        self.promises.hearsay_ticks = if is_refuted { self.promises.hearsay_ticks + 1 } else { 0 };
+        let is_unconfirmed = admission.has_hearsay() && self.is_current();
+        self.promises.hearsay_ticks =
+            if is_unconfirmed { self.promises.hearsay_ticks + 1 } else { 0 };
         let is_lasting =
             self.promises.hearsay_ticks > MAJORITY_TIMEOUTS * self.settings.election_ticks;
         let forgets = admission.has_hearsay() && (has_new_fork || is_lasting);
@@ -128,13 +131,18 @@ impl<T> Consensus<T> {
         self.objections.push(RaftMessage { index, ..objection });
     }
 
-    /// Each side of a fork can have a majority of its own members. The side with the older members
-    /// stops until it is restarted, so that only one acknowledges appends.
+    /// Each side of a fork can have a majority of its own members. Only one may acknowledge
+    /// appends, so this node stops while its members are the older ones.
     fn yield_to(&mut self, rival: Rival) {
         self.promises.rival = Some(rival);
         if self.role == Role::Leader {
             self.step_down();
         }
+    }
+
+    /// Whether this node neither leads, votes nor follows, since newer members exist (S40).
+    pub(super) fn is_stopped(&self) -> bool {
+        self.rival().is_some() || self.promises.forgotten.is_some()
     }
 
     /// The fork whose other side goes on by newer members than this node's.

@@ -53,7 +53,7 @@ fn s40_a_leader_with_another_committed_batch_gets_no_acknowledgement_and_is_told
 }
 
 /// Found by a reviewer: a node that was away until the leader had trimmed its log hears of a
-/// snapshot first. It acknowledged all that it had committed itself, or let the snapshot replace it.
+/// snapshot first. It acknowledged all that it had committed, or let the snapshot replace it.
 #[test]
 fn s40_a_snapshot_of_another_history_is_neither_acknowledged_nor_installed() {
     let genesis = LogStart::GENESIS;
@@ -108,6 +108,8 @@ fn s40_of_two_sides_with_a_majority_the_one_with_older_members_stops() {
     for (members, goes_on) in [(0, true), (1, true), (7, false)] {
         let mut shell = led();
         told(&mut shell, objection(members));
+        let heartbeat = message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2));
+        assert_eq!(told(&mut shell, heartbeat).iter().any(|it| it.to == id(2)), goes_on);
         assert_eq!(campaigns(&mut shell), goes_on, "members of index {members}");
         let request = message(RaftKind::RequestVote, 2, 6 << 32, batch(5, 2), batch(5, 2));
         assert_eq!(told(&mut shell, request).iter().any(|it| !it.reject), goes_on);
@@ -143,7 +145,7 @@ fn told_by_third(shell: &Shell) -> (Admission, Confirmation) {
     (admission, answer)
 }
 
-/// Found by an adversary: the sound nodes went by the members of the forked one, and told each other.
+/// Found by an adversary: healthy nodes adopted a forked node's members, and passed them on.
 #[test]
 fn s40_the_members_that_a_forked_node_names_are_forgotten_and_not_passed_on() {
     let mut shell = led();
@@ -171,22 +173,6 @@ fn s40_members_that_a_lasting_leader_never_brings_are_forgotten() {
             shell.consensus.tick();
         }
         assert_eq!(admission.index(), Index::new(index));
-    }
-}
-
-/// Found by an adversary: a forked learner named another incarnation of the leader.
-#[test]
-fn s40_members_without_the_leader_are_believed_only_once_it_is_gone() {
-    let mut shell = led();
-    let (mut admission, mut answer) = told_by_third(&shell);
-    let members = answer.members.as_mut().unwrap();
-    members.index = Index::new(8);
-    members.voters.retain(|it| it.id != id(2));
-    for index in [7, 8] {
-        shell.consensus.correct(&mut admission);
-        admission.learn_from_answers(vec![answer.clone()]);
-        assert_eq!(admission.index(), Index::new(index));
-        assert!(campaigns(&mut shell));
     }
 }
 

@@ -86,9 +86,9 @@ impl ConsensusStatus {
             self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
                 format!(
                     "the log may have forked: this directory was put back to before node {node} \
-                     joined or moved. Stop this node and keep its directory; docs/backups.md says \
-                     how to go on. To give up the newer entries, stop all such nodes and restart \
-                     this one"
+                     joined or moved. Stop this node and keep its directory (docs/backups.md). Or, \
+                     to give up the newer entries, stop all nodes that joined or moved since, and \
+                     restart this node"
                 )
             })
         };
@@ -112,8 +112,8 @@ impl ConsensusStatus {
             )
         });
         let removed = (self.place == MemberRole::Gone).then_some(
-            "this node was removed from its cluster: stop it, and delete its directory if \
-                `loglog members list` at the leader lacks it",
+            "this node was removed from its cluster: stop it. Delete its directory, unless some \
+                node was put back from a copy or snapshot",
         );
         let full = self.disk_full.then_some(
             "appends are refused, reads go on: the disk is nearly full here, or on so many members \
@@ -136,8 +136,8 @@ impl ConsensusStatus {
         let awaited = || {
             self.awaited.map(|node| {
                 format!(
-                    "no leader is known, and only a node that has all that node {node} has \
-                     committed can lead: start one. If node {node} has forked, restart this node"
+                    "no leader is known: a leader must hold all that node {node} has committed. \
+                     Start a node that holds it. If node {node} has forked, restart this node"
                 )
             })
         };

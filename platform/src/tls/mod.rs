@@ -5,6 +5,7 @@
 pub(crate) mod certificate;
 mod credentials;
 mod error;
+mod records;
 pub(crate) mod session;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use tokio::task::yield_now;
 
 pub use certificate::Certificate;
 pub use credentials::{ClientAuth, Credentials, CredentialsDir};
+use records::Records;
 pub use session::Session;
 use session::Wire;
 
@@ -109,6 +111,7 @@ async fn shake_hands(
 ) -> io::Result<Socket> {
     let tcp = socket.into_tcp()?;
     let mut received = 0;
+    let mut records = Records::default();
     while tls.is_handshaking() || tls.wants_write() {
         if received > HANDSHAKE_BYTES_MAX && matches!(tls, Connection::Server(_)) {
             let message = format!("its handshake has more than {HANDSHAKE_BYTES_MAX} bytes");
@@ -121,7 +124,7 @@ async fn shake_hands(
             let _turn = turn.acquire().await.map_err(io::Error::other)?;
             // Meanwhile all others that share the turn queue up, so only one of them is runnable.
             yield_now().await;
-            match session::receive(&mut tls, &tcp) {
+            match session::receive(&mut tls, &tcp, &mut records) {
                 Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
                 more => more.map(|more| received += more),
             }
@@ -137,14 +140,14 @@ async fn shake_hands(
     }
     // Not every HTTP client names its protocol. Ours do.
     if tls.alpn_protocol() != Some(protocol) && protocol != HTTP {
-        Session::new(tls, None).close(&tcp);
+        Session::new(tls, records, None).close(&tcp);
         let message = "the other side did not say which protocol it speaks (ALPN)";
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
     }
     let certificate = tls.peer_certificates().and_then(<[_]>::first);
     let certificate = certificate.map(|der| Certificate::read(der)).transpose();
     let certificate = certificate.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
-    Ok(Socket::over_tls(tcp, Arc::new(Session::new(tls, certificate))))
+    Ok(Socket::over_tls(tcp, Arc::new(Session::new(tls, records, certificate))))
 }
 
 /// Whether the caller begins with TLS. Waits for its first byte.

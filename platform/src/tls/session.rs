@@ -15,6 +15,7 @@ use tokio::task::coop;
 
 use super::certificate::Certificate;
 use super::error::refused;
+use super::records::{Counted, Records};
 use crate::system::send_pieces;
 
 /// Others on a thread have their turn after so many reads that complete no record.
@@ -24,7 +25,9 @@ const RECORDS_AT_ONCE: usize = 256;
 /// The steps that tokio gives a task in one turn.
 const TASK_BUDGET: usize = 128;
 
-/// Limits [`State::waste`], since each new key costs much time. An unfinished record takes less.
+/// Limits [`State::debt`] to 32 records without data, since each key update costs much time.
+const DEBT_MAX: usize = 32 * RECORD_BYTES;
+/// Limits [`State::waste`]. An unfinished record takes less.
 const WASTE_MAX: usize = 24 << 10;
 /// So many bytes for the caller make up for one byte of waste.
 const BYTES_PER_WASTE: usize = 64;
@@ -64,18 +67,25 @@ struct State {
     /// The caller still has them and offers them again: they count as sent once they are.
     offered: usize,
     burst: Option<SemaphorePermit<'static>>,
-    /// Bytes received that have brought the caller nothing so far: new keys, empty records, padding.
+    arriving: Records,
+    /// Each record without data adds [`RECORD_BYTES`], and each byte of data takes one off.
+    debt: usize,
+    /// Received bytes that gave the caller no data so far, such as padding.
     waste: usize,
     /// Records that the caller got since others last had their turn.
     records: usize,
 }
 
 impl Session {
-    pub(super) fn new(tls: Connection, certificate: Option<Certificate>) -> Self {
-        Self {
-            state: Mutex::new(State { tls, offered: 0, burst: None, waste: 0, records: 0 }),
-            certificate,
-        }
+    pub(super) fn new(
+        tls: Connection,
+        mut arriving: Records,
+        certificate: Option<Certificate>,
+    ) -> Self {
+        // Those of the handshake are no debt.
+        arriving.take();
+        let state = State { tls, offered: 0, burst: None, arriving, debt: 0, waste: 0, records: 0 };
+        Self { state: Mutex::new(state), certificate }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -180,6 +190,7 @@ enum Left {
 impl State {
     /// Gives the caller as much of what is decrypted as it takes.
     fn hand_over(&mut self, into: &mut ReadBuf<'_>) -> io::Result<Left> {
+        self.debt = self.debt.saturating_add(self.arriving.take() * RECORD_BYTES);
         let mut reader = self.tls.reader();
         loop {
             let bytes = match reader.fill_buf() {
@@ -200,6 +211,7 @@ impl State {
             let ended = usize::from(count == bytes.len());
             let useful = count + count / BYTES_PER_WASTE + ended * RECORD_OVERHEAD;
             (self.waste, self.records) = (self.waste.saturating_sub(useful), self.records + ended);
+            self.debt = self.debt.saturating_sub(count + ended * RECORD_BYTES);
             reader.consume(count);
         }
     }
@@ -209,20 +221,20 @@ impl State {
     fn receive_into(&mut self, tcp: &TcpStream, into: &mut ReadBuf<'_>) -> io::Result<()> {
         // These report what was wrong behind the bytes of the last call.
         decrypt(&mut self.tls, tcp)?;
-        self.check_waste()?;
+        self.check_waste(Left::Nothing)?;
         if into.remaining() < RECORD_BYTES {
-            self.waste += receive(&mut self.tls, tcp)?;
+            self.waste += receive(&mut self.tls, tcp, &mut self.arriving)?;
             return Ok(());
         }
         SCRATCH.with_borrow_mut(|scratch| {
             let received = tcp.try_read(&mut scratch[..into.remaining().min(BURST_BYTES)])?;
             let mut rest = &scratch[..received];
             loop {
-                let taken = self.tls.read_tls(&mut rest)?;
+                let taken = self.tls.read_tls(&mut Counted(&mut rest, &mut self.arriving))?;
                 decrypt(&mut self.tls, tcp)?;
                 self.waste += taken;
-                self.hand_over(into)?;
-                self.check_waste()?;
+                let left = self.hand_over(into)?;
+                self.check_waste(left)?;
                 if rest.is_empty() || taken == 0 {
                     return Ok(());
                 }
@@ -231,8 +243,9 @@ impl State {
     }
 
     /// Once this has failed it fails for good, since the rest of what was received is dropped.
-    fn check_waste(&mut self) -> io::Result<()> {
-        if self.waste <= WASTE_MAX {
+    fn check_waste(&mut self, left: Left) -> io::Result<()> {
+        // Records that wait for the caller are part of the debt still.
+        if self.waste <= WASTE_MAX && (self.debt <= DEBT_MAX || left == Left::BytesOrEnd) {
             return Ok(());
         }
         self.waste = usize::MAX;
@@ -257,8 +270,12 @@ impl State {
 }
 
 /// Receives once, and decrypts what is complete. Returns the number of bytes, 0 at the end.
-pub(super) fn receive(tls: &mut Connection, tcp: &TcpStream) -> io::Result<usize> {
-    let received = tls.read_tls(&mut Wire::Task(tcp))?;
+pub(super) fn receive(
+    tls: &mut Connection,
+    tcp: &TcpStream,
+    records: &mut Records,
+) -> io::Result<usize> {
+    let received = tls.read_tls(&mut Counted(Wire::Task(tcp), records))?;
     decrypt(tls, tcp).map(|()| received)
 }
 

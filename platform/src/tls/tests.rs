@@ -147,9 +147,8 @@ async fn read_tiny_records(records: usize, updates: usize) -> (io::Result<usize>
 async fn tiny_records_leave_others_their_turns_and_a_flood_of_key_updates_ends_the_session() {
     let (read, turns) = read_tiny_records(3000, 0).await;
     assert!(read.unwrap() == 3000 && turns >= 10, "{turns} turns");
-    // A key update takes more bytes than Java's padding.
-    assert_eq!(read_tiny_records(1500, 1).await.0.unwrap(), 1500);
-    let error = read_tiny_records(50, 31).await.0.unwrap_err().to_string();
+    assert_eq!(read_tiny_records(20, 1).await.0.unwrap(), 20);
+    let error = read_tiny_records(500, 1).await.0.unwrap_err().to_string();
     assert!(error.contains("too many TLS key updates"), "{error}");
 }
 

@@ -102,8 +102,8 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         (PeerMessage::Announced(announcement), "0000000b 99 21 00 01 01 ccab 02 07 c2 64"),
         (
             PeerMessage::Hello(hello),
-            "0000002a dc0010 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 a3613a31 \
-             a3613a32 01 08 c0 c0",
+            "0000002a dc0010 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 \
+             a3613a31 a3613a32 01 08 c0 c0",
         ),
         (PeerMessage::Confirm(confirm), "00000013 98 2c 00 01 01 ccab cf0000000700000001 09 a161"),
         (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
