@@ -374,6 +374,7 @@ pub type SharedIdentity = Arc<PeerIdentity>;
 
 #[cfg(test)]
 mod tests {
+    use loglog_proto::peer::Receipt;
     use loglog_proto::versions::LEVELS;
 
     use super::*;
@@ -404,6 +405,35 @@ mod tests {
     fn a_member_names_the_address_at_which_the_others_know_it() {
         let told = |is_formed| identity(is_formed).hello(raft_id(2, 8)).address;
         assert_eq!([told(false), told(true)], ["here:1", "known:1"]);
+    }
+
+    /// A restart forgets members that were only told, and would then pass for a revert.
+    #[test]
+    fn s40_a_receipt_names_only_members_that_are_saved() {
+        let identity = identity(true);
+        let newer = Membership { index: Index::new(9), ..identity.membership().unwrap() };
+        identity.admission_mut().learn(&[newer]);
+        let hello = identity.hello(raft_id(2, 8));
+        assert_eq!((hello.membership.get(), hello.given.unwrap().members.get()), (9, 1));
+    }
+
+    #[actix::test]
+    async fn s22_a_stranger_stops_no_node_with_a_receipt_that_it_has_made_up() {
+        let identity = identity(true);
+        let (own, members) = (identity.raft_id(), Index::new(9));
+        let present = identity.hello(own).given.unwrap();
+        let genuine = lock(&identity.receipts).issue(members);
+        for (shown, stops) in [
+            (Receipts::draw().issue(members), false),
+            (present, false),
+            (Receipt { members, ..present }, false),
+            (genuine, true),
+        ] {
+            let hello =
+                PeerHello { from: raft_id(3, 5), shown: Some(shown), ..identity.hello(own) };
+            identity.admit(&hello).await.unwrap_err();
+            assert_eq!(identity.admission().forgotten().is_some(), stops, "{shown:?}");
+        }
     }
 
     #[test]

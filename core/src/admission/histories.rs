@@ -47,7 +47,8 @@ impl Admission {
 
     /// A member that this node has forgotten, because this node's directory was reverted. `None` if
     /// a fork is known: `Consensus::yield_to` then decides which side stops.
-    pub(crate) fn forgotten(&self) -> Option<NodeId> {
+    #[must_use]
+    pub fn forgotten(&self) -> Option<NodeId> {
         let (speaker, members) = self.witness?;
         (members > self.index() && self.forked.is_empty()).then(|| speaker.node())
     }

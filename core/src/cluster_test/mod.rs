@@ -197,10 +197,11 @@ impl Cluster {
                 }
             }
             Effect::SyncMark | Effect::SaveDoubt(_) => node.synced_mark = node.mark,
-            Effect::FollowMembers(_)
-            | Effect::DropUploads(_)
-            | Effect::ReportHandOver { .. }
-            | Effect::PublishStatus => {}
+            Effect::FollowMembers(members) => {
+                let is_saved = members.index <= node.meta.membership.index;
+                assert!(is_saved, "s40: no receipt for members that a crash would take away");
+            }
+            Effect::DropUploads(_) | Effect::ReportHandOver { .. } | Effect::PublishStatus => {}
         }
     }
 
