@@ -29,6 +29,7 @@ pub use connection::local_port::{LocalChannels, LocalPort};
 pub use node::{Node, NodeError, NodeOptions};
 pub use state::LogControl;
 
-// The gateway for streams checks its callers as a node does.
+// The gateway for streams checks its callers, and shares its thread, as a node does.
 pub use access::{Rights, Word, Words};
 pub use admin::guard::names_an_address;
+pub use runtime::fair::FairQueue;

@@ -8,6 +8,7 @@
 //! Never:  closes a connection, or reads a clock: the caller does, and says how long each was
 //!         silent.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 use std::hash::Hash;
 
@@ -33,18 +34,43 @@ pub struct Places<A> {
     taken: HashMap<Connection, A>,
     /// How many each address has.
     counts: HashMap<A, usize>,
-    /// Connections that have not said hello.
-    strangers: BTreeSet<Connection>,
+    strangers: Strangers<A>,
     /// Those that give way next, the last one first.
     chosen: Vec<Connection>,
+}
+
+/// Connections that have not said hello.
+#[derive(Debug)]
+struct Strangers<A> {
+    count: usize,
+    by_address: HashMap<A, BTreeSet<Connection>>,
+    /// For each address how many it has, and its oldest one. The last gives way next.
+    ranks: BTreeSet<(usize, Reverse<Connection>)>,
+}
+
+impl<A: Copy + Eq + Hash> Strangers<A> {
+    fn change(&mut self, address: A, change: impl FnOnce(&mut BTreeSet<Connection>) -> bool) {
+        let rank = |own: &BTreeSet<_>| own.first().map(|oldest| (own.len(), Reverse(*oldest)));
+        let own = self.by_address.entry(address).or_default();
+        if let Some(before) = rank(own) {
+            self.ranks.remove(&before);
+        }
+        self.count -= own.len();
+        change(own);
+        self.count += own.len();
+        self.ranks.extend(rank(own));
+        if own.is_empty() {
+            self.by_address.remove(&address);
+        }
+    }
 }
 
 impl<A: Copy + Eq + Hash> Places<A> {
     /// `max` places, all free.
     #[must_use]
     pub fn new(max: usize) -> Self {
-        let (taken, counts, strangers) = (HashMap::new(), HashMap::new(), BTreeSet::new());
-        Self { max, taken, counts, strangers, chosen: Vec::new() }
+        let strangers = Strangers { count: 0, by_address: HashMap::new(), ranks: BTreeSet::new() };
+        Self { max, taken: HashMap::new(), counts: HashMap::new(), strangers, chosen: Vec::new() }
     }
 
     /// How many there are.
@@ -70,8 +96,8 @@ impl<A: Copy + Eq + Hash> Places<A> {
         silence: impl Fn(Connection) -> u64,
     ) -> Result<Option<Connection>, AllInUse> {
         let strangers_max = (self.max / STRANGERS_SHARE).max(STRANGERS_MIN);
-        if self.strangers.len() >= strangers_max {
-            return Ok(self.strangers.first().copied());
+        if self.strangers.count >= strangers_max {
+            return Ok(self.strangers.ranks.last().map(|(_, Reverse(oldest))| *oldest));
         }
         if self.taken.len() < self.max {
             return Ok(None);
@@ -102,12 +128,14 @@ impl<A: Copy + Eq + Hash> Places<A> {
     pub fn enter(&mut self, connection: Connection, address: A) {
         self.taken.insert(connection, address);
         *self.counts.entry(address).or_default() += 1;
-        self.strangers.insert(connection);
+        self.strangers.change(address, |own| own.insert(connection));
     }
 
     /// It has said hello.
     pub fn greet(&mut self, connection: Connection) {
-        self.strangers.remove(&connection);
+        if let Some(address) = self.taken.get(&connection) {
+            self.strangers.change(*address, |own| own.remove(&connection));
+        }
     }
 
     /// It has said hello, and counts for `holder` in place of its address.
@@ -121,7 +149,7 @@ impl<A: Copy + Eq + Hash> Places<A> {
 
     /// It is gone, or about to go.
     pub fn leave(&mut self, connection: Connection) {
-        self.strangers.remove(&connection);
+        self.greet(connection);
         let Some(address) = self.taken.remove(&connection) else { return };
         if let Some(count) = self.counts.get_mut(&address) {
             *count -= 1;
@@ -200,5 +228,8 @@ mod tests {
             places.enter(connection, 1);
         }
         assert_eq!(places.make_room(1, |_| 1000), Ok(Some(68)), "the oldest of them");
+        places.leave(68);
+        places.enter(68, 2);
+        assert_eq!(places.make_room(1, |_| 1000), Ok(Some(69)), "of the address with the most");
     }
 }

@@ -8,6 +8,7 @@ use loglog_actors::{Rights, Word, names_an_address};
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
 
+use crate::connections::Place;
 use crate::error::GatewayError;
 use crate::headers;
 use crate::options::Options;
@@ -26,6 +27,7 @@ pub(crate) struct Permit {
     needs: Option<Word>,
     certificate: Option<Arc<Certificate>>,
     token: Option<String>,
+    pub(crate) place: Arc<Place>,
 }
 
 impl Access {
@@ -74,6 +76,7 @@ impl Access {
         needs: Option<Word>,
         certificate: Option<Arc<Certificate>>,
         headers: &HeaderMap,
+        place: &Arc<Place>,
     ) -> Result<Permit, Failure> {
         let header = headers::text(headers, "authorization")
             .ok()
@@ -84,13 +87,18 @@ impl Access {
         // A browser shows its certificate for any page, so '*' must not let all pages use it.
         let is_any_page = headers.contains_key("origin") && self.origins.iter().any(|it| it == "*");
         let certificate = certificate.filter(|_| !is_any_page);
-        let permit = Permit { access: Arc::clone(self), needs, certificate, token };
+        let (access, place) = (Arc::clone(self), Arc::clone(place));
+        let permit = Permit { access, needs, certificate, token, place };
         permit.check().map(|()| permit)
     }
 }
 
 impl Permit {
     pub(crate) fn check(&self) -> Result<(), Failure> {
+        self.check_rights().inspect(|()| self.place.note_use())
+    }
+
+    fn check_rights(&self) -> Result<(), Failure> {
         let unknown =
             || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
         let certificate = self.certificate.as_ref().filter(|it| SystemTime::now() < it.not_after);

@@ -80,6 +80,19 @@ pub(crate) struct Progress {
     pub(crate) sequence: u64,
 }
 
+impl Action {
+    /// How many bytes of data the store could take in the time that it needs for this, at most.
+    pub(crate) const fn work_bytes(&self) -> u64 {
+        match self {
+            // It searches an append for the position.
+            Self::Create(Create { fork: Some(Fork { further: 1.., .. }), .. }) => 2 << 20,
+            // It reads or deletes a row for each ancestor.
+            Self::Create(Create { fork: Some(_), .. }) | Self::Delete => 64 << 10,
+            _ => 0,
+        }
+    }
+}
+
 impl Command {
     pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
         let mut payload = MAGIC.to_vec();

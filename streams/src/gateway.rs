@@ -1,6 +1,6 @@
 //! Keeps the store up to date with the log, and lets requests wait for that.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
 use std::pin::pin;
@@ -15,6 +15,7 @@ use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::command::{Action, Command, RequestKey};
+use crate::connections::{Direction, Place};
 use crate::error::GatewayError;
 use crate::options::Options;
 use crate::reply::Failure;
@@ -43,6 +44,11 @@ pub(crate) struct Gateway {
     saved: watch::Sender<Offset>,
     waiting: Mutex<HashMap<RequestKey, oneshot::Sender<Outcome>>>,
     readers: Vec<Notify>,
+    /// Requests that wait for the end of the log.
+    askers: Mutex<Vec<oneshot::Sender<Result<Offset, Failure>>>>,
+    is_asked: Notify,
+    /// Streams whose time to live is being renewed.
+    touched: Mutex<HashSet<u64>>,
     hasher: RandomState,
 }
 
@@ -87,6 +93,9 @@ impl Gateway {
             saved: watch::Sender::new(applied),
             waiting: Mutex::default(),
             readers: (0..WAIT_LISTS).map(|_| Notify::new()).collect(),
+            askers: Mutex::default(),
+            is_asked: Notify::new(),
+            touched: Mutex::default(),
             hasher: RandomState::new(),
         }))
     }
@@ -144,7 +153,7 @@ impl Gateway {
     async fn apply(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, redb::Error> {
         let applied = self.with_store(move |store| store.apply(&entries)).await?;
         applied.changed.iter().for_each(|id| self.readers(*id).notify_waiters());
-        let mut waiting = self.waiting();
+        let mut waiting = lock(&self.waiting);
         for (request, outcome) in applied.outcomes {
             // Its client may have gone.
             if let Some(waiter) = waiting.remove(&request) {
@@ -184,20 +193,16 @@ impl Gateway {
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, HashMap<RequestKey, oneshot::Sender<Outcome>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Appends a command to the log, and waits until the store has carried it out.
-    pub(crate) async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
+    async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
         struct Registration<'a>(&'a Gateway, RequestKey);
         impl Drop for Registration<'_> {
             fn drop(&mut self) {
-                self.0.waiting().remove(&self.1);
+                lock(&self.0.waiting).remove(&self.1);
             }
         }
         let (waiter, outcome) = oneshot::channel();
-        self.waiting().insert(command.request, waiter);
+        lock(&self.waiting).insert(command.request, waiter);
         let _registration = Registration(self, command.request);
         self.log.append(command.encode(data)).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
@@ -205,9 +210,60 @@ impl Gateway {
         outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
     }
 
+    /// Submits a client's command, which counts for the client's address until it is carried out.
+    pub(crate) async fn submit_for(
+        self: &Arc<Self>,
+        place: &Place,
+        command: &Command,
+        data: Vec<u8>,
+    ) -> Result<Outcome, Failure> {
+        let bytes = command.action.work_bytes() + data.len() as u64;
+        let credit = place.credit(Direction::ToLog, bytes).await?;
+        let (gateway, command) =
+            (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
+        let submitted = tokio::spawn(async move {
+            let _credit = credit;
+            gateway.submit(&command, &data).await
+        });
+        submitted.await.map_err(|error| Failure::new(StatusCode::GATEWAY_TIMEOUT, error))?
+    }
+
+    /// Renews a stream's time to live, unless another reader does or has done that. Reads go on
+    /// while the log takes no appends.
+    pub(crate) async fn touch(self: &Arc<Self>, place: &Place, id: u64) {
+        struct Touching<'a>(&'a Gateway, u64);
+        impl Drop for Touching<'_> {
+            fn drop(&mut self) {
+                lock(&self.0.touched).remove(&self.1);
+            }
+        }
+        let Ok(Some(stream)) = self.store.view().and_then(|view| view.stream(id)) else { return };
+        if stream.deadline(now_ms()) > stream.expires_ms && lock(&self.touched).insert(id) {
+            let _touching = Touching(self, id);
+            let _ = self.submit_for(place, &command(&stream.path, Action::Touch), Vec::new()).await;
+        }
+    }
+
+    /// Asks the log for its end, for ever. One question serves all requests that came before it, so
+    /// that no request waits behind the questions of a crowd.
+    pub(crate) async fn ask_for_ends(self: Arc<Self>) {
+        loop {
+            self.is_asked.notified().await;
+            let askers = std::mem::take(&mut *lock(&self.askers));
+            let end = self.log.end().await;
+            for asker in askers {
+                // Its client may have gone.
+                drop(asker.send(end.as_ref().copied().map_err(Failure::unavailable)));
+            }
+        }
+    }
+
     /// Waits until the store has everything that any gateway has acknowledged before this call.
     pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
-        let end = self.log.end().await?;
+        let (asker, end) = oneshot::channel();
+        lock(&self.askers).push(asker);
+        self.is_asked.notify_one();
+        let end = end.await.map_err(Failure::unavailable)??;
         let mut applied = self.applied.subscribe();
         // The log may end with entries of the cluster itself, which `follow` does not return.
         let skipping = pin!(async {
@@ -227,4 +283,8 @@ impl Gateway {
             () = skipping => Err(Failure::unavailable("this gateway lags: try again")),
         }
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

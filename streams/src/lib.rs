@@ -14,6 +14,7 @@ mod access;
 mod apply;
 mod body;
 mod command;
+mod connections;
 mod error;
 mod gateway;
 mod headers;

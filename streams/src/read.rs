@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::access::Permit;
 use crate::command::{Action, Format, Lifetime};
+use crate::connections::Direction;
 use crate::gateway::{Gateway, command, now_ms};
 use crate::headers;
 use crate::pages::PAGE_BYTES;
@@ -28,9 +29,13 @@ const RESPONSE_BYTES: u64 = 16 << 20;
 const CACHE_CURSOR_EPOCH_MS: u64 = 1_728_432_000_000;
 const CACHE_CURSOR_INTERVAL_MS: u64 = 20_000;
 
-pub(crate) async fn head(gateway: &Gateway, path: &str) -> Result<Reply, Failure> {
+pub(crate) async fn head(
+    gateway: &Arc<Gateway>,
+    path: &str,
+    permit: &Permit,
+) -> Result<Reply, Failure> {
     gateway.catch_up().await?;
-    let stream = find(gateway, path).await?;
+    let stream = find(gateway, path, permit).await?;
     let config = &stream.config;
     let reply = Reply::new(StatusCode::OK)
         .ending_at(stream.offset(stream.tail), config.is_closed)
@@ -74,7 +79,7 @@ pub(crate) async fn get(
         Some(offset) => Some(headers::parse_offset(offset)?),
     };
     gateway.catch_up().await?;
-    let stream = find(gateway, head.uri.path()).await?;
+    let stream = find(gateway, head.uri.path(), &permit).await?;
     let at =
         position.map_or(Some(stream.tail), |it| stream.position(it)).ok_or(Rejection::Recreated)?;
     if !gateway.store.view()?.is_boundary(&stream, at)? {
@@ -99,10 +104,10 @@ pub(crate) async fn get(
 }
 
 /// The stream at `path`. Whether it has expired is decided in the log, for all gateways.
-async fn find(gateway: &Gateway, path: &str) -> Result<Stream, Failure> {
+async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Stream, Failure> {
     let mut found = gateway.store.view()?.at_path(path)?;
     if found.as_ref().is_some_and(|stream| stream.is_expired(now_ms())) {
-        gateway.submit(&command(path, Action::Tick), &[]).await?;
+        gateway.submit_for(&permit.place, &command(path, Action::Tick), Vec::new()).await?;
         found = gateway.store.view()?.at_path(path)?;
     }
     Ok(alive(found)?)
@@ -129,11 +134,10 @@ struct Reader {
 }
 
 impl Reader {
-    /// Renews the stream's time to live. Reads go on while the log takes no appends.
     async fn touch(&mut self) {
         if self.stream.deadline(now_ms()) > self.stream.expires_ms {
             self.stream.touch(now_ms());
-            let _ = self.gateway.submit(&command(&self.stream.path, Action::Touch), &[]).await;
+            self.gateway.touch(&self.permit.place, self.stream.id).await;
         }
     }
 
@@ -172,8 +176,12 @@ impl Reader {
         };
         // What live readers wait for was just written, so it is in memory.
         let is_new = self.stream.tail - from < PAGE_BYTES / 16;
-        let page =
-            if is_new { read(&self.gateway.store) } else { self.gateway.with_store(read).await };
+        let page = if is_new {
+            read(&self.gateway.store)
+        } else {
+            let credit = self.permit.place.credit(Direction::FromStore, PAGE_BYTES).await?;
+            self.gateway.with_store(move |store| read(store).inspect(|_| drop(credit))).await
+        };
         Ok(page?.ok_or(Rejection::Missing)?)
     }
 

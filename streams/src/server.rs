@@ -1,10 +1,9 @@
 //! Accepts connections, and routes their requests.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Weak};
+use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::body::Incoming;
@@ -14,19 +13,19 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_actors::Word;
+use loglog_actors::{FairQueue, Word};
 use loglog_client::Client;
 use loglog_platform::tls::{Certificate, ClientAuth};
 use loglog_platform::{Acceptor, Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
 use redb::ReadableTableMetadata as _;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
-use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinSet;
+use tokio::sync::watch;
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
+use crate::connections::{Connections, Place};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::headers::{self, TEXT_BYTES_MAX};
@@ -35,12 +34,10 @@ use crate::options::Options;
 use crate::reply::{Failure, Reply};
 use crate::{read, write};
 
-/// Connections at a time. One address may have half of them.
-const CONNECTIONS_MAX: u64 = 20_000;
-/// File descriptors that stay for the store and the log.
-const DESCRIPTORS_RESERVED: u64 = 128;
 /// Connections that wait to be accepted: after a restart all readers come at once.
 const ARRIVING_MAX: i32 = 4096;
+/// So many are accepted before the others are served again, in about half a millisecond.
+const ACCEPTS_AT_ONCE: u64 = 16;
 /// How long a client may be silent between requests, or take nothing of a response.
 const IDLE_MAX: Duration = Duration::from_secs(75);
 /// Enough for a slow network.
@@ -110,73 +107,61 @@ impl Server {
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
-        let gateway = &self.routes.gateway;
+        let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
         let serving = async {
-            let mut connections = JoinSet::new();
+            let mut connections = Connections::new(Arc::clone(&turns));
             tokio::select! {
                 never = self.accept(&mut connections) => match never {},
                 () = stop => self.routes.is_stopping.send_replace(true),
             };
-            let _ =
-                timeout(GRACE, async { while connections.join_next().await.is_some() {} }).await;
+            let _ = timeout(GRACE, connections.ended()).await;
         };
+        let mut helpers = JoinSet::new();
+        helpers.spawn(Arc::clone(&turns).run());
+        helpers.spawn(Arc::clone(gateway).ask_for_ends());
+        // In a task of its own, so that no flood of connections delays it.
+        let (mut following, follower) = (JoinSet::new(), Arc::clone(gateway));
+        following.spawn(async move { follower.follow().await });
         tokio::select! {
-            Err(error) = gateway.follow() => Err(error),
+            Some(followed) = following.join_next() => match followed {
+                Ok(Err(error)) => Err(error),
+                Err(panic) => std::panic::resume_unwind(panic.into_panic()),
+            },
             Err(error) = gateway.expire() => Err(error),
             never = gateway.hold(self.cursor.as_deref()) => match never {},
             () = serving => Ok(()),
         }
     }
 
-    async fn accept(&self, connections: &mut JoinSet<()>) -> Infallible {
-        let max = connections_max();
-        // All connections of an address hold its turn for handshakes.
-        let mut turns: HashMap<IpAddr, Weak<Semaphore>> = HashMap::new();
+    async fn accept(&self, connections: &mut Connections) -> Infallible {
         loop {
+            if connections.opened().is_multiple_of(ACCEPTS_AT_ONCE) {
+                yield_now().await;
+            }
             let Ok(socket) = self.acceptor.next().await else {
                 sleep(ACCEPT_RETRY_WAIT).await;
                 continue;
             };
-            while connections.try_join_next().is_some() {}
-            if turns.len() > 2 * max {
-                turns.retain(|_, turn| turn.strong_count() > 0);
-            }
-            let known = turns.entry(socket.source()).or_default();
-            if connections.len() >= max || known.strong_count() >= max / 2 {
-                continue;
-            }
-            let turn = known.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(1)));
-            *known = Arc::downgrade(&turn);
             let routes = Arc::clone(&self.routes);
-            connections.spawn(async move {
-                routes.metrics.connections.inc();
+            connections.open(socket.source(), |place| async move {
                 // Errors concern this client alone, and it notices.
-                let _ = routes.connection(socket, &turn).await;
-                routes.metrics.connections.dec();
+                let _ = routes.connection(socket, place).await;
             });
         }
     }
 }
 
-fn connections_max() -> usize {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    // Otherwise the old limit counts.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let max = descriptors.saturating_sub(DESCRIPTORS_RESERVED).clamp(16, CONNECTIONS_MAX);
-    usize::try_from(max).expect("it is small")
-}
-
 impl Routes {
-    async fn connection(&self, mut socket: Socket, turn: &Semaphore) -> io::Result<()> {
+    async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
-            let accepting = tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, turn);
+            let accepting =
+                tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes());
             socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {
-            let answering = self.answer(request, certificate.clone());
+            let answering = self.answer(request, certificate.clone(), &place);
             Box::pin(async { Ok::<_, Infallible>(answering.await.0) })
         });
         let mut serving = Box::pin(
@@ -187,24 +172,28 @@ impl Routes {
                 .serve_connection(TokioIo::new(&mut socket), service),
         );
         let mut is_stopping = self.is_stopping.subscribe();
-        let served = tokio::select! {
-            served = &mut serving => served,
-            _ = is_stopping.changed() => {
-                serving.as_mut().graceful_shutdown();
-                serving.as_mut().await
+        let served = place.in_turns(async {
+            tokio::select! {
+                served = &mut serving => served,
+                _ = is_stopping.changed() => {
+                    serving.as_mut().graceful_shutdown();
+                    serving.as_mut().await
+                }
             }
-        };
+        });
+        let served = served.await;
         drop(serving);
         served.map_err(io::Error::other)?;
         // If bytes are unread when a socket is closed, the client may lose the answer.
         socket.shutdown().await?;
-        timeout(GRACE, copy(&mut socket, &mut sink())).await?.map(drop)
+        timeout(GRACE, place.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
     }
 
     async fn answer(
         &self,
         request: Request<Incoming>,
         certificate: Option<Arc<Certificate>>,
+        place: &Arc<Place>,
     ) -> Reply {
         let (head, body) = request.into_parts();
         let origin = match self.access.origin(&head.headers) {
@@ -214,7 +203,7 @@ impl Routes {
         };
         let mut reply = match origin {
             Ok(origin) => {
-                (self.route(&head, body, certificate).await.unwrap_or_else(Failure::reply))
+                (self.route(&head, body, certificate, place).await.unwrap_or_else(Failure::reply))
                     .with_some("access-control-allow-origin", origin)
                     .with_some("access-control-expose-headers", origin.and(Some("*")))
             }
@@ -232,9 +221,10 @@ impl Routes {
         head: &Parts,
         body: Incoming,
         certificate: Option<Arc<Certificate>>,
+        place: &Arc<Place>,
     ) -> Result<Reply, Failure> {
         let (gateway, path) = (&self.gateway, head.uri.path());
-        let permit = |needs| self.access.permit(needs, certificate.clone(), &head.headers);
+        let permit = |needs| self.access.permit(needs, certificate.clone(), &head.headers, place);
         let ok = Reply::new(StatusCode::OK);
         match (head.method.as_str(), path) {
             ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
@@ -260,6 +250,7 @@ impl Routes {
                 self.metrics
                     .streams
                     .set(gateway.store.view()?.paths.len().map_err(redb::Error::from)?);
+                self.metrics.connections.set(place.count().try_into().unwrap_or_default());
                 self.metrics.applied_offset.set(gateway.applied().get());
                 Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics.text()))
             }
@@ -269,10 +260,7 @@ impl Routes {
                 Err(Failure::new(StatusCode::NOT_FOUND, message))
             }
             ("GET", _) => read::get(gateway, head, permit(Some(Word::Read))?).await,
-            ("HEAD", _) => {
-                permit(None)?;
-                read::head(gateway, path).await
-            }
+            ("HEAD", _) => read::head(gateway, path, &permit(None)?).await,
             ("PUT", _) => {
                 if head.headers.contains_key("stream-forked-from") {
                     permit(Some(Word::Read))?;

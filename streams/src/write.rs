@@ -1,5 +1,6 @@
 //! Answers PUT, POST and DELETE.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::BodyExt as _;
@@ -11,7 +12,7 @@ use tokio::time::timeout;
 use crate::access::Permit;
 use crate::body::Cutter;
 use crate::command::{Action, Command, Format, Progress};
-use crate::gateway::{Gateway, command, now_ms};
+use crate::gateway::{Gateway, command};
 use crate::headers;
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
@@ -22,7 +23,7 @@ const BODY_BYTES_MAX: u64 = 256 << 20;
 const BODY_SILENCE_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) async fn create(
-    gateway: &Gateway,
+    gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
     body: Incoming,
@@ -50,7 +51,7 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn append(
-    gateway: &Gateway,
+    gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
     body: Incoming,
@@ -70,7 +71,7 @@ pub(crate) async fn append(
 }
 
 pub(crate) async fn delete(
-    gateway: &Gateway,
+    gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
 ) -> Result<Reply, Failure> {
@@ -79,14 +80,18 @@ pub(crate) async fn delete(
 
 /// A request on its way into the log.
 struct Upload<'a> {
-    gateway: &'a Gateway,
+    gateway: &'a Arc<Gateway>,
     permit: Permit,
     command: Command,
 }
 
 impl<'a> Upload<'a> {
-    fn new(gateway: &'a Gateway, head: &Parts, permit: Permit) -> Self {
+    fn new(gateway: &'a Arc<Gateway>, head: &Parts, permit: Permit) -> Self {
         Self { gateway, permit, command: command(head.uri.path(), Action::Piece) }
+    }
+
+    async fn submit(&self, data: Vec<u8>) -> Result<Outcome, Failure> {
+        self.gateway.submit_for(&self.permit.place, &self.command, data).await
     }
 
     /// Appends the body's pieces to the log, and returns the rest. `None` if there is no body.
@@ -107,7 +112,7 @@ impl<'a> Upload<'a> {
             self.permit.check()?;
             cutter.feed(&bytes)?;
             while let Some(piece) = cutter.piece() {
-                self.gateway.submit(&self.command, &piece).await?;
+                self.submit(piece).await?;
                 self.command.pieces += 1;
             }
         }
@@ -116,16 +121,16 @@ impl<'a> Upload<'a> {
     }
 
     async fn finish(
-        self,
+        mut self,
         action: Action,
         rest: Result<Vec<u8>, Failure>,
     ) -> Result<Reply, Failure> {
-        let mut command = Command { now_ms: now_ms(), action, ..self.command };
+        self.command.action = action;
         let rest = self.permit.check().and(rest);
-        if rest.is_err() && command.pieces > 0 {
-            command.action = Action::Tick;
+        if rest.is_err() && self.command.pieces > 0 {
+            self.command.action = Action::Tick;
             // If this fails, the pieces are dropped a day later.
-            let _ = self.gateway.submit(&command, &[]).await;
+            let _ = self.submit(Vec::new()).await;
         }
         let about = |status, stream: &Stream| {
             Reply::new(status).ending_at(stream.offset(stream.tail), stream.config.is_closed)
@@ -139,8 +144,8 @@ impl<'a> Upload<'a> {
                 .with_some("producer-seq", progress.map(|it| it.sequence))
         };
         let rest = rest?;
-        let has_data = !rest.is_empty() || command.pieces > 0;
-        Ok(match self.gateway.submit(&command, &rest).await? {
+        let has_data = !rest.is_empty() || self.command.pieces > 0;
+        Ok(match self.submit(rest).await? {
             Outcome::Done => Reply::new(StatusCode::NO_CONTENT),
             Outcome::Created(stream) => created(StatusCode::CREATED, stream),
             Outcome::Exists(stream) => created(StatusCode::OK, stream),

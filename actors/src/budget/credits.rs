@@ -27,6 +27,8 @@ pub const OWN_BYTES: usize = 4 << 10;
 pub const APPEND_COST: usize = 1 << 10;
 /// The same for other requests that consensus answers, which take longer.
 pub const QUESTION_COST: usize = 3 << 10;
+/// The same for each part of an upload, which is checked by itself even if it is empty.
+pub const PART_COST: usize = 128;
 
 /// How often an owner at its threshold looks whether others have returned credit.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);

@@ -10,7 +10,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Append, Request, RequestBody};
 
 use crate::budget::buffers::Paid;
-use crate::budget::credits::{APPEND_COST, Credit, Credits, QUESTION_COST};
+use crate::budget::credits::{APPEND_COST, Credit, Credits, PART_COST, QUESTION_COST};
 use crate::budget::owners::OfOwner;
 
 /// Requests that arrived together.
@@ -129,7 +129,7 @@ pub(super) fn cost(request: &Request) -> usize {
             payload.as_ref().map_or(0, bytes::Bytes::len) + APPEND_COST
         }
         RequestBody::Upload(upload) => {
-            upload.payloads.len() + size_of_val(&*upload.parts) + APPEND_COST
+            upload.payloads.len() + upload.parts.len() * PART_COST + APPEND_COST
         }
         RequestBody::End { linearizable: true } => QUESTION_COST,
         RequestBody::Hello { .. }
@@ -146,6 +146,7 @@ pub(super) fn cost(request: &Request) -> usize {
 mod tests {
     use bytes::Bytes;
     use futures_util::FutureExt;
+    use loglog_proto::request::{Part, Upload};
     use loglog_proto::{Sequence, WriterId};
 
     use super::*;
@@ -174,6 +175,15 @@ mod tests {
 
     fn ids(batch: &Batch) -> Vec<u64> {
         batch.requests.iter().map(|request| request.id.get()).collect()
+    }
+
+    /// Found by an adversary: millions of empty parts were queued before an append.
+    #[test]
+    fn an_upload_pays_for_each_part() {
+        let (writer, sequence) = (WriterId::new(1), Sequence::new(1));
+        let parts = vec![Part { length: 0, crc: 0 }; 4096];
+        let upload = Upload { writer, sequence, parts, payloads: Bytes::new() };
+        assert_eq!(batch([RequestBody::Upload(upload)]).cost(), 513 << 10);
     }
 
     #[tokio::test]

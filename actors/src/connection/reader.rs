@@ -31,7 +31,7 @@ use super::admission::{Admission, Batch, is_append};
 use super::awake::Awake;
 use crate::budget::OWN_BYTES;
 use crate::budget::buffers::{Buffer, Buffers, Known, STREAM_BYTES};
-use crate::budget::credits::Credits;
+use crate::budget::credits::{Credits, PART_COST};
 
 /// The largest frame before the hello, bytes.
 const HELLO_BYTES_MAX: usize = OWN_BYTES;
@@ -327,6 +327,9 @@ impl RequestReader {
             }
             match request {
                 Ok(request) => {
+                    if let RequestBody::Upload(upload) = &request.body {
+                        bytes += upload.parts.len() * PART_COST;
+                    }
                     self.known.has_sent(frame.len());
                     batch.requests.push(request);
                 }
@@ -334,7 +337,7 @@ impl RequestReader {
             }
         }
         let is_empty = batch.is_empty();
-        if self.buffer.is_none() && self.is_filled {
+        if self.buffer.is_none() && self.is_filled && is_greeted {
             self.is_stream |= !is_empty || self.admission.is_busy();
         }
         if is_empty {

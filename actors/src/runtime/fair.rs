@@ -10,13 +10,16 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 
+use crate::runtime::clock::now_us;
 use crate::runtime::stats::lock;
 
 /// Long enough for some hundred appends, which then share a sync. An append takes five steps, and
@@ -30,12 +33,13 @@ const LIGHT_TURN_US: u64 = 20;
 /// 4 ms. An owner whose turns have taken so long gets no more in this slice.
 const OWNER_SLICE_US: u64 = SLICE_US * 3 / 2;
 /// So many actors of one owner are served in a row. With one, a machine with a few connections
-/// would wait for several rounds of a crowd that has an address for each.
-const OWNER_TURNS: usize = 32;
+/// would wait for several rounds of a crowd that has an address for each. A long turn counts as
+/// several.
+const OWNER_TURNS: u64 = 32;
 
 /// The actors of one thread that wait for their turn.
 #[derive(Debug, Default)]
-pub(crate) struct FairQueue {
+pub struct FairQueue {
     state: Mutex<State>,
     slice_is_over: Notify,
 }
@@ -71,13 +75,14 @@ struct Ring {
     /// The owners that have actors here. The first is served next.
     order: VecDeque<u64>,
     /// Actors of the first owner that were served in a row.
-    served: usize,
+    served: u64,
     waiters: HashMap<u64, VecDeque<Waiter>>,
 }
 
 #[derive(Debug)]
 struct Waiter {
     number: u64,
+    expected_us: u64,
     is_waiting: Arc<AtomicBool>,
     waker: Waker,
 }
@@ -89,6 +94,8 @@ pub(crate) struct FairShare {
     owner: u64,
     /// Of its last two turns. The lighter one counts, since the system may interrupt any turn.
     loads: [Load; 2],
+    /// The longer one of these is expected of the next turn.
+    turns_us: [u64; 2],
     /// Set from the moment it has to wait until it runs; false once it was called.
     is_waiting: Option<Arc<AtomicBool>>,
     /// Numbers its last wait. It keeps this position if it is woken but may not run.
@@ -103,13 +110,27 @@ impl FairQueue {
             queue: Arc::clone(self),
             owner,
             loads: [Load::Light; 2],
+            turns_us: [0; 2],
             is_waiting: None,
             number: 0,
         }
     }
 
+    /// Polls `work`, which is no actor, in the turns of `owner`.
+    pub async fn in_turns<T>(self: &Arc<Self>, owner: u64, work: impl Future<Output = T>) -> T {
+        let (mut share, mut work) = (self.share(owner), pin!(work));
+        poll_fn(|task| {
+            ready!(share.poll_turn(task));
+            let began = now_us();
+            let polled = work.as_mut().poll(task);
+            share.used(now_us().saturating_sub(began), false);
+            polled
+        })
+        .await
+    }
+
     /// Begins one slice after the other. It must run on the actors' thread, and never ends.
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub async fn run(self: Arc<Self>) {
         loop {
             self.slice_is_over.notified().await;
             loop {
@@ -129,18 +150,16 @@ impl FairQueue {
         state.used_us = 0;
         state.owners_us.clear();
         state.has_deferred = [state.has_deferred[1], false];
-        let mut expected_us = 0;
-        while expected_us < SLICE_US && state.waiting > 0 {
-            for load in [Load::Light, Load::Long, Load::Flood] {
-                let turn_us = if load == Load::Light { LIGHT_TURN_US } else { SHORT_TURN_US };
-                for _ in 0..SHORT_TURN_US / turn_us {
-                    let Some(waiter) = state.rings[load as usize].pop() else { break };
-                    state.waiting -= 1;
-                    expected_us += turn_us;
-                    waiter.is_waiting.store(false, Relaxed);
-                    waiter.waker.wake();
-                }
-            }
+        let mut expected_us = [0; 3];
+        while let Some(load) =
+            (0..3).filter(|it| !state.rings[*it].order.is_empty()).min_by_key(|it| expected_us[*it])
+            && (expected_us.iter().sum::<u64>() < SLICE_US || expected_us[load] < SLICE_US / 3)
+            && let Some(waiter) = state.rings[load].pop()
+        {
+            state.waiting -= 1;
+            expected_us[load] += waiter.expected_us;
+            waiter.is_waiting.store(false, Relaxed);
+            waiter.waker.wake();
         }
         state.waiting > 0
     }
@@ -159,17 +178,17 @@ impl Ring {
     fn pop(&mut self) -> Option<Waiter> {
         let owner = *self.order.front()?;
         let Entry::Occupied(mut waiters) = self.waiters.entry(owner) else { return None };
-        let waiter = waiters.get_mut().pop_front();
-        self.served += 1;
+        let waiter = waiters.get_mut().pop_front()?;
+        self.served += (waiter.expected_us / SHORT_TURN_US).max(1);
         if waiters.get().is_empty() {
             waiters.remove();
             self.order.pop_front();
             self.served = 0;
-        } else if self.served == OWNER_TURNS {
+        } else if self.served >= OWNER_TURNS {
             self.order.rotate_left(1);
             self.served = 0;
         }
-        waiter
+        Some(waiter)
     }
 }
 
@@ -200,7 +219,13 @@ impl FairShare {
             state.waits += 1;
             self.number = state.waits;
         }
-        let waiter = Waiter { number: self.number, is_waiting, waker: task.waker().clone() };
+        let expected_us = match load {
+            Load::Light => LIGHT_TURN_US,
+            Load::Long | Load::Flood => SHORT_TURN_US,
+        };
+        let expected_us = expected_us.max(self.turns_us[0]).max(self.turns_us[1]);
+        let waker = task.waker().clone();
+        let waiter = Waiter { number: self.number, expected_us, is_waiting, waker };
         let waiters = state.rings[load as usize].of(self.owner);
         waiters.insert(waiters.partition_point(|it| it.number < self.number), waiter);
         Poll::Pending
@@ -214,6 +239,7 @@ impl FairShare {
             () => Load::Light,
         };
         self.loads = [self.loads[1], load];
+        self.turns_us = [self.turns_us[1], took_us];
         let mut state = lock(&self.queue.state);
         state.used_us += took_us;
         if took_us >= SHORT_TURN_US {
@@ -228,7 +254,6 @@ impl FairShare {
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
-    use std::future::poll_fn;
     use std::rc::Rc;
 
     use super::*;
@@ -311,6 +336,14 @@ mod tests {
             let waited = Stage::crowded(1, heavy).await.longest_wait(0, ours).await;
             assert!(waited <= 4 * OWNER_SLICE_US, "{waited} µs");
         }
+    }
+
+    /// Found by an adversary: each slice had a long turn of each of 50 owners.
+    #[actix::test]
+    async fn many_owners_whose_turns_take_long_make_no_slice_long() {
+        let heavy = Work { cost_us: 4000, gives_way: false };
+        let waited = Stage::crowded(ACTORS, heavy).await.longest_wait(0, LIGHT).await;
+        assert!(waited <= 4 * SLICE_US, "{waited} µs");
     }
 
     /// Found by an adversary: actors that were called in vain lost their order, and most starved.

@@ -39,7 +39,16 @@ pub(crate) struct Gateway {
 impl Gateway {
     /// Starts one in `dir`, or returns why it has ended.
     pub(crate) fn start(dir: &Path, endpoints: &str, options: &str) -> Result<Self, String> {
-        let mut command = Command::new(program("loglog-streams"));
+        Self::launch(Command::new(program("loglog-streams")), dir, endpoints, options)
+    }
+
+    /// The same with a `command` that ends with the gateway's program.
+    pub(crate) fn launch(
+        mut command: Command,
+        dir: &Path,
+        endpoints: &str,
+        options: &str,
+    ) -> Result<Self, String> {
         command.current_dir(dir).args(["--endpoints", endpoints]).args(options.split_whitespace());
         command.args((!options.contains("--listen")).then_some("--listen=127.0.0.1:0"));
         let mut process =

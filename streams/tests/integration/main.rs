@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod access;
+mod crowds;
 mod kit;
 mod others;
 mod restarts;
