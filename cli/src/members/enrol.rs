@@ -51,12 +51,6 @@ enum Standing {
     Voter,
 }
 
-impl Standing {
-    const fn is_learner(&self) -> bool {
-        matches!(self, Self::CaughtUp | Self::Behind(_))
-    }
-}
-
 /// Makes the change `what`, and everything that follows from it.
 pub(super) async fn run(
     client: &Client,
@@ -72,7 +66,8 @@ pub(super) async fn run(
     let members = client.members().await.map_err(|error| stop(&error))?;
     let begin = begin(&members, &what, new)?;
     // A node that takes the place of a learner gets no vote that nobody asked for.
-    let was_learner = begin == Begin::Change && standing(&members, node).is_learner();
+    let was_learner =
+        begin == Begin::Change && find(&members, node).is_some_and(|it| it.role == LEARNER);
     let process = |members: &Managed| {
         let member = members.members.iter().find(|it| it.node == node.get());
         member.map(|it| (it.incarnation.clone(), it.peer.clone(), it.client.clone()))
@@ -367,7 +362,7 @@ mod tests {
         assert_eq!(standing(&members(None), id(4)), Standing::Gone);
         let mut followers_list = members(None);
         followers_list.members.iter_mut().for_each(|it| it.active = None);
-        assert!(standing(&followers_list, id(4)).is_learner());
+        assert!(matches!(standing(&followers_list, id(4)), Standing::Behind(_)));
         assert_eq!(of(member(4, "voter")), Standing::Voter);
         assert_eq!(of(learner.clone()), Standing::CaughtUp);
         assert_eq!(of(MemberStatus { lag: Some(LAG_MAX), ..learner.clone() }), Standing::CaughtUp);
