@@ -18,12 +18,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::PeerHello;
+use loglog_proto::peer::{PeerHello, PeerHistory};
 use loglog_proto::versions::{LEVELS, Versions};
 use loglog_proto::{ClusterId, Index, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
+mod evidence;
+mod hearsay;
 mod histories;
+mod receipts;
+
+pub(crate) use self::evidence::{Leadership, OwnHistory};
 
 /// Who is believed.
 #[derive(Clone, Debug)]
@@ -44,11 +49,14 @@ pub struct Admission {
     was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
-    /// A speaker that was refused, and the members for which it has shown this node's own receipt.
-    witness: Option<(RaftId, Index)>,
+    witness: Option<evidence::Witness>,
+    former: Vec<RaftId>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
-    has_been_led: bool,
+    /// Answers that contradict our log, until consensus takes them.
+    contradictions: BTreeMap<RaftId, PeerHistory>,
+    history: OwnHistory,
+    leadership: Leadership,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
     configured: BTreeMap<NodeId, String>,
@@ -90,12 +98,13 @@ pub struct Confirmation {
     pub is_speaker: bool,
     /// By which members it goes.
     pub members: Option<Membership>,
+    pub history: Option<PeerHistory>,
 }
 
 impl Admission {
     /// A node that knows nobody yet.
     #[must_use]
-    pub const fn new(cluster: ClusterId, own: RaftId) -> Self {
+    pub fn new(cluster: ClusterId, own: RaftId) -> Self {
         Self {
             cluster,
             own,
@@ -107,8 +116,11 @@ impl Admission {
             was_copy: false,
             claimed: Index::ZERO,
             witness: None,
+            former: Vec::new(),
             forked: BTreeSet::new(),
-            has_been_led: false,
+            contradictions: BTreeMap::new(),
+            history: OwnHistory::default(),
+            leadership: Leadership::Never,
             configured: BTreeMap::new(),
             spent: BTreeMap::new(),
             reserved_for: None,
@@ -170,9 +182,10 @@ impl Admission {
         self.had_term = true;
     }
 
-    /// The directory is a copy (S39).
-    pub const fn note_copy(&mut self) {
-        self.was_copy = true;
+    /// The directory is a copy (S39). True if that is new.
+    pub const fn note_copy(&mut self) -> bool {
+        self.witness = None;
+        !std::mem::replace(&mut self.was_copy, true)
     }
 
     /// Whether this node belongs to a cluster, or has believed one. While it waits to be taken in
@@ -259,6 +272,7 @@ impl Admission {
     }
 
     /// Judges a hello; `has_asked` is whether [`Verdict::AskMembers`] was carried out for it.
+    /// The caller has removed receipts that were forged in this node's name.
     ///
     /// # Errors
     /// The refusal to answer with. It names neither our cluster nor our incarnation.
@@ -281,7 +295,9 @@ impl Admission {
         let Some(members) = self.members() else {
             return refuse(Code::Unavailable, "this node has no cluster yet");
         };
-        if self.hears(hello.from, hello.secret) {
+        // A speaker with newer members may have moved.
+        let is_newer = hello.membership > members.index;
+        if self.hears(hello.from, hello.secret) && !is_newer {
             return Ok(Verdict::Heard);
         }
         if self.may_be_taken_by(&hello.address) {
@@ -290,17 +306,16 @@ impl Admission {
         if !self.is_taken() {
             return refuse(Code::Unavailable, "this node waits to be taken in by other nodes");
         }
-        let is_newer = hello.membership > members.index;
         if is_newer && !has_asked {
             return Ok(Verdict::AskMembers);
         }
-        match self.addresses(hello.from) {
+        match self.addresses_of_speaker(hello) {
             addresses if !addresses.is_empty() => Ok(Verdict::Confirm(addresses)),
             _ if is_newer => {
                 let message = format!(
                     "{} is no member as of batch {}, and no node that this one knows says that it \
-                     is one by now. If it is, name a \
-                     living member's peer address in cluster.nodes here and restart",
+                     is one by now. If it is, name a living member's peer address in \
+                     cluster.nodes here and restart",
                     hello.from, members.index
                 );
                 self.claimed = self.claimed.max(hello.membership);
@@ -330,9 +345,10 @@ impl Admission {
         let forbidden = |message| Err(Refusal::new(Code::Forbidden, message));
         // The members may have changed while the answer was awaited.
         let is_in_place = |it: &Confirmation| {
-            self.may_be_taken_by(&it.address) || self.addresses(hello.from).contains(&it.address)
+            self.may_be_taken_by(&it.address)
+                || self.addresses_of_speaker(hello).contains(&it.address)
         };
-        let Some(Confirmation { is_speaker, members, address }) = answer.filter(is_in_place) else {
+        let Some(answer) = answer.filter(is_in_place) else {
             return forbidden(format!(
                 "node {node} does not answer where the members know it to be. If it has moved, \
                  `loglog members replace {node} --peer …` \
@@ -340,7 +356,7 @@ impl Admission {
                  each node first"
             ));
         };
-        if !is_speaker {
+        if !answer.is_speaker {
             return forbidden(format!(
                 "another process answers where the members know node {node} to be: this one runs \
                  on a copy of its directory and is \
@@ -349,16 +365,18 @@ impl Admission {
         }
         // Those that it goes by are the members, also where this node has not heard of them, or
         // waits to be taken in.
-        let known = self.index();
+        let (known, was_taken) = (self.index(), self.is_taken());
+        let Confirmation { members, address, .. } = self.compare(answer);
         let members = members.filter(|_| !self.forked.contains(&hello.from));
         let newer =
             members.filter(|it| it.index > known && names(it, self.own) && names(it, hello.from));
         if newer.is_some() {
             self.change(newer, self.logged.clone());
         }
-        if self.address(hello.from).is_none() {
+        let addresses = self.addresses(hello.from);
+        if addresses.is_empty() || was_taken && !addresses.contains(&address) {
             return forbidden(format!(
-                "{} does not know members that include both it and this node",
+                "{} names no members that include both it and this node, or its log has forked",
                 hello.from
             ));
         }
@@ -367,12 +385,13 @@ impl Admission {
             self.configured.retain(|named, at| *named != node || *at == address);
         }
         self.confirmed.insert(hello.from, hello.secret);
-        self.witness.take_if(|(speaker, _)| *speaker == hello.from);
+        self.witness.take_if(|it| it.speaker == hello.from);
         Ok(())
     }
 
     /// The log names these members.
     pub fn follow(&mut self, members: Membership) {
+        self.note_former(&members);
         if names(&members, self.own) {
             self.is_removed = false;
         }
@@ -384,42 +403,9 @@ impl Admission {
     }
 
     /// Whether the members know one of them to be at `address`.
-    fn is_member_address(&self, address: &String) -> bool {
+    #[must_use]
+    pub fn is_member_address(&self, address: &String) -> bool {
         self.known().any(|member| member.peer_address == *address)
-    }
-
-    /// Takes what was answered at [`Admission::sources`]. Anybody may be at the address of a
-    /// former node that the configuration still names. So only members count, if most voters
-    /// have answered: these would know of newer members, unless they are restored copies.
-    pub fn learn_from_answers(&mut self, answers: Vec<Confirmation>) {
-        let voters = self.members().map_or(&[][..], |it| &it.voters);
-        let has_answered = |voter: &&Member| {
-            voter.id == self.own || answers.iter().any(|it| it.address == voter.peer_address)
-        };
-        let are_enough =
-            !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len();
-        let believed = answers.into_iter().filter(|it| match are_enough {
-            true => self.is_sound_member_address(&it.address),
-            false => !self.is_forked_address(&it.address),
-        });
-        self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
-    }
-
-    /// Takes what believed nodes have said of who the members are.
-    pub fn learn(&mut self, answers: &[Membership]) {
-        let known = self.index();
-        let (with_us, without): (Vec<_>, Vec<_>) =
-            answers.iter().partition(|it| names(it, self.own));
-        // Most of them: one may run on an old copy of its directory and have gone on by itself,
-        // another may lag.
-        let say_no = without.iter().filter(|it| it.index > known).count();
-        if say_no + with_us.len() > 0 {
-            self.is_removed = say_no > with_us.len();
-        }
-        let newest = with_us.into_iter().filter(|it| it.index > known).max_by_key(|it| it.index);
-        if let Some(newest) = newest {
-            self.change(Some(newest.clone()), self.logged.clone());
-        }
     }
 
     /// Who is no member any more, or is one at another address, has to be confirmed anew.

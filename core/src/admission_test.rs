@@ -35,13 +35,12 @@ fn hello(from: u32, membership: u64, secret: u64) -> PeerHello {
         secret,
         address: format!("claimed:{from}"),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     }
 }
 
 fn yes(address: &str, members: Option<Membership>) -> Option<Confirmation> {
-    Some(Confirmation { address: address.to_owned(), is_speaker: true, members })
+    Some(Confirmation { address: address.to_owned(), is_speaker: true, members, history: None })
 }
 
 fn at(node: u32) -> Result<Verdict, Refusal> {
@@ -103,7 +102,12 @@ fn s22_a_member_is_heard_once_its_own_address_has_confirmed_it() {
     // A copy of its directory, on another machine.
     let copy = hello(2, 1, 10);
     assert_eq!(three.judge(&copy, false), at(2));
-    let no = Some(Confirmation { address: "peer:2".to_owned(), is_speaker: false, members: None });
+    let no = Some(Confirmation {
+        address: "peer:2".to_owned(),
+        is_speaker: false,
+        members: None,
+        history: None,
+    });
     assert_eq!(code(three.confirm(&copy, no)), Code::Forbidden);
     assert_eq!(
         code(three.confirm(&copy, None)),
@@ -117,6 +121,14 @@ fn s22_a_member_is_heard_once_its_own_address_has_confirmed_it() {
     three.follow(moved);
     assert!(!three.hears(true_one.from, true_one.secret), "open connections end, too");
     assert_eq!(three.judge(&true_one, true), Ok(Verdict::Confirm(vec!["elsewhere".to_owned()])));
+}
+
+/// Found by an adversary: a follower never learnt its leader's new address.
+#[test]
+fn s22_a_speaker_that_is_heard_is_asked_about_again_if_it_knows_newer_members() {
+    let mut three = admission(1, &[1, 2, 3]);
+    three.confirm(&hello(2, 1, 9), yes("peer:2", None)).unwrap();
+    assert_eq!(three.judge(&hello(2, 4, 9), false), Ok(Verdict::AskMembers));
 }
 
 #[test]

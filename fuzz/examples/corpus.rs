@@ -197,8 +197,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         secret: 9,
         address: member.peer_address,
         admin_address: "127.0.0.1:19196".to_owned(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     };
     let confirm = Confirm {
         levels: LEVELS,
@@ -206,6 +205,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         speaker: member.id,
         secret: 9,
         reserved_for: "a:1 b:2".to_owned(),
+        committed: Index::new(9),
     };
     let members = encode_membership(Some(&state.membership));
     let raft = |kind, context: bytes::Bytes, entries| {
@@ -244,7 +244,12 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         ("confirm", PeerMessage::Confirm(confirm)),
         (
             "confirmed",
-            PeerMessage::Confirmed(Confirmed { is_speaker: true, members, digest: Some(7) }),
+            PeerMessage::Confirmed(Confirmed {
+                is_speaker: true,
+                members,
+                digest: Some(7),
+                history: None,
+            }),
         ),
         (
             "accepted",

@@ -61,6 +61,7 @@ impl StandIn {
                 is_speaker,
                 members: Bytes::new(),
                 digest: None,
+                history: None,
             }))
         })
     }

@@ -1,4 +1,4 @@
-//! Clusters that grew from one node, whose first node comes back without what it had.
+//! Clusters whose members changed, and a node that comes back from before the change.
 //!
 //! Each test has its own mishap; afterwards that node acknowledges nothing into a log of its own.
 
@@ -13,7 +13,7 @@ use loglog_proto::NodeId;
 use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, NewMember};
 
-use crate::forks::{copy, revert};
+use crate::forks::{copy, put_back, revert};
 use crate::health::loglog;
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -108,7 +108,7 @@ fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     cluster.all_serve();
     let is_outdated = |cluster: &Cluster| {
         let status = cluster.status(1)?;
-        let trouble = status.trouble.filter(|it| it.contains("says that members came since"));
+        let trouble = status.trouble.filter(|it| it.contains("the log has forked"));
         (trouble.is_some() && status.role != "leader").then_some(())
     };
     within("it leads no more", DEADLINE, || is_outdated(&cluster));
@@ -145,7 +145,7 @@ fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
     append(&cluster, 1, &[1, 2]);
     [3, 4, 5].into_iter().for_each(|id| cluster.launch(id));
     cluster.all_serve();
-    let is_ready = |id| get(&cluster.admin(id), "/health/ready").status == 200;
+    let is_ready = |id| is_ready(&cluster, id);
     until("only the side with the newer members is ready", 2 * DEADLINE, || {
         [1, 2, 3, 4, 5].map(is_ready) == [false, false, true, true, true]
     });
@@ -174,4 +174,103 @@ fn s40_a_node_that_is_reverted_to_when_it_was_alone_stops() {
         health == [503, 200, 200]
     });
     append(&cluster, 2, &[1, 2, 3]);
+}
+
+fn is_ready(cluster: &Cluster, id: u32) -> bool {
+    get(&cluster.admin(id), "/health/ready").status == 200
+}
+
+fn reports_fork(cluster: &Cluster, id: u32) -> bool {
+    cluster.status(id).and_then(|status| status.trouble).is_some_and(|it| it.contains("forked"))
+}
+
+/// Found by an adversary: its members were the newer ones, so no receipt stopped it.
+#[test]
+fn s40_a_reverted_node_stops_though_it_has_changed_its_members_since() {
+    let copied = tempfile::tempdir().unwrap();
+    let mut cluster = grown(copied.path());
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    revert(&cluster, 1, copied.path());
+    cluster.restart(1);
+    (1..30).for_each(|writer| append(&cluster, writer, &[1]));
+    for newcomer in [4, 5] {
+        cluster.join(newcomer);
+        cluster.take_in(newcomer);
+    }
+    cluster.restart(2);
+    until("both sides report it", DEADLINE, || [1, 2].iter().all(|id| reports_fork(&cluster, *id)));
+    cluster.restart(3);
+    until("only the others are ready", DEADLINE, || {
+        [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, true, true, false, false]
+    });
+    append(&cluster, 30, &[2, 3]);
+}
+
+/// Node 3 is down, and has missed that nodes 4 and 5 took the places of 1 and 2. These are down,
+/// too. `before` gets a copy of the directory of node 1 from before.
+fn renewed(before: &Path) -> Cluster {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let _ = cluster.converge();
+    cluster.stop(1);
+    copy(&cluster.data(1), before);
+    cluster.restart(1);
+    let _ = cluster.converge();
+    cluster.stop(3);
+    for (newcomer, former) in [(4, 1), (5, 2)] {
+        cluster.join(newcomer);
+        cluster.take_in(newcomer);
+        cluster.manage(&Change::Remove(NodeId::new(former).unwrap())).unwrap();
+        cluster.kill(former);
+    }
+    append(&cluster, 1, &[4, 5]);
+    cluster
+}
+
+#[test]
+fn s22_a_member_that_knows_no_living_node_hears_the_new_members_by_its_receipt() {
+    let mut cluster = renewed(tempfile::tempdir().unwrap().path());
+    cluster.kill(5);
+    cluster.restart(3);
+    append(&cluster, 2, &[3, 4]);
+}
+
+/// Found by an adversary: both sides were ready, and no node reported a fork.
+#[test]
+fn s40_a_member_that_lags_stops_following_a_retired_node_that_was_reverted() {
+    let copied = tempfile::tempdir().unwrap();
+    let mut cluster = renewed(copied.path());
+    [4, 5].into_iter().for_each(|id| cluster.kill(id));
+    revert(&cluster, 1, copied.path());
+    [1, 3].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    append(&cluster, 2, &[1, 3]);
+    [4, 5].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    until("only the side with the newer members is ready", 2 * DEADLINE, || {
+        [1, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, true, true]
+    });
+    assert!([3, 4, 5].iter().all(|id| reports_fork(&cluster, *id)));
+    append(&cluster, 3, &[4, 5]);
+}
+
+/// Found by an adversary: one node that the operator had given up stopped the restored cluster.
+#[test]
+fn s40_a_restored_node_stops_for_a_majority_of_later_members_and_not_for_one() {
+    let copied = tempfile::tempdir().unwrap();
+    let mut cluster = grown(copied.path());
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    put_back(&cluster, 1, copied.path());
+    cluster.restart(1);
+    append(&cluster, 1, &[1]);
+    cluster.stop(1);
+    cluster.restart(1);
+    cluster.restart(2);
+    until("both report it", DEADLINE, || [1, 2].iter().all(|id| reports_fork(&cluster, *id)));
+    append(&cluster, 2, &[1]);
+    cluster.restart(3);
+    until("only the others are ready", 2 * DEADLINE, || {
+        [1, 2, 3].map(|id| is_ready(&cluster, id)) == [false, true, true]
+    });
 }

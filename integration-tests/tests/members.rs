@@ -321,8 +321,9 @@ fn a_node_comes_back_to_members_it_never_heard_of() {
     }
     load.progress(500, RESUME);
     let mut finished = load.finish();
-    // All whom it knows are gone, and its leader is new to it: nobody vouches for that one but the
-    // operator.
+    // All whom it knows are gone, and without its key no receipt counts: only the operator can
+    // vouch for the new members.
+    std::fs::remove_file(cluster.data(asleep).join("receipts")).unwrap();
     cluster.restart(asleep);
     until("it says what to do", RESUME, || cluster.says(asleep, "refused a peer"));
     let refused =

@@ -129,8 +129,7 @@ pub(crate) fn take_the_place_of_node_2(cluster: &mut Cluster) -> (StandIn, PeerH
         secret: 7,
         address: String::new(),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     };
     cluster.kill(2);
     (StandIn::confirming(cluster.peer(2), hello.secret), hello)

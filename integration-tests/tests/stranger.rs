@@ -68,8 +68,7 @@ fn s22_a_stranger_at_the_peer_port_is_refused_and_told_why() {
         secret: 1,
         address: String::new(),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     };
     let wrong =
         Incarnation::new(friend.incarnation().get() ^ 1).unwrap_or(Incarnation::new(2).unwrap());
@@ -211,8 +210,7 @@ fn hellos_in_the_name_of_a_member_that_hangs_take_no_place_from_other_members() 
             secret: 7,
             address: String::new(),
             admin_address: String::new(),
-            given: None,
-            shown: None,
+            receipts: Vec::new(),
         }));
         stranger
     };

@@ -48,8 +48,7 @@ pub(crate) fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
         secret: 7,
         address: address.to_owned(),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     }
 }
 
@@ -106,7 +105,12 @@ fn liar(hello: &PeerHello, members: &[RaftId]) -> StandIn {
     let membership = Membership { index: hello.membership, level: 1, voters, learners: Vec::new() };
     StandIn::new(&hello.address, move |_| {
         let members = encode_membership(Some(&membership));
-        Some(PeerMessage::Confirmed(Confirmed { is_speaker: true, members, digest: None }))
+        Some(PeerMessage::Confirmed(Confirmed {
+            is_speaker: true,
+            members,
+            digest: None,
+            history: None,
+        }))
     })
 }
 
@@ -338,6 +342,7 @@ fn waiting(node: u32, is_free: bool) -> StandIn {
             is_speaker: false,
             members: Bytes::new(),
             digest: None,
+            history: None,
         })),
         _ => None,
     })

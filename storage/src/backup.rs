@@ -22,7 +22,7 @@ use crate::recovery::walk::Walker;
 use crate::repair::copy;
 use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
-use crate::{Finding, OsVfs, VerifyReport, verify_on};
+use crate::{Finding, Note, OsVfs, VerifyReport, verify_on};
 
 /// How often the end of the log is copied before a fault there counts as damage.
 const TRIES: u32 = 3;
@@ -94,6 +94,10 @@ pub fn backup_on(vfs: &dyn Vfs, from: &Path, to: &Path) -> Result<VerifyReport, 
     let mut tries = 1;
     loop {
         let image = copier.log()?;
+        // With the key, the restored node recognises members that joined after the copy (S40).
+        if let Some(receipts) = Note::Receipts.read(vfs, from)? {
+            Note::Receipts.write(vfs, to, &receipts)?;
+        }
         Meta::form_copy(vfs, to, &image.state, image.mark)
             .map_err(|error| BackupError::of_meta(from, error))?;
         let report = verify_on(vfs, to)?;

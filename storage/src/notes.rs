@@ -1,11 +1,13 @@
 //! Notes: small files in which a node keeps whom it believes, beside what its log says (S22).
 
+use std::path::Path;
+
 use loglog_proto::crc32c;
 
 use crate::dir::DataDir;
 use crate::error::{IoFailure, Meant};
 use crate::names;
-use crate::vfs::{OpenMode, read_full_at, remove_if_there};
+use crate::vfs::{OpenMode, Vfs, read_full_at, remove_if_there};
 
 /// More than the members can take.
 const BYTES_MAX: usize = 16 << 10;
@@ -29,31 +31,39 @@ impl Note {
             Self::Receipts => names::RECEIPTS,
         }
     }
-}
 
-impl DataDir {
-    /// What [`DataDir::keep_note`] was given; `None` if it is missing or damaged.
-    pub fn note(&self, note: Note) -> Result<Option<Vec<u8>>, IoFailure> {
-        let path = self.path().join(note.name());
-        if !self.vfs().exists(&path).meant("look for", &path)? {
+    pub(crate) fn read(self, vfs: &dyn Vfs, dir: &Path) -> Result<Option<Vec<u8>>, IoFailure> {
+        let path = dir.join(self.name());
+        if !vfs.exists(&path).meant("look for", &path)? {
             return Ok(None);
         }
-        let file = self.vfs().open(&path, OpenMode::Read).meant("open", &path)?;
+        let file = vfs.open(&path, OpenMode::Read).meant("open", &path)?;
         let mut bytes = vec![0; BYTES_MAX];
         let len = read_full_at(&*file, &mut bytes, 0).meant("read", &path)?;
         let is_whole = |(content, crc): &(&[u8], &[u8; 4])| crc32c(content).to_le_bytes() == **crc;
         Ok(bytes[..len].split_last_chunk().filter(is_whole).map(|(content, _)| content.to_vec()))
     }
 
-    /// Replaces a note, durably. A crash leaves the old one or the new one. Calls must not overlap.
-    pub fn keep_note(&self, note: Note, content: &[u8]) -> Result<(), IoFailure> {
-        let path = self.path().join(names::NOTE_TEMPORARY);
-        remove_if_there(&**self.vfs(), &path)?;
-        let file = self.vfs().open(&path, OpenMode::CreateNew).meant("create", &path)?;
+    pub(crate) fn write(self, vfs: &dyn Vfs, dir: &Path, content: &[u8]) -> Result<(), IoFailure> {
+        let path = dir.join(names::NOTE_TEMPORARY);
+        remove_if_there(vfs, &path)?;
+        let file = vfs.open(&path, OpenMode::CreateNew).meant("create", &path)?;
         let bytes = [content, &crc32c(content).to_le_bytes()].concat();
         file.write_all_at(&bytes, 0).meant("write", &path)?;
         file.sync_all().meant("sync", &path)?;
-        self.vfs().rename(&path, &self.path().join(note.name())).meant("rename", &path)?;
-        self.vfs().sync_dir(self.path()).meant("sync", self.path())
+        vfs.rename(&path, &dir.join(self.name())).meant("rename", &path)?;
+        vfs.sync_dir(dir).meant("sync", dir)
+    }
+}
+
+impl DataDir {
+    /// What [`DataDir::keep_note`] was given; `None` if it is missing or damaged.
+    pub fn note(&self, note: Note) -> Result<Option<Vec<u8>>, IoFailure> {
+        note.read(&**self.vfs(), self.path())
+    }
+
+    /// Replaces a note, durably. A crash leaves the old one or the new one. Calls must not overlap.
+    pub fn keep_note(&self, note: Note, content: &[u8]) -> Result<(), IoFailure> {
+        note.write(&**self.vfs(), self.path(), content)
     }
 }

@@ -36,23 +36,30 @@ impl PeerIdentity {
     /// # Errors
     /// The refusal to answer with.
     pub(super) async fn admit(&self, hello: &PeerHello) -> Result<bool, Refusal> {
-        let is_new = self.check_speaker(hello).await.inspect_err(|_| self.check_receipt(hello))?;
-        self.hold_receipt(hello);
+        let own = self.raft_id();
+        let shown = hello.receipts.iter().copied().find(|it| it.issuer == own);
+        let mut hello = hello.clone();
+        hello.receipts.retain(|it| it.issuer != own);
+        hello.receipts.extend(shown.filter(|it| lock(&self.receipts).has_issued(it)));
+        let checked = self.check_speaker(&hello).await;
+        if checked.is_err() {
+            self.admission_mut().note_refusal(&hello);
+            if shown.is_some_and(|it| lock(&self.receipts).has_issued_before_restore(&it)) {
+                self.compare_with_unknown(&hello).await;
+            }
+        }
+        let is_new = checked?;
+        let others = self.others();
+        lock(&self.receipts).hold(&hello, &others);
         self.keep_notes().await?;
         Ok(is_new)
     }
 
-    fn check_receipt(&self, hello: &PeerHello) {
-        if let Some(receipt) = hello.shown.filter(|it| lock(&self.receipts).has_issued(*it)) {
-            self.admission_mut().note_receipt(hello, receipt.members);
+    async fn compare_with_unknown(&self, hello: &PeerHello) {
+        let is_unknown = self.admission().is_from_unknown(hello);
+        if is_unknown && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
+            self.admission_mut().note_answer_of_unknown(answer);
         }
-    }
-
-    fn hold_receipt(&self, hello: &PeerHello) {
-        let others = self.others();
-        let held = &mut lock(&self.receipts).held;
-        held.extend(hello.given.map(|receipt| (hello.from, receipt)));
-        held.retain(|id, _| others.iter().any(|member| member.id == *id));
     }
 
     /// Tells the node at `address`, which waits to be taken in, to believe only `planned` members.
@@ -68,8 +75,7 @@ impl PeerIdentity {
             planned.iter().partition(|member| member.node == self.node.get());
         let addresses: Vec<&str> = own.iter().chain(&others).map(|it| &*it.peer).collect();
         let reserved_for = addresses.join(" ");
-        let (levels, cluster, speaker) = (self.levels(), self.cluster, self.raft_id());
-        let question = Confirm { levels, cluster, speaker, secret: 0, reserved_for };
+        let question = Confirm { reserved_for, ..self.question(self.raft_id(), 0) };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {
             Ok((PeerMessage::Confirmed(_), _)) => Ok(()),
             Ok((PeerMessage::Refused(refusal), _)) => Err(refusal),
@@ -97,6 +103,7 @@ impl PeerIdentity {
         }
         let saved = dir.note(Note::Receipts)?.unwrap_or_default();
         if let Some(receipts) = Receipts::decode(&saved) {
+            self.admission_mut().recall_former(receipts.former.clone());
             *lock(&self.receipts) = receipts;
         }
         notes.receipts = Arc::new(saved.into());
@@ -132,8 +139,16 @@ impl PeerIdentity {
         Ok(())
     }
 
+    /// Saves the file `receipts`, also on a node that nobody says hello to.
+    pub(super) async fn save_receipts(self: Arc<Self>) {
+        let keeping = self.keep_receipts(&*self.notes.lock().await);
+        keeping.await;
+    }
+
     /// If this fails, the next hello tries again.
     fn keep_receipts(&self, notes: &Notes) -> impl Future<Output = ()> + use<> {
+        let former = self.admission().former().to_vec();
+        lock(&self.receipts).former = former;
         let (receipts, notes) = (Arc::clone(&self.receipts), notes.clone());
         async move {
             // A write that is under way looks for changes when it ends.
@@ -149,7 +164,7 @@ impl PeerIdentity {
     }
 
     async fn check_speaker(&self, hello: &PeerHello) -> Result<bool, Refusal> {
-        let mut has_asked = false;
+        let (mut has_asked, is_new) = (false, !self.hears(hello.from, hello.secret));
         loop {
             let verdict = self.admission_mut().judge(hello, has_asked)?;
             match verdict {
@@ -160,7 +175,7 @@ impl PeerIdentity {
                 }
                 Verdict::Confirm(addresses) => {
                     let answer = self.ask_speaker(&addresses, hello).await;
-                    return self.admission_mut().confirm(hello, answer).map(|()| true);
+                    return self.admission_mut().confirm(hello, answer).map(|()| is_new);
                 }
             }
         }
@@ -182,12 +197,11 @@ impl PeerIdentity {
             while let Some(answer) = asking.next().await {
                 let Ok((answer, _)) = answer else { continue };
                 let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
-                    && self.admission().is_sound_member_address(&answer.address);
+                    && self.admission().is_sound(&answer);
                 answers.push(answer);
                 if is_enough {
                     // The other voters were not waited for, so they must not count as absent.
-                    return answers
-                        .retain(|it| self.admission().is_sound_member_address(&it.address));
+                    return answers.retain(|it| self.admission().is_member_address(&it.address));
                 }
             }
         };
@@ -231,19 +245,23 @@ impl PeerIdentity {
         speaker: RaftId,
         secret: u64,
     ) -> io::Result<(Confirmation, Option<u64>)> {
-        let (levels, cluster) = (self.levels(), self.cluster);
-        let reserved_for = String::new();
-        let question =
-            PeerMessage::Confirm(Confirm { levels, cluster, speaker, secret, reserved_for });
+        let question = PeerMessage::Confirm(self.question(speaker, secret));
         let (answer, proven) = socket::question(address, self, &question).await?;
         match answer {
             PeerMessage::Confirmed(confirmed) => {
                 let is_speaker = confirmed.is_speaker && proven.check(speaker.node()).is_ok();
                 let (address, members) =
                     (address.to_owned(), decode_membership(&confirmed.members));
-                Ok((Confirmation { address, is_speaker, members }, confirmed.digest))
+                let history = confirmed.history.filter(|it| proven.check(it.node.node()).is_ok());
+                Ok((Confirmation { address, is_speaker, members, history }, confirmed.digest))
             }
             other => Err(socket::unexpected(other)),
         }
+    }
+
+    fn question(&self, speaker: RaftId, secret: u64) -> Confirm {
+        let (levels, cluster) = (self.levels(), self.cluster);
+        let committed = self.admission().committed();
+        Confirm { levels, cluster, speaker, secret, reserved_for: String::new(), committed }
     }
 }

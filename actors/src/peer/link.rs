@@ -105,6 +105,11 @@ pub struct Send {
 #[rtype(result = "()")]
 pub struct Retarget;
 
+/// The members have changed: the peer needs a receipt for them (S40).
+#[derive(Clone, Copy, Debug, Message)]
+#[rtype(result = "()")]
+pub struct Greet;
+
 impl PeerLink {
     /// The name of the link to a node.
     #[must_use]
@@ -198,13 +203,15 @@ impl PeerLink {
                 _ => warn!(ctx.log(), "a peer refuses this node"; "why" => %refusal),
             }
         }
-        if refusal.code == Code::NotMember && !self.identity.is_removed() {
-            self.ask_whether_removed(ctx);
+        if matches!(refusal.code, Code::NotMember | Code::Forbidden | Code::WrongNode)
+            && !self.identity.is_removed()
+        {
+            self.ask_why_refused(ctx);
         }
     }
 
-    /// One peer may lag, or run on an old copy of its directory: the others have a word in it, too.
-    fn ask_whether_removed(&self, ctx: &mut Ctx<Self>) {
+    /// This node may be removed, or the peer may lag or have forked. The members' answers tell.
+    fn ask_why_refused(&self, ctx: &mut Ctx<Self>) {
         let identity = Arc::clone(&self.identity);
         let asking = async move { identity.ask_members(Index::new(u64::MAX)).await };
         ctx.spawn(wrap_future::<_, Self>(asking));
@@ -405,6 +412,18 @@ impl Handler<Retarget> for PeerLink {
 
     fn handle(&mut self, _retarget: Retarget, ctx: &mut Self::Context) {
         self.begin(ctx);
+    }
+}
+
+impl Handler<Greet> for PeerLink {
+    type Result = ();
+
+    /// Says hello on a connection of its own, so that no message of the link is lost.
+    fn handle(&mut self, _greet: Greet, ctx: &mut Self::Context) {
+        let Some(peer) = self.id() else { return };
+        let identity = Arc::clone(&self.identity);
+        let greeting = async move { drop(socket::open(&identity, peer).await) };
+        ctx.spawn(wrap_future::<_, Self>(greeting));
     }
 }
 

@@ -21,7 +21,7 @@ use loglog_proto::{NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
 use super::SharedIdentity;
-use super::link::{Aim, PeerLink, Retarget, Send};
+use super::link::{Aim, Greet, PeerLink, Retarget, Send};
 use super::traffic::PeerTraffic;
 use crate::messages::ConsensusSlot;
 use crate::runtime::faults::Faults;
@@ -79,7 +79,11 @@ impl Links {
 
     /// This node's directory is a copy (S39).
     pub(crate) fn note_copy(&self) {
-        self.parts.identity.admission_mut().note_copy();
+        let identity = &self.parts.identity;
+        if identity.admission_mut().note_copy() {
+            lock(&identity.receipts).note_copy();
+            self.parts.thread.spawn(Arc::clone(identity).save_receipts());
+        }
     }
 
     /// Whether there is any other node to speak to.
@@ -90,16 +94,14 @@ impl Links {
 
     /// The log names these members: there is a link to each other one, and to nobody else.
     pub fn follow(&self, membership: &Membership) {
-        let unsaved: Vec<NodeId> = self.admission().unsaved().map(|it| it.id.node()).collect();
+        let is_change = self.admission().saved_members().index != membership.index;
         self.parts.identity.follow(membership);
-        self.aim();
-        let still: Vec<NodeId> = self.admission().unsaved().map(|it| it.id.node()).collect();
-        for (node, link) in &*self.lock() {
-            if unsaved.contains(node) && !still.contains(node) {
-                // Another hello gives that member a receipt for members that include it (S40).
-                let _ = link.handle.tell(Retarget);
-            }
+        if is_change {
+            // A link that is down says hello when it is up.
+            self.lock().values().for_each(|link| drop(link.handle.tell(Greet)));
+            self.parts.thread.spawn(Arc::clone(&self.parts.identity).save_receipts());
         }
+        self.aim();
     }
 
     /// Who the members are, as far as this node was told.

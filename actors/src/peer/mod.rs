@@ -40,7 +40,7 @@ use std::time::{Duration, Instant};
 use loglog_core::admission::{Admission, Predecessor};
 use loglog_core::control::encode_membership;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello};
+use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
 use loglog_storage::{Member, Membership};
@@ -165,8 +165,7 @@ impl PeerIdentity {
     /// The first message to a peer.
     #[must_use]
     pub fn hello(&self, to: RaftId) -> PeerHello {
-        let saved = self.admission().saved_index();
-        let receipts = lock(&self.receipts).clone();
+        let receipts = self.receipts_for(to);
         PeerHello {
             levels: self.levels(),
             cluster: self.cluster,
@@ -178,9 +177,15 @@ impl PeerIdentity {
             // It may listen at 0.0.0.0, or be known by a name.
             address: self.member(self.raft_id()).map_or(self.address.clone(), |it| it.peer_address),
             admin_address: self.admin_address.clone(),
-            given: Some(receipts.issue(saved)),
-            shown: receipts.held.get(&to).copied(),
+            receipts,
         }
+    }
+
+    fn receipts_for(&self, listener: RaftId) -> Vec<Receipt> {
+        let (receipts, admission) = (lock(&self.receipts).clone(), self.admission());
+        let own = receipts.issue(self.raft_id(), admission.saved_members());
+        let all = std::iter::once(own).chain(receipts.held.into_values());
+        all.filter(|it| admission.passes_on(it, listener)).collect()
     }
 
     /// The answer to one who asks back about a hello.
@@ -193,10 +198,12 @@ impl PeerIdentity {
             self.admission_mut().reserve(asked.reserved_for.split(' '))?;
         }
         let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
+        let admission = self.admission();
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
-            members: encode_membership(self.admission().answer().or(planned.as_ref())),
+            members: encode_membership(admission.answer().or(planned.as_ref())),
             digest: Some(digest(self.raft_id(), self.secret)),
+            history: admission.history_for(asked.committed),
         })
     }
 
@@ -374,7 +381,7 @@ pub type SharedIdentity = Arc<PeerIdentity>;
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::peer::Receipt;
+    use loglog_proto::LogId;
     use loglog_proto::versions::LEVELS;
 
     use super::*;
@@ -414,23 +421,25 @@ mod tests {
         let newer = Membership { index: Index::new(9), ..identity.membership().unwrap() };
         identity.admission_mut().learn(&[newer]);
         let hello = identity.hello(raft_id(2, 8));
-        assert_eq!((hello.membership.get(), hello.given.unwrap().members.get()), (9, 1));
+        assert_eq!((hello.membership.get(), hello.receipts[0].members.index.get()), (9, 1));
+        assert_eq!(identity.hello(raft_id(3, 8)).receipts, [], "it was removed meanwhile");
     }
 
     #[actix::test]
     async fn s22_a_stranger_stops_no_node_with_a_receipt_that_it_has_made_up() {
         let identity = identity(true);
-        let (own, members) = (identity.raft_id(), Index::new(9));
-        let present = identity.hello(own).given.unwrap();
-        let genuine = lock(&identity.receipts).issue(members);
+        let (own, members) =
+            (identity.raft_id(), LogId { term: Term::new(2), index: Index::new(9) });
+        let present = identity.hello(own).receipts[0];
+        let genuine = lock(&identity.receipts).issue(own, members);
         for (shown, stops) in [
-            (Receipts::draw().issue(members), false),
+            (Receipts::draw().issue(own, members), false),
             (present, false),
             (Receipt { members, ..present }, false),
             (genuine, true),
         ] {
             let hello =
-                PeerHello { from: raft_id(3, 5), shown: Some(shown), ..identity.hello(own) };
+                PeerHello { from: raft_id(3, 5), receipts: vec![shown], ..identity.hello(own) };
             identity.admit(&hello).await.unwrap_err();
             assert_eq!(identity.admission().forgotten().is_some(), stops, "{shown:?}");
         }

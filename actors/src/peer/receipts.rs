@@ -1,50 +1,102 @@
-//! Receipts: an unknown peer proves to this node that this node's directory was reverted (S40).
+//! Receipts: issues this node's own, and holds those of other members (S22, S40).
 //!
-//! Each hello gives the listener a receipt for the members that the speaker has saved. Only
-//! the speaker's directory has the key. So a receipt for members that a node does not know proves
-//! that it has forgotten them, whoever shows it.
+//! Only this directory has the key, so only this node can check its receipts. `core::admission`
+//! decides what they prove.
 
 use std::collections::BTreeMap;
 
-use loglog_proto::peer::Receipt;
-use loglog_proto::{Index, RaftId};
+use loglog_proto::peer::{PeerHello, Receipt};
+use loglog_proto::{LogId, RaftId};
+use loglog_storage::Member;
 use sha2::{Digest as _, Sha256};
 
-/// The key of this directory, and the last receipt of each other member.
+/// Keys from before restores that are kept. Each start in doubt adds one.
+const OLD_KEYS_MAX: usize = 32;
+
+/// The keys of this directory, and the newest receipt of each other member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Receipts {
     key: u64,
+    /// The keys of the directories that this one was copied from.
+    old_keys: Vec<u64>,
+    /// Admission's former members, for the file.
+    pub(super) former: Vec<RaftId>,
     pub(super) held: BTreeMap<RaftId, Receipt>,
 }
 
 impl Receipts {
     pub(super) fn draw() -> Self {
-        Self { key: rand::random(), held: BTreeMap::new() }
+        Self {
+            key: rand::random(),
+            old_keys: Vec::new(),
+            former: Vec::new(),
+            held: BTreeMap::new(),
+        }
     }
 
-    pub(super) fn issue(&self, members: Index) -> Receipt {
-        Receipt { members, tag: keyed_hash(members.get(), self.key) }
+    /// The directory is a copy. Its original may still run, and must take no receipt from it.
+    pub(super) fn note_copy(&mut self) {
+        self.old_keys.push(std::mem::replace(&mut self.key, rand::random()));
+        self.old_keys.drain(..self.old_keys.len().saturating_sub(OLD_KEYS_MAX));
+        self.held.clear();
     }
 
-    pub(super) fn has_issued(&self, receipt: Receipt) -> bool {
-        self.issue(receipt.members) == receipt
+    pub(super) fn issue(&self, issuer: RaftId, members: LogId) -> Receipt {
+        Receipt { issuer, members, tag: tag(members, self.key) }
     }
 
-    /// The key, then Raft id, index and tag of each receipt, as little-endian u64.
+    pub(super) fn has_issued(&self, receipt: &Receipt) -> bool {
+        receipt.tag == tag(receipt.members, self.key)
+    }
+
+    pub(super) fn has_issued_before_restore(&self, receipt: &Receipt) -> bool {
+        self.old_keys.iter().any(|key| receipt.tag == tag(receipt.members, *key))
+    }
+
+    /// Keeps the receipts of the `others` from a hello that was accepted.
+    pub(super) fn hold(&mut self, hello: &PeerHello, others: &[Member]) {
+        let is_member = |id| others.iter().any(|member| member.id == id);
+        for receipt in hello.receipts.iter().filter(|it| is_member(it.issuer)) {
+            let held = self.held.entry(receipt.issuer).or_insert(*receipt);
+            if receipt.issuer == hello.from || receipt.members.index > held.members.index {
+                *held = *receipt;
+            }
+        }
+        self.held.retain(|id, _| is_member(*id));
+    }
+
+    /// The file `receipts` (docs/format.md).
     pub(super) fn encode(&self) -> Vec<u8> {
-        let held = self.held.iter().flat_map(|(id, it)| [id.get(), it.members.get(), it.tag]);
-        std::iter::once(self.key).chain(held).flat_map(u64::to_le_bytes).collect()
+        let former = self.former.iter().map(|id| id.get()).collect();
+        let lists =
+            [&self.old_keys, &former].map(|list| [&[list.len() as u64], &list[..]].concat());
+        let numbers = std::iter::once(self.key).chain(lists.concat());
+        numbers.flat_map(u64::to_le_bytes).chain(Receipt::encode_all(self.held.values())).collect()
     }
 
+    /// Reads what [`Receipts::encode`] wrote.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let numbers: Vec<u64> =
-            bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it)).collect();
-        let (&key, held) = numbers.split_first()?;
-        let held = held.as_chunks().0.iter().filter_map(|&[id, members, tag]| {
-            Some((RaftId::from_raw(id)?, Receipt { members: Index::new(members), tag }))
-        });
-        Some(Self { key, held: held.collect() })
+        let (key, rest) = bytes.split_first_chunk()?;
+        let (old_keys, rest) = split_list(rest)?;
+        let (former, held) = split_list(rest)?;
+        Some(Self {
+            key: u64::from_le_bytes(*key),
+            old_keys,
+            former: former.into_iter().filter_map(RaftId::from_raw).collect(),
+            held: Receipt::decode_all(held).into_iter().map(|it| (it.issuer, it)).collect(),
+        })
     }
+}
+
+/// Reads a count and so many numbers. Returns the bytes after them, too.
+fn split_list(bytes: &[u8]) -> Option<(Vec<u64>, &[u8])> {
+    let (count, rest) = bytes.as_chunks().0.split_first()?;
+    let (list, rest) = rest.split_at_checked(u64::from_le_bytes(*count).try_into().ok()?)?;
+    Some((list.iter().copied().map(u64::from_le_bytes).collect(), rest.as_flattened()))
+}
+
+fn tag(members: LogId, key: u64) -> u64 {
+    keyed_hash(members.term.get(), keyed_hash(members.index.get(), key))
 }
 
 /// The first 8 bytes of the SHA-256 of both numbers, all big-endian.
@@ -55,17 +107,29 @@ pub(super) fn keyed_hash(number: u64, key: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use loglog_proto::{Index, Term};
+
     use super::*;
 
     #[test]
     fn s40_a_receipt_outlasts_a_restart_and_counts_only_for_its_key_and_its_members() {
+        let batch = |term, index| LogId { term: Term::new(term), index: Index::new(index) };
+        let [first, second] = [1, 2].map(|node| RaftId::from_raw(5 << 32 | node).unwrap());
         let (mut own, other) = (Receipts::draw(), Receipts::draw());
-        let receipt = own.issue(Index::new(7));
-        own.held.insert(RaftId::from_raw(2 << 32 | 5).unwrap(), other.issue(Index::new(3)));
+        let receipt = own.issue(first, batch(2, 7));
+        own.held.insert(second, other.issue(second, batch(1, 3)));
+        own.former = vec![first, second];
         let read = Receipts::decode(&own.encode()).unwrap();
         assert_eq!(read, own);
-        assert!(read.has_issued(receipt) && !other.has_issued(receipt));
-        assert!(!read.has_issued(Receipt { members: Index::new(8), ..receipt }));
-        assert_eq!(Receipts::decode(&[1; 7]), None);
+        assert!(read.has_issued(&receipt) && !other.has_issued(&receipt));
+        for members in [batch(2, 8), batch(3, 7)] {
+            assert!(!read.has_issued(&Receipt { members, ..receipt }));
+        }
+        assert_eq!(Receipts::decode(&[1; 24]), None);
+
+        own.note_copy();
+        let copy = Receipts::decode(&own.encode()).unwrap();
+        assert!(copy.has_issued_before_restore(&receipt) && !copy.has_issued(&receipt));
+        assert!(copy.held.is_empty() && !read.has_issued(&copy.issue(first, batch(2, 9))));
     }
 }

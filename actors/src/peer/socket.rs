@@ -95,6 +95,10 @@ async fn open_at(
     let (mut socket, proven) = within(HANDSHAKE, connecting).await?;
     proven.check(peer.node()).map_err(io::Error::other)?;
     socket.give_up_after(identity.patience)?;
+    // Whoever is at that address may have delayed the handshake until the member had left it.
+    if !identity.addresses(peer).iter().any(|it| it == address) {
+        return Err(io::ErrorKind::AddrNotAvailable.into());
+    }
     let hello = PeerMessage::Hello(identity.hello(peer));
     // The peer may have to ask back first.
     match within(identity.patience, ask(&mut socket, &hello, PEER_FRAME_BYTES_MAX)).await? {

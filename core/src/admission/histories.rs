@@ -1,82 +1,111 @@
-//! Histories: keeps the members of a forked log out, and notices that this directory was reverted
-//! (S40).
+//! Histories: compares the log of each node that answers with ours, before its members are
+//! believed (S40).
+//!
+//! Raft's messages are compared, too. But they pass only between nodes that accept each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use loglog_proto::peer::PeerHello;
-use loglog_proto::{Index, NodeId, RaftId};
-use loglog_storage::{Member, Membership};
+use loglog_proto::peer::PeerHistory;
+use loglog_proto::{Index, LogId, RaftId, Term};
+use loglog_storage::Membership;
 
-use super::{Admission, all, names};
+use super::evidence::{Leadership, OwnHistory};
+use super::{Admission, Confirmation, all};
 
 impl Admission {
-    /// The members that this node names when it is asked. A member that has had a leader names only
-    /// those of its log: otherwise the members of a forked log would circulate for ever.
+    /// The last batch that this node has committed.
     #[must_use]
-    pub fn answer(&self) -> Option<&Membership> {
-        self.own_members().filter(|_| self.has_been_led).or(self.members())
+    pub const fn committed(&self) -> Index {
+        self.history.committed
     }
 
-    /// The members of the log, if this node is one of them.
-    fn own_members(&self) -> Option<&Membership> {
-        self.logged.as_ref().filter(|it| self.is_formed() && names(it, self.own))
-    }
-
-    pub(crate) const fn note_leader(&mut self) {
-        self.has_been_led = true;
-    }
-
-    /// Index of the members for which this node gives receipts. `meta` has them, so that no crash
-    /// makes it forget them.
+    /// What this node answers to a node that has `committed` so far.
     #[must_use]
-    pub fn saved_index(&self) -> Index {
-        self.logged.as_ref().map_or(Index::ZERO, |it| it.index)
+    pub fn history_for(&self, committed: Index) -> Option<PeerHistory> {
+        (self.history.life != 0).then(|| PeerHistory {
+            node: self.own,
+            life: self.history.life,
+            batch: self.batch(committed.min(self.history.committed)),
+            members: self.saved_members().index,
+            has_majority: self.leadership == Leadership::Lasting && self.forgotten().is_none(),
+        })
     }
 
-    /// The members that this node knows only because it was told.
-    pub fn unsaved(&self) -> impl Iterator<Item = &Member> {
-        self.known().filter(|member| !self.logged.iter().flat_map(all).any(|it| it == *member))
+    /// The batch that made the members of the log. `meta` has them, so that no crash makes this
+    /// node forget them.
+    #[must_use]
+    pub fn saved_members(&self) -> LogId {
+        self.batch(self.logged.as_ref().map_or(Index::ZERO, |it| it.index))
     }
 
-    /// A hello that was refused has shown a receipt of this node for these `members`.
-    pub fn note_receipt(&mut self, hello: &PeerHello, members: Index) {
-        if (hello.cluster, hello.to) == (self.cluster, self.own) && members > self.index() {
-            self.witness = Some((hello.from, members));
+    /// Our committed batch at `index`. Its term is 0 if it is unknown.
+    fn batch(&self, index: Index) -> LogId {
+        LogId { term: self.history.terms.term_of(index).unwrap_or_default(), index }
+    }
+
+    /// Whether this node has committed another batch at that index.
+    pub(super) fn contradicts(&self, theirs: LogId) -> bool {
+        let ours = self.batch(theirs.index);
+        ours.term.min(theirs.term) > Term::ZERO && ours != theirs
+    }
+
+    /// Whether the members of this answer may be those of a forked log. A node that only passes
+    /// members on has not compared them with our log, and they could hide our leader.
+    pub(super) fn doubts(&self, answer: &Confirmation) -> bool {
+        let Some(history) = answer.history else { return false };
+        let is_passed_on = answer.members.as_ref().is_some_and(|it| it.index > history.members);
+        self.contradicts(history.batch) || is_passed_on && self.leadership >= Leadership::Known
+    }
+
+    /// Notes an answer that contradicts our log. Returns it without members that are in doubt.
+    pub(super) fn compare(&mut self, answer: Confirmation) -> Confirmation {
+        if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch)) {
+            // A node of another cluster with the same id may be at a member's former address.
+            let is_related = self.addresses(history.node).contains(&answer.address)
+                || answer.members.as_ref().is_some_and(|it| self.has_place_in(it));
+            if is_related && history.node != self.own {
+                self.contradictions.insert(history.node, history);
+            }
+        }
+        let is_in_doubt = self.doubts(&answer);
+        Confirmation { members: answer.members.filter(|_| !is_in_doubt), ..answer }
+    }
+
+    /// Whether `members` name this node, or another directory in its place.
+    fn has_place_in(&self, members: &Membership) -> bool {
+        all(members).any(|it| {
+            let is_here = self.address(self.own) == Some(&it.peer_address);
+            it.id == self.own || it.id.node() == self.own.node() && is_here
+        })
+    }
+
+    pub(crate) fn take_contradictions(&mut self) -> BTreeMap<RaftId, PeerHistory> {
+        std::mem::take(&mut self.contradictions)
+    }
+
+    pub(crate) const fn history_mut(&mut self) -> &mut OwnHistory {
+        &mut self.history
+    }
+
+    /// Forgets what was believed before the log was open, since nothing was compared then. To be
+    /// called before the first [`Consensus::correct`](crate::consensus::Consensus::correct).
+    pub fn forget_uncompared(&mut self) {
+        if self.history.life == 0 && self.is_formed() {
+            self.confirmed.clear();
+            self.forget_hearsay();
         }
     }
 
-    /// A member that this node has forgotten, because this node's directory was reverted. `None` if
-    /// a fork is known: `Consensus::yield_to` then decides which side stops.
-    #[must_use]
-    pub fn forgotten(&self) -> Option<NodeId> {
-        let (speaker, members) = self.witness?;
-        (members > self.index() && self.forked.is_empty()).then(|| speaker.node())
+    pub(crate) fn set_leadership(&mut self, now: Leadership) {
+        if self.leadership > Leadership::Never || now > Leadership::Lost {
+            self.leadership = now;
+        }
     }
 
-    /// Whether this node goes by something that it was told, and that its log does not say.
-    pub(crate) fn has_hearsay(&self) -> bool {
-        self.own_members().is_some() && (self.told.is_some() || self.is_removed)
-    }
-
-    pub(crate) fn forget_hearsay(&mut self) {
-        self.is_removed = false;
-        self.change(None, self.logged.clone());
-    }
-
-    /// Takes the members whose logs have forked. True if one of them is new.
+    /// Takes the nodes whose logs have forked. True if one of them is new.
     pub(crate) fn set_forked(&mut self, forked: BTreeSet<RaftId>) -> bool {
         let has_new = !forked.is_subset(&self.forked);
         self.forked = forked;
         has_new
-    }
-
-    /// Whether a member is at `address` whose log is not known to have forked.
-    #[must_use]
-    pub fn is_sound_member_address(&self, address: &String) -> bool {
-        self.is_member_address(address) && !self.is_forked_address(address)
-    }
-
-    pub(super) fn is_forked_address(&self, address: &String) -> bool {
-        self.forked.iter().any(|id| self.addresses(*id).contains(address))
     }
 }

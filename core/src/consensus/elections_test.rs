@@ -1,7 +1,7 @@
 //! A follower with a log of its own, and what leaders and candidates of other histories tell it.
 
 use bytes::Bytes;
-use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry, RaftKind};
+use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry, RaftKind, Receipt};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Incarnation, NodeId, Offset};
 use loglog_storage::{Mark, Member, MetaState};
@@ -135,8 +135,7 @@ pub(crate) fn stranger(membership: u64) -> PeerHello {
         secret: 1,
         address: String::new(),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     }
 }
 
@@ -163,7 +162,8 @@ fn s39_a_copy_from_when_a_node_was_alone_leads_only_if_nobody_has_come_since() {
 #[test]
 fn s40_a_receipt_stops_no_node_that_accepts_the_loss() {
     let mut admission = hello(&meta().membership, 9);
-    admission.note_receipt(&stranger(9), Index::new(9));
+    let receipts = vec![Receipt { issuer: id(1), members: batch(5, 9), tag: 0 }];
+    admission.note_refusal(&PeerHello { receipts, ..stranger(9) });
     for accept_loss in [false, true] {
         let mut node = started(meta(), false, 1);
         node.settings.accept_loss = accept_loss;

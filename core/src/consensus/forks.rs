@@ -4,17 +4,22 @@
 //!         log, and would block elections even after that node has gone.
 //! Never:  decides which of two forked logs is the right one: that is for people.
 
-use loglog_proto::peer::{RaftKind, RaftMessage};
+use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
 use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 
+use super::peers::INDEX_MAX;
 use super::promises::Rival;
+use super::standing::ids;
 use super::{Consensus, Fork, Role, messages, own_id};
-use crate::admission::Admission;
-use crate::control::SnapshotContent;
+use crate::admission::{Admission, Leadership, OwnHistory};
+use crate::control::{MEMBERS_MAX, SnapshotContent};
 
 /// A node that knows a leader for so many election timeouts has a majority on its side. Without
 /// one, the leader steps down after two, and its followers forget it after two more.
 const MAJORITY_TIMEOUTS: usize = 5;
+
+/// Forks that are noted from answers: with the members of both sides. An answer may name any node.
+const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
 impl<T> Consensus<T> {
     /// Notes what a message says about the log of its sender. False: that log has forked from ours,
@@ -78,17 +83,38 @@ impl<T> Consensus<T> {
             told.filter_map(|(peer, theirs)| self.fork_at(*peer, *theirs)).collect();
         found.into_iter().for_each(|fork| self.promises.fork_from(fork));
         let forks: Vec<Fork> = self.promises.forks.values().copied().collect();
-        let is_led = self.raw.raft.leader_id != raft::INVALID_ID && !forks.is_empty();
+        let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
+        if let Some(batch) = self.promises.forgotten.and(self.promises.overwritten) {
+            self.stop_members(batch);
+        }
     }
 
-    /// Tells `admission` what the log proves, before each tick. True if it has forgotten members
-    /// that it was told: they may be those of a forked log. If they are not, it is told again.
-    pub fn correct(&mut self, admission: &mut Admission) -> bool {
-        if self.raw.raft.leader_id != raft::INVALID_ID {
-            admission.note_leader();
+    /// The other members share this node's forked log, and may be a majority without it. So it
+    /// objects with the `batch` that it had committed before it was reverted.
+    fn stop_members(&mut self, batch: LogId) {
+        let (own, term) = (own_id(&self.meta), Term::new(self.raw.raft.term));
+        for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
+            self.objections.push(RaftMessage {
+                index: INDEX_MAX,
+                ..messages::objection(own, peer, term, batch)
+            });
         }
+    }
+
+    /// Tells `admission` what the log proves, and takes the forks that it has found. To be called
+    /// at the start, before each tick, and when the members change. True if `admission` has
+    /// forgotten members that it was told: they may be those of a forked log. If they are not, it
+    /// is told again.
+    pub fn correct(&mut self, admission: &mut Admission) -> bool {
+        self.update_history(admission.history_mut());
+        admission.take_contradictions().into_values().for_each(|it| self.note_contradiction(it));
+        admission.set_leadership(match self.raw.raft.leader_id {
+            raft::INVALID_ID => Leadership::Lost,
+            _ if self.has_majority() => Leadership::Lasting,
+            _ => Leadership::Known,
+        });
         let has_new_fork = admission.set_forked(self.promises.forks.keys().copied().collect());
         let is_unconfirmed = admission.has_hearsay() && self.is_current();
         self.promises.hearsay_ticks =
@@ -101,6 +127,36 @@ impl<T> Consensus<T> {
         }
         self.heed(admission);
         forgets
+    }
+
+    fn update_history(&self, history: &mut OwnHistory) {
+        let (log, committed) = (self.raw.store(), self.committed.index);
+        let is_same_life = history.life == self.life();
+        match history.terms.term_of(history.committed) {
+            Some(term) if is_same_life && log.term_of(committed) == Some(term) => {
+                history.terms.note(term, history.committed, committed);
+            }
+            _ => history.terms = log.terms_before(committed.next()),
+        }
+        (history.life, history.committed) = (self.life(), committed);
+    }
+
+    /// An answer at the peer port counts like an objection.
+    fn note_contradiction(&mut self, theirs: PeerHistory) {
+        let Some(fork) = self.fork_at(theirs.node, theirs.batch) else { return };
+        if self.promises.forks.len() < FORKS_MAX {
+            self.promises.note_life(fork.peer, theirs.life);
+            if !self.promises.has_forked_from(fork.peer) {
+                self.promises.fork_from(fork);
+            }
+        }
+        if theirs.has_majority && theirs.members > self.meta.membership.index {
+            self.yield_to(Rival { fork, members: theirs.members });
+        }
+    }
+
+    const fn has_majority(&self) -> bool {
+        self.promises.led_ticks > MAJORITY_TIMEOUTS * self.settings.election_ticks
     }
 
     /// A reverted node neither leads nor follows: every leader that it can hear has older members.
@@ -125,9 +181,7 @@ impl<T> Consensus<T> {
     fn object(&mut self, peer: RaftId, committed: LogId) {
         let term = Term::new(self.raw.raft.term);
         let objection = messages::objection(own_id(&self.meta), peer, term, committed);
-        let has_majority =
-            self.promises.led_ticks > MAJORITY_TIMEOUTS * self.settings.election_ticks;
-        let index = if has_majority { self.meta.membership.index } else { Index::ZERO };
+        let index = if self.has_majority() { self.meta.membership.index } else { Index::ZERO };
         self.objections.push(RaftMessage { index, ..objection });
     }
 

@@ -1,14 +1,14 @@
 //! A node with a log of its own, and what nodes of other histories tell it.
 
 use bytes::Bytes;
-use loglog_proto::peer::RaftEntry;
-use loglog_proto::{ClusterId, Offset};
-use loglog_storage::{LogStart, Membership, TrimmedTerms};
+use loglog_proto::peer::{PeerAccepted, PeerHello, RaftEntry, Receipt};
+use loglog_proto::{ClusterId, Incarnation, Offset};
+use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
 
 use super::super::elections::tests::{append, batch, follower, id, message, stranger, told};
 use super::super::tests::Shell;
 use super::*;
-use crate::admission::Confirmation;
+use crate::admission::{Confirmation, Verdict};
 use crate::batch::Content;
 
 /// Node 1 of three, which follows node 2 and has committed its batch 2 of term 5.
@@ -137,7 +137,8 @@ fn s40_a_node_claims_a_majority_only_once_its_leader_has_lasted() {
 fn told_by_third(shell: &Shell) -> (Admission, Confirmation) {
     let logged = shell.consensus.meta.membership.clone();
     let members = Some(Membership { index: Index::new(7), ..logged.clone() });
-    let answer = Confirmation { address: "p3".to_owned(), is_speaker: false, members };
+    let answer =
+        Confirmation { address: "p3".to_owned(), is_speaker: false, members, history: None };
     let mut admission = Admission::new(shell.consensus.meta.cluster, id(1));
     admission.follow(logged);
     admission.learn_from_answers(vec![answer.clone()]);
@@ -176,19 +177,152 @@ fn s40_members_that_a_lasting_leader_never_brings_are_forgotten() {
     }
 }
 
+/// The admission of that node, which knows what the node has committed.
+fn admission_of(shell: &mut Shell) -> Admission {
+    let mut admission = Admission::new(ClusterId::new(1).unwrap(), id(1));
+    admission.follow(shell.consensus.meta.membership.clone());
+    shell.consensus.correct(&mut admission);
+    admission
+}
+
+/// The hello of a node that goes by members of index 7, with our receipt for `members`.
+fn showing(from: u32, members: LogId) -> PeerHello {
+    let receipts = vec![Receipt { issuer: id(1), members, tag: 0 }];
+    PeerHello { from: id(from), address: "named".to_owned(), receipts, ..stranger(7) }
+}
+
+/// The answer of a node that has committed `last`. Its members are ours and itself, of index 7.
+fn answer(shell: &Shell, node: u32, address: &str, last: LogId) -> Confirmation {
+    let mut members =
+        Membership { index: Index::new(7), ..shell.consensus.meta.membership.clone() };
+    let address = address.to_owned();
+    members.voters.retain(|it| it.id != id(node));
+    let (peer_address, client_address) = (address.clone(), String::new());
+    members.voters.push(Member { id: id(node), peer_address, client_address });
+    let history = PeerHistory {
+        node: id(node),
+        life: 1,
+        batch: last,
+        members: members.index,
+        has_majority: false,
+    };
+    Confirmation { address, is_speaker: true, members: Some(members), history: Some(history) }
+}
+
+fn follows(shell: &mut Shell) -> bool {
+    let heartbeat = message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2));
+    told(shell, heartbeat).iter().any(|it| it.to == id(2))
+}
+
 #[test]
-fn s40_a_receipt_for_newer_members_stops_a_node_that_knows_no_fork() {
-    for (members, knows_fork, stops) in [(7, false, true), (1, false, false), (7, true, false)] {
+fn s40_a_receipt_for_members_that_the_log_lacks_stops_a_node() {
+    for (case, from, members, stops) in [
+        ("later members", 9, batch(5, 7), true),
+        ("another batch made them", 9, batch(4, 2), true),
+        ("the present members", 9, batch(1, 1), false),
+        ("a node that was removed", 8, batch(5, 7), false),
+        ("a member, or its copy", 2, batch(5, 7), false),
+    ] {
         let mut shell = led();
-        if knows_fork {
-            told(&mut shell, objection(0));
-        }
-        let mut admission = Admission::new(ClusterId::new(1).unwrap(), id(1));
-        admission.follow(shell.consensus.meta.membership.clone());
-        admission.note_receipt(&stranger(members), Index::new(members));
+        told(&mut shell, objection(0));
+        let mut admission = admission_of(&mut shell);
+        admission.recall_former(vec![id(8)]);
+        admission.note_refusal(&showing(from, members));
         shell.consensus.correct(&mut admission);
-        told(&mut shell, message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(5, 2)));
-        assert_eq!(shell.consensus.status().is_contradicted(), stops);
-        assert_eq!(campaigns(&mut shell), !stops);
+        assert_eq!(follows(&mut shell), !stops, "{case}");
+        assert_eq!(shell.consensus.status().is_contradicted(), stops, "{case}");
+        assert_eq!(campaigns(&mut shell), !stops, "{case}");
     }
+}
+
+/// Found by an adversary: a forked learner's members hid the leader from its follower.
+#[test]
+fn s40_an_answer_is_compared_before_its_members_are_believed() {
+    for (last, index, has_forked) in [(batch(5, 2), 7, false), (batch(4, 2), 1, true)] {
+        let mut shell = led();
+        let mut admission = admission_of(&mut shell);
+        admission.learn_from_answers(vec![answer(&shell, 3, "p3", last)]);
+        assert_eq!(admission.index(), Index::new(index));
+        shell.consensus.correct(&mut admission);
+        assert_eq!(shell.consensus.status().fork.is_some(), has_forked);
+        assert!(follows(&mut shell));
+        // Its directory was replaced, and it accepts our link for the first time.
+        let accepted = PeerAccepted { life: 2, last: batch(1, 1), term: Term::new(1) };
+        shell.consensus.accepted(id(3), accepted);
+        assert_eq!(shell.consensus.status().fork, None);
+    }
+}
+
+/// Found by an adversary: all members were replaced in place, and then two were reverted.
+#[test]
+fn s40_a_successor_at_a_members_address_is_compared_and_another_cluster_is_not() {
+    for (our_address, has_forked) in [("127.0.0.1:1", true), ("elsewhere", false)] {
+        let mut shell = led();
+        let mut admission = admission_of(&mut shell);
+        let successor = |node| RaftId::new(id(node).node(), Incarnation::new(99).unwrap());
+        let mut answer = answer(&shell, 3, "p3", batch(4, 2));
+        answer.history.as_mut().unwrap().node = successor(3);
+        let in_our_place = &mut answer.members.as_mut().unwrap().voters[0];
+        (in_our_place.id, in_our_place.peer_address) = (successor(1), our_address.to_owned());
+        admission.learn_from_answers(vec![answer]);
+        shell.consensus.correct(&mut admission);
+        assert_eq!(shell.consensus.status().fork.is_some(), has_forked);
+    }
+}
+
+#[test]
+fn s40_members_that_a_node_only_passes_on_count_only_without_a_leader() {
+    for (mut shell, index) in [(led(), 1), (follower(), 7)] {
+        let mut admission = admission_of(&mut shell);
+        let mut answer = answer(&shell, 3, "p3", batch(1, 1));
+        answer.history.as_mut().unwrap().members = Index::new(1);
+        admission.learn_from_answers(vec![answer]);
+        assert_eq!(admission.index(), Index::new(index));
+    }
+}
+
+#[test]
+fn s22_an_unknown_speaker_is_asked_only_if_it_has_a_receipt_for_the_present_members() {
+    let mut shell = led();
+    let (mut admission, hello) = (admission_of(&mut shell), showing(9, batch(1, 1)));
+    admission.judge(&showing(9, batch(0, 0)), true).unwrap_err();
+    assert_eq!(admission.judge(&hello, true), Ok(Verdict::Confirm(vec!["named".to_owned()])));
+    admission.confirm(&hello, Some(answer(&shell, 9, "named", batch(5, 2)))).unwrap();
+    assert_eq!(admission.index(), Index::new(7));
+}
+
+/// Found by an adversary: a node that lagged formed a majority with a retired, reverted one.
+#[test]
+fn s40_a_node_stops_if_an_unknown_speaker_with_a_receipt_has_another_log_and_a_majority() {
+    for (has_majority, is_restored) in [(false, false), (true, false), (false, true), (true, true)]
+    {
+        let mut shell = led();
+        let mut admission = admission_of(&mut shell);
+        let mut answer = answer(&shell, 9, "named", batch(4, 2));
+        answer.history.as_mut().unwrap().has_majority = has_majority;
+        match is_restored {
+            true => admission.note_answer_of_unknown(answer),
+            false => drop(admission.confirm(&showing(9, batch(1, 1)), Some(answer)).unwrap_err()),
+        }
+        shell.consensus.correct(&mut admission);
+        assert_eq!(shell.consensus.status().fork.map(|it| it.peer), Some(id(9)));
+        assert_eq!(follows(&mut shell), !has_majority);
+    }
+}
+
+#[test]
+fn s22_no_node_gets_a_receipt_for_members_that_it_may_not_belong_to() {
+    let mut shell = led();
+    let mut admission = admission_of(&mut shell);
+    admission.learn_from_answers(vec![Confirmation {
+        address: "p3".to_owned(),
+        ..answer(&shell, 9, "named", batch(5, 2))
+    }]);
+    assert_eq!(admission.addresses(id(9)), ["named"], "only hearsay names it");
+    let passes = |members, listener| {
+        admission.passes_on(&Receipt { issuer: id(2), members, tag: 0 }, id(listener))
+    };
+    assert!(passes(batch(1, 1), 3) && passes(batch(5, 7), 2));
+    assert!(!passes(batch(1, 1), 9) && !passes(batch(5, 7), 3));
+    assert!(!passes(batch(4, 2), 2), "it is of another history");
 }

@@ -126,7 +126,7 @@ impl LogStore {
     pub(crate) fn trim(&mut self, start: LogStart) {
         assert!(start.index <= self.last().index.next(), "what is trimmed is held");
         if self.membership.level >= TIMES_AND_NAMES {
-            self.note_trimmed(start.index);
+            self.trimmed = self.terms_before(start.index);
         }
         self.start = start;
         self.before_first = LogId { term: start.previous_term, index: start.index.previous() };
@@ -134,16 +134,18 @@ impl LogStore {
         self.terms.drain(..run.saturating_sub(1));
     }
 
-    /// Remembers the terms of the batches before `end`.
-    fn note_trimmed(&mut self, end: Index) {
+    /// The newest terms of the batches before `end`, trimmed ones included.
+    pub(super) fn terms_before(&self, end: Index) -> TrimmedTerms {
+        let mut terms = self.trimmed.clone();
         let oldest = (self.before_first.index, self.before_first.term);
         let runs = || std::iter::once(oldest).chain(self.terms.iter().copied());
         let ends = runs().skip(1).map(|(first, _)| first).chain([end]);
         for ((first, term), next) in runs().zip(ends).filter(|((first, _), _)| *first < end) {
             if first < next {
-                self.trimmed.note(term, first, next.min(end).previous());
+                terms.note(term, first, next.min(end).previous());
             }
         }
+        terms
     }
 
     pub(crate) fn last(&self) -> LogId {

@@ -51,12 +51,16 @@ pub(super) struct Promises {
     /// Nodes with another history.
     pub(super) forks: BTreeMap<RaftId, Fork>,
     pub(super) rival: Option<Rival>,
-    /// Ticks for which this node has known both a fork and a leader.
+    /// The life of each peer's storage to which `committed` and `forks` refer.
+    lives: BTreeMap<RaftId, u64>,
+    /// Ticks for which this node has known a leader. They begin anew with the first fork.
     pub(super) led_ticks: usize,
     /// Ticks for which this node has been current, and has gone by members that its log lacks.
     pub(super) hearsay_ticks: usize,
     /// A member that this node has forgotten, as a receipt proves.
     pub(super) forgotten: Option<NodeId>,
+    /// The batch of that receipt, if this node has committed another one there since.
+    pub(super) overwritten: Option<LogId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
@@ -116,10 +120,15 @@ impl Promises {
         self.held.get(&peer).map(|accepted| accepted.life)
     }
 
-    /// A peer accepted our link. If its storage was recovered since the last time, its log
-    /// may be another.
+    /// A peer accepted our link.
     pub(super) fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted) {
-        if self.held.insert(peer, accepted).is_some_and(|before| before.life != accepted.life) {
+        self.held.insert(peer, accepted);
+        self.note_life(peer, accepted.life);
+    }
+
+    /// If a peer's storage was recovered since the last time, its log may be another.
+    pub(super) fn note_life(&mut self, peer: RaftId, life: u64) {
+        if self.lives.insert(peer, life).is_some_and(|before| before != life) {
             self.forks.remove(&peer);
             self.committed.remove(&peer);
         }
@@ -132,10 +141,15 @@ impl Promises {
         self.committed.retain(|id, _| members.contains(id));
         self.forks.retain(|id, _| members.contains(id));
         self.held.retain(|id, _| members.contains(id) || told.contains(id));
+        self.lives.retain(|id, _| members.contains(id) || told.contains(id));
     }
 
     /// What somebody else committed is not ours to hold.
     pub(super) fn fork_from(&mut self, fork: Fork) {
+        if self.forks.is_empty() {
+            // The forked node may have been part of the leader's majority.
+            self.led_ticks = 0;
+        }
         self.committed.remove(&fork.peer);
         self.forks.insert(fork.peer, fork);
     }

@@ -86,8 +86,8 @@ impl ConsensusStatus {
             self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
                 format!(
                     "the log may have forked: this directory was put back to before node {node} \
-                     joined or moved. Stop this node and keep its directory (docs/backups.md). Or, \
-                     to give up the newer entries, stop all nodes that joined or moved since, and \
+                     joined. Stop this node and keep its directory (docs/backups.md). Or, \
+                     to give up the newer entries, stop all nodes that joined since, and \
                      restart this node"
                 )
             })

@@ -36,8 +36,7 @@ fn attack(secured: &Secured, from: u32, to: u32, dir: Option<&Path>) -> Refusal 
         secret: 7,
         address: "127.0.0.1:9".to_owned(),
         admin_address: String::new(),
-        given: None,
-        shown: None,
+        receipts: Vec::new(),
     };
     let port = match dir {
         Some(dir) => Stranger(silent(secured.cluster.peer(to), dir, PEER_PROTOCOL)),

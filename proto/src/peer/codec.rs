@@ -4,8 +4,8 @@ use bytes::{Bytes, BytesMut};
 
 use super::{
     Announcement, Confirm, Confirmed, Copied, Copy, Locate, Located, PeerAccepted, PeerHello,
-    PeerMessage, PeerStanding, RAFT_ENTRIES_MAX, RaftEntry, RaftKind, RaftMessage, Receipt, Seek,
-    SilentVoter,
+    PeerHistory, PeerMessage, PeerStanding, RAFT_ENTRIES_MAX, RaftEntry, RaftKind, RaftMessage,
+    Receipt, Seek, SilentVoter,
 };
 use crate::frame::{FrameError, Reader, Writer};
 use crate::header::{HEADER, SegmentHeader};
@@ -34,6 +34,7 @@ pub(super) mod kind {
 const NO_ID: RequestId = RequestId::new(0);
 const RAFT_FIELDS: u32 = 11;
 const ENTRY_FIELDS: u32 = 4;
+const HISTORY_FIELDS: u32 = 6;
 
 impl PeerMessage {
     /// Appends the message's frame to `out`.
@@ -42,7 +43,7 @@ impl PeerMessage {
             Self::Announce(announcement) => write_announcement(out, kind::ANNOUNCE, announcement),
             Self::Announced(announcement) => write_announcement(out, kind::ANNOUNCED, announcement),
             Self::Hello(hello) => {
-                let mut to = Writer::begin(out, kind::HELLO, NO_ID, 14);
+                let mut to = Writer::begin(out, kind::HELLO, NO_ID, 11);
                 to.versions(hello.levels);
                 to.uint(hello.cluster.get());
                 to.uint(hello.from.get());
@@ -52,26 +53,33 @@ impl PeerMessage {
                 to.uint(hello.secret);
                 to.text(&hello.address);
                 to.text(&hello.admin_address);
-                for receipt in [hello.given, hello.shown] {
-                    to.optional(receipt.map(|it| it.members.get()));
-                    to.optional(receipt.map(|it| it.tag));
-                }
+                to.payload(&Receipt::encode_all(&hello.receipts));
                 to.finish();
             }
             Self::Confirm(confirm) => {
-                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 6);
+                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 7);
                 to.versions(confirm.levels);
                 to.uint(confirm.cluster.get());
                 to.uint(confirm.speaker.get());
                 to.uint(confirm.secret);
                 to.text(&confirm.reserved_for);
+                to.uint(confirm.committed.get());
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
-                let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, 3);
+                let fields = 3 + confirmed.history.map_or(0, |_| HISTORY_FIELDS);
+                let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, fields);
                 to.bool(confirmed.is_speaker);
                 to.payload(&confirmed.members);
                 to.optional(confirmed.digest);
+                if let Some(history) = confirmed.history {
+                    to.uint(history.node.get());
+                    to.uint(history.life);
+                    to.uint(history.batch.term.get());
+                    to.uint(history.batch.index.get());
+                    to.uint(history.members.get());
+                    to.bool(history.has_majority);
+                }
                 to.finish();
             }
             Self::Accepted(accepted) => {
@@ -167,8 +175,8 @@ impl PeerMessage {
                 secret: from.uint("secret")?,
                 address: from.text("address")?.to_owned(),
                 admin_address: from.text("admin address")?.to_owned(),
-                given: read_receipt(&mut from)?,
-                shown: read_receipt(&mut from)?,
+                // Older programs have nothing here, or numbers.
+                receipts: from.bin("receipts").map(Receipt::decode_all).unwrap_or_default(),
             }),
             kind::CONFIRM => Self::Confirm(Confirm {
                 levels: from.versions()?,
@@ -179,12 +187,14 @@ impl PeerMessage {
                     0 => String::new(),
                     _ => from.text("reserved for")?.to_owned(),
                 },
+                committed: Index::new(if from.left() > 0 { from.uint("committed")? } else { 0 }),
             }),
             kind::CONFIRMED => {
                 let is_speaker = from.bool("is speaker")?;
                 let members = from.payload("members")?;
                 let digest = if from.left() > 0 { from.optional("digest")? } else { None };
-                Self::Confirmed(Confirmed { is_speaker, members, digest })
+                let history = (from.left() > 0).then(|| read_history(&mut from)).transpose()?;
+                Self::Confirmed(Confirmed { is_speaker, members, digest, history })
             }
             kind::ACCEPTED => {
                 let life = from.uint("life")?;
@@ -280,12 +290,35 @@ impl PeerMessage {
     }
 }
 
-fn read_receipt(from: &mut Reader<'_>) -> Result<Option<Receipt>, FrameError> {
-    if from.left() < 2 {
-        return Ok(None);
+impl Receipt {
+    /// Issuer, term, index and tag of each receipt, as little-endian u64.
+    #[must_use]
+    pub fn encode_all<'a>(receipts: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
+        let numbers =
+            |it: &Self| [it.issuer.get(), it.members.term.get(), it.members.index.get(), it.tag];
+        receipts.into_iter().flat_map(numbers).flat_map(u64::to_le_bytes).collect()
     }
-    let members = from.optional("members of a receipt")?.map(Index::new);
-    Ok(members.zip(from.optional("tag")?).map(|(members, tag)| Receipt { members, tag }))
+
+    /// Reads what [`Receipt::encode_all`] wrote, and skips what is no receipt.
+    #[must_use]
+    pub fn decode_all(bytes: &[u8]) -> Vec<Self> {
+        let receipt = |numbers: &[[u8; 8]; 4]| {
+            let [issuer, term, index, tag] = numbers.map(u64::from_le_bytes);
+            let members = LogId { term: Term::new(term), index: Index::new(index) };
+            Some(Self { issuer: RaftId::from_raw(issuer)?, members, tag })
+        };
+        bytes.as_chunks().0.as_chunks().0.iter().filter_map(receipt).collect()
+    }
+}
+
+fn read_history(from: &mut Reader<'_>) -> Result<PeerHistory, FrameError> {
+    Ok(PeerHistory {
+        node: raft_id(from, "node")?,
+        life: from.uint("life")?,
+        batch: LogId { term: term(from, "term")?, index: Index::new(from.uint("index")?) },
+        members: Index::new(from.uint("index of the members")?),
+        has_majority: from.bool("has majority")?,
+    })
 }
 
 fn write_announcement(out: &mut BytesMut, kind: u8, it: &Announcement) {

@@ -46,6 +46,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         is_formed: false,
         segment_bytes_max: Length::new(100),
     };
+    let last = LogId { term: Term::new(3), index: Index::new(9) };
     let hello = PeerHello {
         levels: Versions { oldest: 1, newest: 1 },
         cluster: ClusterId::new(0xab).unwrap(),
@@ -56,8 +57,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         secret: 9,
         address: "a:1".to_owned(),
         admin_address: "a:2".to_owned(),
-        given: Some(Receipt { members: Index::new(1), tag: 8 }),
-        shown: None,
+        receipts: vec![Receipt { issuer: id(1), members: last, tag: 8 }],
     };
     let confirm = Confirm {
         levels: Versions { oldest: 1, newest: 1 },
@@ -65,10 +65,18 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         speaker: id(1),
         secret: 9,
         reserved_for: "a".to_owned(),
+        committed: Index::new(10),
     };
-    let confirmed =
-        Confirmed { is_speaker: true, members: Bytes::from_static(b"xy"), digest: Some(7) };
-    let last = LogId { term: Term::new(3), index: Index::new(9) };
+    let members = Bytes::from_static(b"xy");
+    let confirmed = Confirmed { is_speaker: true, members, digest: Some(7), history: None };
+    let history = PeerHistory {
+        node: id(2),
+        life: 6,
+        batch: last,
+        members: Index::new(1),
+        has_majority: true,
+    };
+    let with_history = Confirmed { history: Some(history), ..confirmed.clone() };
     let (content, inline) = (Bytes::from_static(b"xy"), Bytes::from_static(b"z"));
     let entry = RaftEntry { log_id: last, content, inline };
     let copy = Copy {
@@ -102,11 +110,19 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         (PeerMessage::Announced(announcement), "0000000b 99 21 00 01 01 ccab 02 07 c2 64"),
         (
             PeerMessage::Hello(hello),
-            "0000002a dc0010 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 \
-             a3613a31 a3613a32 01 08 c0 c0",
+            "00000046 9d 22 00 01 01 ccab cf0000000700000001 cf0000000700000002 01 06 09 \
+             a3613a31 a3613a32 \
+             c420 0100000007000000 0300000000000000 0900000000000000 0800000000000000",
         ),
-        (PeerMessage::Confirm(confirm), "00000013 98 2c 00 01 01 ccab cf0000000700000001 09 a161"),
+        (
+            PeerMessage::Confirm(confirm),
+            "00000014 99 2c 00 01 01 ccab cf0000000700000001 09 a161 0a",
+        ),
         (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
+        (
+            PeerMessage::Confirmed(with_history),
+            "00000017 9b 2d 00 c3 c402 7879 07 cf0000000700000002 06 03 09 01 c3",
+        ),
         (
             PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),
             "00000007 96 23 00 06 03 09 04",
@@ -223,7 +239,7 @@ fn what_nodes_of_different_versions_say_may_grow() {
           \xcf\0\0\0\x07\0\0\0\x02\x01\x06\x09\xa0\xa0",
     );
     let older = PeerMessage::decode(&older);
-    assert!(matches!(older, Ok(PeerMessage::Hello(PeerHello { given: None, shown: None, .. }))));
+    assert!(matches!(older, Ok(PeerMessage::Hello(hello)) if hello.receipts.is_empty()));
     // An announcement with one field more.
     let later = Bytes::from_static(b"\x9a\x20\x00\x01\x03\xcc\xab\x02\x07\xc2\x64\xa3new");
     let Ok(PeerMessage::Announce(announcement)) = PeerMessage::decode(&later) else {

@@ -100,18 +100,19 @@ pub struct PeerHello {
     pub address: String,
     /// Where others reach the speaker's admin endpoint; empty if they cannot.
     pub admin_address: String,
-    /// For the listener to keep. Older programs leave it out.
-    pub given: Option<Receipt>,
-    /// The last one that the listener has given.
-    pub shown: Option<Receipt>,
+    /// The speaker's own receipt, and those that it holds of other members. Older programs
+    /// leave them out.
+    pub receipts: Vec<Receipt>,
 }
 
-/// Proves to the node that gave it that it once saved these members (S40).
+/// Proves to its issuer that the issuer once saved these members, and that one of them has trusted
+/// the holder (S22, S40).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// Index of the batch that made the members.
-    pub members: Index,
-    /// A hash of the index and of a key that only that node has.
+    pub issuer: RaftId,
+    /// The batch that made the members. Its term is 0 if the issuer no longer knows it.
+    pub members: LogId,
+    /// A hash of that batch and of a key that only the issuer has.
     pub tag: u64,
 }
 
@@ -127,6 +128,8 @@ pub struct Confirm {
     /// Peer addresses with spaces between, the leader's first. If there are any, the listener is
     /// about to be taken in, and is to believe only these, or to refuse. Older programs ignore it.
     pub reserved_for: String,
+    /// The last batch that the asker has committed, or 0.
+    pub committed: Index,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,6 +141,22 @@ pub struct Confirmed {
     /// The first 8 bytes of the SHA-256 of its Raft id and its secret, all big-endian. Older
     /// programs leave it out.
     pub digest: Option<u64>,
+    /// `None` before the node's log is open, and from older programs.
+    pub history: Option<PeerHistory>,
+}
+
+/// What an answering node has committed, for the asker to compare with its own log (S40).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PeerHistory {
+    pub node: RaftId,
+    /// This run of its storage.
+    pub life: u64,
+    /// Its batch at the last index that both nodes have committed. The term is 0 if it is unknown.
+    pub batch: LogId,
+    /// Index of the batch that made the members of its log.
+    pub members: Index,
+    /// Whether a majority of these members has a leader.
+    pub has_majority: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -44,6 +44,7 @@ impl Consensus {
                 info!(ctx.log(), "the members changed"; "index" => membership.index.get(),
                     "voters" => nodes(&membership.voters),
                     "learners" => nodes(&membership.learners));
+                parts.peers.links.correct(|admission| self.core.correct(admission));
                 parts.peers.links.follow(&membership);
             }
             Effect::SendToPeers(messages) => self.say(messages),

@@ -243,6 +243,11 @@ impl Actor for Consensus {
         if self.meta.is_in_doubt() {
             self.parts.peers.links.note_copy();
         }
+        self.parts.peers.links.correct(|admission| {
+            admission.forget_uncompared();
+            self.core.correct(admission);
+            true
+        });
         self.parts.peers.links.set_life(self.core.status().accepted.life);
         self.parts.view.publish_named_writers(self.core.named_writers());
         self.turn(ctx);

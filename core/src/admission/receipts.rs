@@ -1,0 +1,109 @@
+//! Receipts: what it proves if an unknown speaker shows a receipt of this node (S22, S40).
+//!
+//! ```text
+//!   for the present members          one of them has trusted the speaker, so it is believed
+//!   for members that our log lacks   this directory was reverted, so the node stops
+//!   for earlier members              nothing: the speaker may have been removed since
+//!   from before a restore            the two logs are compared, and no more
+//! ```
+
+use loglog_proto::peer::{PeerHello, Receipt};
+use loglog_proto::{LogId, NodeId, RaftId};
+use loglog_storage::Membership;
+
+use super::evidence::Witness;
+use super::{Admission, Confirmation, all, names};
+
+/// So many former members are remembered. Older ones are hardly started again.
+const FORMER_MAX: usize = 256;
+
+impl Admission {
+    /// Members that the log has removed, the oldest first. They are to be saved: they were given
+    /// up on purpose, so their receipts count no more.
+    #[must_use]
+    pub fn former(&self) -> &[RaftId] {
+        &self.former
+    }
+
+    /// Takes what [`Admission::former`] gave before this start.
+    pub fn recall_former(&mut self, former: Vec<RaftId>) {
+        self.former = former;
+    }
+
+    /// The log is about to name these `members`.
+    pub(super) fn note_former(&mut self, members: &Membership) {
+        self.former.extend(self.logged.iter().flat_map(all).map(|member| member.id));
+        self.former.retain(|id| !names(members, *id));
+        self.former.drain(..self.former.len().saturating_sub(FORMER_MAX));
+    }
+
+    /// Whether a hello is for this node, from a node that it has never known.
+    #[must_use]
+    pub fn is_from_unknown(&self, hello: &PeerHello) -> bool {
+        self.is_for_us(hello) && self.address(hello.from).is_none()
+    }
+
+    fn is_for_us(&self, hello: &PeerHello) -> bool {
+        (hello.cluster, hello.to) == (self.cluster, self.own) && !self.former.contains(&hello.from)
+    }
+
+    /// The members of our receipt in a hello.
+    fn receipted(&self, hello: &PeerHello) -> Option<LogId> {
+        let receipt = hello.receipts.iter().find(|it| it.issuer == self.own)?;
+        self.is_for_us(hello).then_some(receipt.members)
+    }
+
+    fn lacks(&self, members: LogId) -> bool {
+        members.index > self.index() || self.contradicts(members)
+    }
+
+    /// Where a speaker is asked about its hello. The address in the hello counts only with newer
+    /// members, and a receipt for our present ones.
+    pub(super) fn addresses_of_speaker(&self, hello: &PeerHello) -> Vec<String> {
+        let mut addresses = self.addresses(hello.from);
+        let is_present = |it: LogId| it.index == self.saved_members().index && !self.lacks(it);
+        let is_vouched_for =
+            hello.membership > self.index() && self.receipted(hello).is_some_and(is_present);
+        if is_vouched_for && !addresses.contains(&hello.address) {
+            addresses.push(hello.address.clone());
+        }
+        addresses
+    }
+
+    /// A hello was refused. One in a member's name stops nobody: it may come from a copy.
+    pub fn note_refusal(&mut self, hello: &PeerHello) {
+        if let Some(members) = self.receipted(hello).filter(|it| self.lacks(*it))
+            && self.is_from_unknown(hello)
+            && self.forgotten().is_none()
+        {
+            self.witness = Some(Witness { speaker: hello.from, members });
+        }
+    }
+
+    /// Takes the answer of a speaker that has a receipt from before this directory was restored.
+    /// The operator may have given that speaker up, so its members are not believed.
+    pub fn note_answer_of_unknown(&mut self, answer: Confirmation) {
+        self.compare(answer);
+    }
+
+    /// A member that this node has forgotten, because this node's directory was reverted.
+    #[must_use]
+    pub fn forgotten(&self) -> Option<NodeId> {
+        self.witness.filter(|it| self.lacks(it.members)).map(|it| it.speaker.node())
+    }
+
+    /// A batch that this directory committed before it was reverted, and another one since.
+    pub(crate) fn overwritten(&self) -> Option<LogId> {
+        self.witness.map(|it| it.members).filter(|it| self.contradicts(*it))
+    }
+
+    /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came
+    /// after its removal. So only the log counts here: a node can tell others that it is a member.
+    #[must_use]
+    pub fn passes_on(&self, receipt: &Receipt, listener: RaftId) -> bool {
+        let is_for_member = self.logged.as_ref().is_some_and(|members| {
+            receipt.members.index <= members.index && names(members, listener)
+        });
+        (is_for_member || receipt.issuer == listener) && !self.contradicts(receipt.members)
+    }
+}
