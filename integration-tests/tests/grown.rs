@@ -274,3 +274,29 @@ fn s40_a_restored_node_stops_for_a_majority_of_later_members_and_not_for_one() {
         [1, 2, 3].map(|id| is_ready(&cluster, id)) == [false, true, true]
     });
 }
+
+/// Found by an adversary: at the addresses that the copy knew, only unknown nodes answered.
+#[test]
+fn s39_a_copy_from_before_the_others_were_replaced_in_place_follows_them() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let copied = tempfile::tempdir().unwrap();
+    let _ = cluster.converge();
+    cluster.stop(1);
+    copy(&cluster.data(1), copied.path());
+    cluster.restart(1);
+    for id in [2, 3] {
+        cluster.kill(id);
+        cluster.wipe(id);
+        cluster.join(id);
+        let node = NodeId::new(id).unwrap();
+        let (peer, client) =
+            (Some(cluster.peer(id).to_owned()), Some(cluster.client(id).to_owned()));
+        let replace = Change::Replace(NewMember { node, peer, client });
+        within("it is replaced", DEADLINE, || cluster.manage(&replace).ok());
+        cluster.manage(&Change::Promote(node)).unwrap();
+    }
+    cluster.kill(1);
+    put_back(&cluster, 1, copied.path());
+    cluster.restart(1);
+    until("it is ready", DEADLINE, || is_ready(&cluster, 1));
+}

@@ -115,7 +115,9 @@ impl<'a> Machine<'a> {
             None => Outcome::Refused(Rejection::PiecesLost),
         };
         for unused in body {
-            self.pages.data.remove(unused.offset)?;
+            // They become garbage, like a stream that this entry has made and deleted.
+            self.pages.chunks.insert((offset, unused.offset), (unused.offset, false))?;
+            self.garbage.insert(offset, ())?;
         }
         Ok(outcome)
     }

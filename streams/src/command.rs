@@ -80,20 +80,21 @@ pub(crate) struct Progress {
     pub(crate) sequence: u64,
 }
 
-impl Action {
+impl Command {
     /// How many bytes of data the store could take in the time that it needs for this, at most.
     pub(crate) const fn work_bytes(&self) -> u64 {
-        match self {
+        let action = match self.action {
             // It searches an append for the position.
-            Self::Create(Create { fork: Some(Fork { further: 1.., .. }), .. }) => 2 << 20,
+            Action::Create(Create { fork: Some(Fork { further: 1.., .. }), .. }) => 2 << 20,
             // It reads or deletes a row for each ancestor.
-            Self::Create(Create { fork: Some(_), .. }) | Self::Delete => 64 << 10,
+            Action::Create(Create { fork: Some(_), .. }) | Action::Delete => 64 << 10,
+            Action::Piece => return 0,
             _ => 0,
-        }
+        };
+        // It moves a row for each piece.
+        action + self.pieces as u64 * (1 << 10)
     }
-}
 
-impl Command {
     pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
         let mut payload = MAGIC.to_vec();
         rmp_serde::encode::write(&mut payload, self).expect("a vector takes every command");

@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
-use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -47,6 +46,8 @@ pub(crate) struct Gateway {
     /// Requests that wait for the end of the log.
     askers: Mutex<Vec<oneshot::Sender<Result<Offset, Failure>>>>,
     is_asked: Notify,
+    /// The furthest end for which a request has waited.
+    wanted: watch::Sender<Offset>,
     /// Streams whose time to live is being renewed.
     touched: Mutex<HashSet<u64>>,
     hasher: RandomState,
@@ -95,6 +96,7 @@ impl Gateway {
             readers: (0..WAIT_LISTS).map(|_| Notify::new()).collect(),
             askers: Mutex::default(),
             is_asked: Notify::new(),
+            wanted: watch::Sender::new(applied),
             touched: Mutex::default(),
             hasher: RandomState::new(),
         }))
@@ -217,7 +219,7 @@ impl Gateway {
         command: &Command,
         data: Vec<u8>,
     ) -> Result<Outcome, Failure> {
-        let bytes = command.action.work_bytes() + data.len() as u64;
+        let bytes = command.work_bytes() + data.len() as u64;
         let credit = place.credit(Direction::ToLog, bytes).await?;
         let (gateway, command) =
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
@@ -251,6 +253,9 @@ impl Gateway {
             self.is_asked.notified().await;
             let askers = std::mem::take(&mut *lock(&self.askers));
             let end = self.log.end().await;
+            if let Ok(end) = end {
+                self.wanted.send_modify(|wanted| *wanted = end.max(*wanted));
+            }
             for asker in askers {
                 // Its client may have gone.
                 drop(asker.send(end.as_ref().copied().map_err(Failure::unavailable)));
@@ -265,22 +270,22 @@ impl Gateway {
         self.is_asked.notify_one();
         let end = end.await.map_err(Failure::unavailable)??;
         let mut applied = self.applied.subscribe();
-        // The log may end with entries of the cluster itself, which `follow` does not return.
-        let skipping = pin!(async {
-            let mut delay = APPLY_DELAY;
-            while delay < APPLY_TIMEOUT {
-                let from = self.applied();
-                sleep(delay).await;
-                if from == self.applied() && self.log.entries(from..end).next().await.is_none() {
-                    self.advance(end);
-                }
-                delay += delay / 2;
+        let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end)).await;
+        reached.map(drop).map_err(|_| Failure::unavailable("this gateway lags: try again"))
+    }
+
+    /// Passes entries of the cluster itself at the end of the log, for ever, since `follow` does
+    /// not return these. It looks once for all requests: each look may read a large entry.
+    pub(crate) async fn skip_own_entries(self: Arc<Self>) {
+        let (mut wanted, mut delay) = (self.wanted.subscribe(), APPLY_DELAY);
+        while let Ok(end) = wanted.wait_for(|end| *end > self.applied()).await.map(|end| *end) {
+            let from = self.applied();
+            sleep(delay).await;
+            if from == self.applied() && self.log.entries(from..end).next().await.is_none() {
+                self.advance(end);
             }
-        });
-        tokio::select! {
-            biased;
-            _ = applied.wait_for(|applied| *applied >= end) => Ok(()),
-            () = skipping => Err(Failure::unavailable("this gateway lags: try again")),
+            let is_stuck = from == self.applied();
+            delay = if is_stuck { (delay * 2).min(CHECKPOINT_INTERVAL) } else { APPLY_DELAY };
         }
     }
 }

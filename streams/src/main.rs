@@ -3,10 +3,12 @@
 use std::error::Error;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::Parser;
 use loglog_client::Client;
 use loglog_streams::{Options, Server};
+use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
 #[derive(Parser)]
@@ -34,9 +36,13 @@ struct Cli {
     options: Options,
 }
 
-#[tokio::main(flavor = "current_thread")]
-async fn main() -> ExitCode {
-    match run(Cli::parse()).await {
+/// The store's threads never end: tokio panics if it has none left and cannot make one.
+const THREADS_KEPT: Duration = Duration::from_secs(u32::MAX as u64);
+
+fn main() -> ExitCode {
+    let runtime =
+        Builder::new_current_thread().enable_all().thread_keep_alive(THREADS_KEPT).build();
+    match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("loglog-streams: {error}");

@@ -119,6 +119,7 @@ impl Server {
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&turns).run());
         helpers.spawn(Arc::clone(gateway).ask_for_ends());
+        helpers.spawn(Arc::clone(gateway).skip_own_entries());
         // In a task of its own, so that no flood of connections delays it.
         let (mut following, follower) = (JoinSet::new(), Arc::clone(gateway));
         following.spawn(async move { follower.follow().await });

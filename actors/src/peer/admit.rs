@@ -14,7 +14,7 @@ use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
-use loglog_proto::{Index, RaftId};
+use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
 use slog::warn;
 
@@ -44,8 +44,9 @@ impl PeerIdentity {
         let checked = self.check_speaker(&hello).await;
         if checked.is_err() {
             self.admission_mut().note_refusal(&hello);
-            if shown.is_some_and(|it| lock(&self.receipts).has_issued_before_restore(&it)) {
-                self.compare_with_unknown(&hello).await;
+            if let Some(old) = shown.filter(|it| lock(&self.receipts).has_issued_before_restore(it))
+            {
+                self.compare_with_unknown(&hello, old.members).await;
             }
         }
         let is_new = checked?;
@@ -55,9 +56,9 @@ impl PeerIdentity {
         Ok(is_new)
     }
 
-    async fn compare_with_unknown(&self, hello: &PeerHello) {
-        let is_unknown = self.admission().is_from_unknown(hello);
-        if is_unknown && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
+    async fn compare_with_unknown(&self, hello: &PeerHello, receipted: LogId) {
+        let is_later = self.admission().has_joined_later(hello, receipted);
+        if is_later && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
             self.admission_mut().note_answer_of_unknown(answer);
         }
     }
@@ -252,7 +253,9 @@ impl PeerIdentity {
                 let is_speaker = confirmed.is_speaker && proven.check(speaker.node()).is_ok();
                 let (address, members) =
                     (address.to_owned(), decode_membership(&confirmed.members));
-                let history = confirmed.history.filter(|it| proven.check(it.node.node()).is_ok());
+                let history = confirmed.history;
+                let is_proven = history.map_or(Ok(()), |it| proven.check(it.node.node()));
+                is_proven.map_err(io::Error::other)?;
                 Ok((Confirmation { address, is_speaker, members, history }, confirmed.digest))
             }
             other => Err(socket::unexpected(other)),

@@ -203,7 +203,7 @@ impl PeerIdentity {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
             members: encode_membership(admission.answer().or(planned.as_ref())),
             digest: Some(digest(self.raft_id(), self.secret)),
-            history: admission.history_for(asked.committed),
+            history: Some(admission.history_for(asked.committed)),
         })
     }
 

@@ -38,7 +38,6 @@ impl Receipts {
     pub(super) fn note_copy(&mut self) {
         self.old_keys.push(std::mem::replace(&mut self.key, rand::random()));
         self.old_keys.drain(..self.old_keys.len().saturating_sub(OLD_KEYS_MAX));
-        self.held.clear();
     }
 
     pub(super) fn issue(&self, issuer: RaftId, members: LogId) -> Receipt {
@@ -130,6 +129,6 @@ mod tests {
         own.note_copy();
         let copy = Receipts::decode(&own.encode()).unwrap();
         assert!(copy.has_issued_before_restore(&receipt) && !copy.has_issued(&receipt));
-        assert!(copy.held.is_empty() && !read.has_issued(&copy.issue(first, batch(2, 9))));
+        assert!(!read.has_issued(&copy.issue(first, batch(2, 9))));
     }
 }

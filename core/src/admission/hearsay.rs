@@ -1,5 +1,6 @@
 //! Hearsay: members that other nodes have named, and that this node's log lacks (S22).
 
+use loglog_proto::peer::PeerHistory;
 use loglog_storage::{Member, Membership};
 
 use super::{Admission, Confirmation, Leadership, names};
@@ -18,14 +19,19 @@ impl Admission {
     }
 
     /// Takes what was answered at [`Admission::sources`]. Anybody may be at the address of a
-    /// former node that the configuration still names. So only members count, if most voters
-    /// have answered: these would know of newer members, unless they are restored copies.
+    /// former node that the configuration still names. So only members count under a leader, or if
+    /// most voters have answered: these would know of newer members, unless they are copies.
     pub fn learn_from_answers(&mut self, mut answers: Vec<Confirmation>) {
+        for answer in answers.extract_if(.., |it| self.is_from_successor(it)).collect::<Vec<_>>() {
+            let history = answer.history.map(|it| PeerHistory { has_majority: false, ..it });
+            self.compare(Confirmation { history, ..answer });
+        }
         let voters = self.members().map_or(&[][..], |it| &it.voters);
         let has_answered = |voter: &&Member| {
             voter.id == self.own || answers.iter().any(|it| it.address == voter.peer_address)
         };
-        if !self.was_copy && 2 * voters.iter().filter(has_answered).count() > voters.len() {
+        let are_enough = 2 * voters.iter().filter(has_answered).count() > voters.len();
+        if self.leadership >= Leadership::Known || are_enough && !self.was_copy {
             answers.retain(|it| self.is_member_address(&it.address));
         }
         let answers: Vec<_> = answers.into_iter().map(|it| self.compare(it)).collect();
@@ -55,7 +61,15 @@ impl Admission {
     pub fn is_sound(&self, answer: &Confirmation) -> bool {
         self.is_member_address(&answer.address)
             && !self.is_forked_address(&answer.address)
+            && !self.is_from_successor(answer)
             && !self.doubts(answer)
+    }
+
+    /// Whether an unknown node has answered at a member's address. It may wait to be taken in, and
+    /// then repeats what any stranger has told it. So it can report a fork, and no more.
+    fn is_from_successor(&self, answer: &Confirmation) -> bool {
+        self.is_member_address(&answer.address)
+            && answer.history.is_some_and(|it| self.address(it.node).is_none())
     }
 
     fn is_forked_address(&self, address: &String) -> bool {

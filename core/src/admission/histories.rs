@@ -21,14 +21,14 @@ impl Admission {
 
     /// What this node answers to a node that has `committed` so far.
     #[must_use]
-    pub fn history_for(&self, committed: Index) -> Option<PeerHistory> {
-        (self.history.life != 0).then(|| PeerHistory {
+    pub fn history_for(&self, committed: Index) -> PeerHistory {
+        PeerHistory {
             node: self.own,
             life: self.history.life,
             batch: self.batch(committed.min(self.history.committed)),
             members: self.saved_members().index,
             has_majority: self.leadership == Leadership::Lasting && self.forgotten().is_none(),
-        })
+        }
     }
 
     /// The batch that made the members of the log. `meta` has them, so that no crash makes this

@@ -4,14 +4,14 @@
 //!   for the present members          one of them has trusted the speaker, so it is believed
 //!   for members that our log lacks   this directory was reverted, so the node stops
 //!   for earlier members              nothing: the speaker may have been removed since
-//!   from before a restore            the two logs are compared, and no more
+//!   from before a restore            the two logs are compared
 //! ```
 
 use loglog_proto::peer::{PeerHello, Receipt};
 use loglog_proto::{LogId, NodeId, RaftId};
 use loglog_storage::Membership;
 
-use super::evidence::Witness;
+use super::evidence::{Leadership, Witness};
 use super::{Admission, Confirmation, all, names};
 
 /// So many former members are remembered. Older ones are hardly started again.
@@ -19,7 +19,7 @@ const FORMER_MAX: usize = 256;
 
 impl Admission {
     /// Members that the log has removed, the oldest first. They are to be saved: they were given
-    /// up on purpose, so their receipts count no more.
+    /// up on purpose, so their receipts stop nobody.
     #[must_use]
     pub fn former(&self) -> &[RaftId] {
         &self.former
@@ -37,14 +37,18 @@ impl Admission {
         self.former.drain(..self.former.len().saturating_sub(FORMER_MAX));
     }
 
-    /// Whether a hello is for this node, from a node that it has never known.
+    /// Whether the speaker is unknown, and its receipt is for our `members` or later ones. A
+    /// former member can claim another incarnation, but its certificate proves its number.
     #[must_use]
-    pub fn is_from_unknown(&self, hello: &PeerHello) -> bool {
-        self.is_for_us(hello) && self.address(hello.from).is_none()
+    pub fn has_joined_later(&self, hello: &PeerHello, members: LogId) -> bool {
+        self.is_for_us(hello)
+            && (members.index == self.saved_members().index || self.lacks(members))
+            && self.address(hello.from).is_none()
+            && !self.former.iter().any(|id| id.node() == hello.from.node())
     }
 
     fn is_for_us(&self, hello: &PeerHello) -> bool {
-        (hello.cluster, hello.to) == (self.cluster, self.own) && !self.former.contains(&hello.from)
+        (hello.cluster, hello.to) == (self.cluster, self.own)
     }
 
     /// The members of our receipt in a hello.
@@ -73,7 +77,7 @@ impl Admission {
     /// A hello was refused. One in a member's name stops nobody: it may come from a copy.
     pub fn note_refusal(&mut self, hello: &PeerHello) {
         if let Some(members) = self.receipted(hello).filter(|it| self.lacks(*it))
-            && self.is_from_unknown(hello)
+            && self.has_joined_later(hello, members)
             && self.forgotten().is_none()
         {
             self.witness = Some(Witness { speaker: hello.from, members });
@@ -81,9 +85,14 @@ impl Admission {
     }
 
     /// Takes the answer of a speaker that has a receipt from before this directory was restored.
-    /// The operator may have given that speaker up, so its members are not believed.
+    /// The operator may have given that speaker up. So its members are believed only by a copy that
+    /// waits for its first leader, and only if it is at a member's address.
     pub fn note_answer_of_unknown(&mut self, answer: Confirmation) {
-        self.compare(answer);
+        let Confirmation { members, address, .. } = self.compare(answer);
+        let waits = self.was_copy && self.leadership == Leadership::Never;
+        if waits && self.is_member_address(&address) {
+            self.learn(members.as_slice());
+        }
     }
 
     /// A member that this node has forgotten, because this node's directory was reverted.

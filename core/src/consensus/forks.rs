@@ -7,8 +7,7 @@
 use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
 use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 
-use super::peers::INDEX_MAX;
-use super::promises::Rival;
+use super::promises::{REVERTED, Rival};
 use super::standing::ids;
 use super::{Consensus, Fork, Role, messages, own_id};
 use crate::admission::{Admission, Leadership, OwnHistory};
@@ -40,7 +39,12 @@ impl<T> Consensus<T> {
             }
         }
         if let Some(&fork) = self.promises.forks.get(&from) {
-            if messages::is_objection(message) && message.index > self.meta.membership.index {
+            // A reverted node also calls on old members that are on the right side.
+            let is_meant = message.index != REVERTED || self.fork_at(from, told).is_some();
+            if messages::is_objection(message)
+                && is_meant
+                && message.index > self.meta.membership.index
+            {
                 self.yield_to(Rival { fork, members: message.index });
             }
             return false;
@@ -86,7 +90,9 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        if let Some(batch) = self.promises.forgotten.and(self.promises.overwritten) {
+        if let Some(batch) = self.promises.forgotten.and(self.promises.overwritten)
+            && !self.settings.accept_loss
+        {
             self.stop_members(batch);
         }
     }
@@ -97,7 +103,7 @@ impl<T> Consensus<T> {
         let (own, term) = (own_id(&self.meta), Term::new(self.raw.raft.term));
         for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
             self.objections.push(RaftMessage {
-                index: INDEX_MAX,
+                index: REVERTED,
                 ..messages::objection(own, peer, term, batch)
             });
         }

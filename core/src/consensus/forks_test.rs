@@ -226,7 +226,7 @@ fn s40_a_receipt_for_members_that_the_log_lacks_stops_a_node() {
         let mut shell = led();
         told(&mut shell, objection(0));
         let mut admission = admission_of(&mut shell);
-        admission.recall_former(vec![id(8)]);
+        admission.recall_former(vec![RaftId::new(id(8).node(), Incarnation::new(99).unwrap())]);
         admission.note_refusal(&showing(from, members));
         shell.consensus.correct(&mut admission);
         assert_eq!(follows(&mut shell), !stops, "{case}");
@@ -261,12 +261,42 @@ fn s40_a_successor_at_a_members_address_is_compared_and_another_cluster_is_not()
         let mut admission = admission_of(&mut shell);
         let successor = |node| RaftId::new(id(node).node(), Incarnation::new(99).unwrap());
         let mut answer = answer(&shell, 3, "p3", batch(4, 2));
-        answer.history.as_mut().unwrap().node = successor(3);
+        let history = answer.history.as_mut().unwrap();
+        (history.node, history.has_majority) = (successor(3), true);
         let in_our_place = &mut answer.members.as_mut().unwrap().voters[0];
         (in_our_place.id, in_our_place.peer_address) = (successor(1), our_address.to_owned());
         admission.learn_from_answers(vec![answer]);
         shell.consensus.correct(&mut admission);
         assert_eq!(shell.consensus.status().fork.is_some(), has_forked);
+        assert!(follows(&mut shell), "a stranger may have told it all that");
+    }
+}
+
+/// Found by an adversary: a stranger got in through a node that waited to replace a member.
+#[test]
+fn s22_the_members_that_a_successor_names_are_not_believed() {
+    let mut shell = follower();
+    let mut admission = admission_of(&mut shell);
+    let answer =
+        Confirmation { address: "p3".to_owned(), ..answer(&shell, 9, "named", batch(1, 1)) };
+    assert!(!admission.is_sound(&answer));
+    admission.learn_from_answers(vec![answer]);
+    assert_eq!(admission.index(), Index::new(1));
+}
+
+/// Found by an adversary: it also stopped a member on the right side, and all for good.
+#[test]
+fn s40_a_reverted_node_stops_the_members_that_share_its_log_until_it_restarts() {
+    for (overwritten, stops) in [(batch(9, 2), true), (batch(5, 2), false)] {
+        let mut shell = led();
+        let accepted = |life| PeerAccepted { life, last: batch(1, 1), term: Term::new(1) };
+        shell.consensus.accepted(id(3), accepted(1));
+        told(&mut shell, objection(0));
+        let call = messages::objection(id(3), id(1), Term::new(9), overwritten);
+        told(&mut shell, RaftMessage { index: REVERTED, ..call });
+        assert_eq!(follows(&mut shell), !stops);
+        shell.consensus.accepted(id(3), accepted(2));
+        assert!(follows(&mut shell));
     }
 }
 
@@ -314,10 +344,7 @@ fn s40_a_node_stops_if_an_unknown_speaker_with_a_receipt_has_another_log_and_a_m
 fn s22_no_node_gets_a_receipt_for_members_that_it_may_not_belong_to() {
     let mut shell = led();
     let mut admission = admission_of(&mut shell);
-    admission.learn_from_answers(vec![Confirmation {
-        address: "p3".to_owned(),
-        ..answer(&shell, 9, "named", batch(5, 2))
-    }]);
+    admission.learn(&[answer(&shell, 9, "named", batch(5, 2)).members.unwrap()]);
     assert_eq!(admission.addresses(id(9)), ["named"], "only hearsay names it");
     let passes = |members, listener| {
         admission.passes_on(&Receipt { issuer: id(2), members, tag: 0 }, id(listener))

@@ -21,7 +21,7 @@ use crate::payloads::gate::Pass;
 use crate::write_queue::Truncation;
 
 /// Beyond this no log comes: what says so was never said by a node of ours.
-pub(super) const INDEX_MAX: Index = Index::new(1 << 62);
+const INDEX_MAX: Index = Index::new(1 << 62);
 
 /// Elections that no cluster gets to: a term beyond them would leave no room for the next.
 const ROUNDS_MAX: u64 = 1 << 31;

@@ -35,6 +35,10 @@ impl fmt::Display for Fork {
     }
 }
 
+/// A reverted node names this index of members in its objections, so that its own side stops until
+/// it restarts. No log gets so far.
+pub(super) const REVERTED: Index = Index::new(1 << 62);
+
 /// The other side of a fork, which has a majority of its own members.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rival {
@@ -131,6 +135,7 @@ impl Promises {
         if self.lives.insert(peer, life).is_some_and(|before| before != life) {
             self.forks.remove(&peer);
             self.committed.remove(&peer);
+            self.rival.take_if(|it| (it.fork.peer, it.members) == (peer, REVERTED));
         }
     }
 

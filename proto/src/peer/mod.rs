@@ -141,7 +141,7 @@ pub struct Confirmed {
     /// The first 8 bytes of the SHA-256 of its Raft id and its secret, all big-endian. Older
     /// programs leave it out.
     pub digest: Option<u64>,
-    /// `None` before the node's log is open, and from older programs.
+    /// Older programs leave it out.
     pub history: Option<PeerHistory>,
 }
 
@@ -149,7 +149,7 @@ pub struct Confirmed {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerHistory {
     pub node: RaftId,
-    /// This run of its storage.
+    /// This run of its storage; 0 before its log is open.
     pub life: u64,
     /// Its batch at the last index that both nodes have committed. The term is 0 if it is unknown.
     pub batch: LogId,
