@@ -9,7 +9,7 @@
 //!
 //! Anybody who reaches the port can say hello in any node's name. So a node believes only what it
 //! is told over connections that it opened itself, to addresses that its log or its configuration
-//! names.
+//! names, or a hello with its own receipt.
 //!
 //! Owns:   who the members are, as far as this node knows, and which process speaks for each.
 //! Keeps:  members reach `meta` through the log alone. Only a new node saves them elsewhere.

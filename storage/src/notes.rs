@@ -19,7 +19,7 @@ pub enum Note {
     Introduction,
     /// The entries of `cluster.nodes` that count no more.
     Spent,
-    /// The key of this node's receipts, and the receipts of other members (S40).
+    /// This node's keys, its former members, and the receipts of other members (S40).
     Receipts,
 }
 

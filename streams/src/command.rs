@@ -81,13 +81,15 @@ pub(crate) struct Progress {
 }
 
 impl Command {
-    /// How many bytes of data the store could take in the time that it needs for this, at most.
+    /// The store's work for this command, counted in bytes of data that take as long.
     pub(crate) const fn work_bytes(&self) -> u64 {
         let action = match self.action {
             // It searches an append for the position.
             Action::Create(Create { fork: Some(Fork { further: 1.., .. }), .. }) => 2 << 20,
             // It reads or deletes a row for each ancestor.
             Action::Create(Create { fork: Some(_), .. }) | Action::Delete => 64 << 10,
+            // It deletes hundreds of expired streams.
+            Action::Tick => 512 << 10,
             Action::Piece => return 0,
             _ => 0,
         };

@@ -33,12 +33,12 @@ const CREDIT_WAIT: Duration = Duration::from_secs(30);
 pub(crate) struct Connections {
     tasks: JoinSet<()>,
     turns: Arc<FairQueue>,
-    table: Arc<Mutex<Table>>,
-    sources: HashMap<IpAddr, Weak<Source>>,
+    table: Arc<Mutex<PlaceTable>>,
+    sources: HashMap<IpAddr, Weak<AddressShare>>,
     opened: u64,
 }
 
-struct Table {
+struct PlaceTable {
     places: Places<IpAddr>,
     open: HashMap<u64, OpenConnection>,
 }
@@ -49,7 +49,7 @@ struct OpenConnection {
 }
 
 /// What the connections of one address share.
-struct Source {
+struct AddressShare {
     turns: Arc<FairQueue>,
     owner: u64,
     handshakes: Semaphore,
@@ -65,23 +65,23 @@ pub(crate) enum Direction {
 
 /// Bytes of an address that are on their way. The work holds it, and not the request: that ends
 /// when its client hangs up.
-pub(crate) struct Credit {
+pub(crate) struct AddressCredit {
     _bytes: OwnedSemaphorePermit,
     /// Otherwise a new connection of the address would find a new budget.
-    _source: Arc<Source>,
+    _source: Arc<AddressShare>,
 }
 
 /// The place of one connection. It is free again when this is dropped.
 pub(crate) struct Place {
     number: u64,
-    source: Arc<Source>,
-    table: Arc<Mutex<Table>>,
+    source: Arc<AddressShare>,
+    table: Arc<Mutex<PlaceTable>>,
 }
 
 impl Connections {
     /// No connections yet. It raises the process's limit of open files.
     pub(crate) fn new(turns: Arc<FairQueue>) -> Self {
-        let table = Table { places: Places::new(connections_max()), open: HashMap::new() };
+        let table = PlaceTable { places: Places::new(connections_max()), open: HashMap::new() };
         let table = Arc::new(Mutex::new(table));
         Self { tasks: JoinSet::new(), turns, table, sources: HashMap::new(), opened: 0 }
     }
@@ -96,7 +96,7 @@ impl Connections {
         while self.tasks.try_join_next().is_some() {}
         self.opened += 1;
         let (number, source, now) = (self.opened, self.source(address), Instant::now());
-        let Table { places, open } = &mut *lock(&self.table);
+        let PlaceTable { places, open } = &mut *lock(&self.table);
         let silence = |other| open.get(&other).map_or(0, |it| millis(now - it.used_at));
         // After a restart all readers are strangers at once, so none is evicted without need.
         if places.free() == 0 {
@@ -110,14 +110,14 @@ impl Connections {
         open.insert(number, OpenConnection { task, used_at: now });
     }
 
-    fn source(&mut self, address: IpAddr) -> Arc<Source> {
+    fn source(&mut self, address: IpAddr) -> Arc<AddressShare> {
         if self.sources.len() > 2 * self.tasks.len() {
             self.sources.retain(|_, source| source.strong_count() > 0);
         }
         let known = self.sources.entry(address).or_default();
         let source = known.upgrade().unwrap_or_else(|| {
             let credits = [(); 2].map(|()| Arc::new(Semaphore::new(CREDIT_BYTES as usize)));
-            Arc::new(Source {
+            Arc::new(AddressShare {
                 turns: Arc::clone(&self.turns),
                 owner: self.opened,
                 handshakes: Semaphore::new(1),
@@ -126,11 +126,6 @@ impl Connections {
         });
         *known = Arc::downgrade(&source);
         source
-    }
-
-    /// How many connections have come so far.
-    pub(crate) const fn opened(&self) -> u64 {
-        self.opened
     }
 
     /// Waits until all connections have ended.
@@ -156,7 +151,7 @@ impl Place {
         self.source.turns.in_turns(self.source.owner, work).await
     }
 
-    /// A caller with rights uses the connection. Strangers and idle ones are evicted before it.
+    /// A caller with rights uses the connection. It is no stranger, and its silence begins anew.
     pub(crate) fn note_use(&self) {
         let mut table = lock(&self.table);
         table.places.greet(self.number);
@@ -164,7 +159,11 @@ impl Place {
     }
 
     /// Waits until this address may have so many more `bytes` on their way.
-    pub(crate) async fn credit(&self, direction: Direction, bytes: u64) -> Result<Credit, Failure> {
+    pub(crate) async fn credit(
+        &self,
+        direction: Direction,
+        bytes: u64,
+    ) -> Result<AddressCredit, Failure> {
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).clamp(REQUEST_BYTES, CREDIT_BYTES);
         let source = Arc::clone(&self.source);
         let taking = timeout(
@@ -173,7 +172,7 @@ impl Place {
         );
         let late = || Failure::unavailable("earlier requests of this address wait: try again");
         let bytes = taking.await.ok().and_then(Result::ok).ok_or_else(late)?;
-        Ok(Credit { _bytes: bytes, _source: source })
+        Ok(AddressCredit { _bytes: bytes, _source: source })
     }
 }
 
@@ -185,7 +184,7 @@ impl Drop for Place {
     }
 }
 
-fn lock(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
+fn lock(table: &Mutex<PlaceTable>) -> MutexGuard<'_, PlaceTable> {
     table.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

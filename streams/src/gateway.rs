@@ -29,6 +29,8 @@ const TRANSACTION_BYTES: Length = Length::new(256 << 10);
 const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than an entry usually takes from the log into the store.
 const APPLY_DELAY: Duration = Duration::from_millis(5);
+/// How long a read waits for the renewal of its stream. It goes on if the log takes no appends.
+const TOUCH_WAIT: Duration = Duration::from_millis(400);
 /// Each save of the cursor adds an entry to the log.
 const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 /// Streams share so many lists of waiting readers, which need no cleaning up.
@@ -230,19 +232,18 @@ impl Gateway {
         submitted.await.map_err(|error| Failure::new(StatusCode::GATEWAY_TIMEOUT, error))?
     }
 
-    /// Renews a stream's time to live, unless another reader does or has done that. Reads go on
-    /// while the log takes no appends.
-    pub(crate) async fn touch(self: &Arc<Self>, place: &Place, id: u64) {
-        struct Touching<'a>(&'a Gateway, u64);
-        impl Drop for Touching<'_> {
-            fn drop(&mut self) {
-                lock(&self.0.touched).remove(&self.1);
-            }
-        }
+    /// Renews a stream's time to live, unless that is under way or done. It is the gateway's own
+    /// work, since other readers rely on it: no client's credit, turns or hanging up delays it.
+    pub(crate) async fn touch(self: &Arc<Self>, id: u64) {
         let Ok(Some(stream)) = self.store.view().and_then(|view| view.stream(id)) else { return };
         if stream.deadline(now_ms()) > stream.expires_ms && lock(&self.touched).insert(id) {
-            let _touching = Touching(self, id);
-            let _ = self.submit_for(place, &command(&stream.path, Action::Touch), Vec::new()).await;
+            let gateway = Arc::clone(self);
+            let touching = tokio::spawn(async move {
+                // If it fails, the next read tries again.
+                let _ = gateway.submit(&command(&stream.path, Action::Touch), &[]).await;
+                lock(&gateway.touched).remove(&id);
+            });
+            let _ = timeout(TOUCH_WAIT, touching).await;
         }
     }
 

@@ -37,11 +37,11 @@ struct Cli {
 }
 
 /// The store's threads never end: tokio panics if it has none left and cannot make one.
-const THREADS_KEPT: Duration = Duration::from_secs(u32::MAX as u64);
+const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
 
 fn main() -> ExitCode {
     let runtime =
-        Builder::new_current_thread().enable_all().thread_keep_alive(THREADS_KEPT).build();
+        Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_KEEP_ALIVE).build();
     match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

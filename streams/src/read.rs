@@ -137,7 +137,7 @@ impl Reader {
     async fn touch(&mut self) {
         if self.stream.deadline(now_ms()) > self.stream.expires_ms {
             self.stream.touch(now_ms());
-            self.gateway.touch(&self.permit.place, self.stream.id).await;
+            self.gateway.touch(self.stream.id).await;
         }
     }
 

@@ -21,7 +21,7 @@ use loglog_proto::certificates::HTTP_PROTOCOL;
 use redb::ReadableTableMetadata as _;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
-use tokio::task::{JoinSet, yield_now};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
@@ -36,8 +36,6 @@ use crate::{read, write};
 
 /// Connections that wait to be accepted: after a restart all readers come at once.
 const ARRIVING_MAX: i32 = 4096;
-/// So many are accepted before the others are served again, in about half a millisecond.
-const ACCEPTS_AT_ONCE: u64 = 16;
 /// How long a client may be silent between requests, or take nothing of a response.
 const IDLE_MAX: Duration = Duration::from_secs(75);
 /// Enough for a slow network.
@@ -136,9 +134,6 @@ impl Server {
 
     async fn accept(&self, connections: &mut Connections) -> Infallible {
         loop {
-            if connections.opened().is_multiple_of(ACCEPTS_AT_ONCE) {
-                yield_now().await;
-            }
             let Ok(socket) = self.acceptor.next().await else {
                 sleep(ACCEPT_RETRY_WAIT).await;
                 continue;

@@ -148,8 +148,7 @@ impl PeerIdentity {
 
     /// If this fails, the next hello tries again.
     fn keep_receipts(&self, notes: &Notes) -> impl Future<Output = ()> + use<> {
-        let former = self.admission().former().to_vec();
-        lock(&self.receipts).former = former;
+        self.current_receipts();
         let (receipts, notes) = (Arc::clone(&self.receipts), notes.clone());
         async move {
             // A write that is under way looks for changes when it ends.

@@ -182,10 +182,20 @@ impl PeerIdentity {
     }
 
     fn receipts_for(&self, listener: RaftId) -> Vec<Receipt> {
-        let (receipts, admission) = (lock(&self.receipts).clone(), self.admission());
+        let (receipts, admission) = (self.current_receipts(), self.admission());
         let own = receipts.issue(self.raft_id(), admission.saved_members());
         let all = std::iter::once(own).chain(receipts.held.into_values());
         all.filter(|it| admission.passes_on(it, listener)).collect()
+    }
+
+    /// Brings the receipts up to date with admission, and returns them.
+    fn current_receipts(&self) -> Receipts {
+        let (admission, mut receipts) = (self.admission(), lock(&self.receipts));
+        receipts.former = admission.former().to_vec();
+        if admission.has_been_led() {
+            receipts.drop_inherited();
+        }
+        receipts.clone()
     }
 
     /// The answer to one who asks back about a hello.

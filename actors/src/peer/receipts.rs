@@ -1,7 +1,6 @@
 //! Receipts: issues this node's own, and holds those of other members (S22, S40).
 //!
-//! Only this directory has the key, so only this node can check its receipts. `core::admission`
-//! decides what they prove.
+//! Only this directory and its copies have the key. `core::admission` decides what receipts prove.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +9,7 @@ use loglog_proto::{LogId, RaftId};
 use loglog_storage::Member;
 use sha2::{Digest as _, Sha256};
 
-/// Keys from before restores that are kept. Each start in doubt adds one.
+/// So many keys from before a start in doubt are kept. A restore takes few starts.
 const OLD_KEYS_MAX: usize = 32;
 
 /// The keys of this directory, and the newest receipt of each other member.
@@ -22,6 +21,9 @@ pub(super) struct Receipts {
     /// Admission's former members, for the file.
     pub(super) former: Vec<RaftId>,
     pub(super) held: BTreeMap<RaftId, Receipt>,
+    /// Those of them that came with the copy. They serve only until the first leader: later they
+    /// would introduce the copy's members to the original's.
+    inherited: Vec<Receipt>,
 }
 
 impl Receipts {
@@ -31,6 +33,7 @@ impl Receipts {
             old_keys: Vec::new(),
             former: Vec::new(),
             held: BTreeMap::new(),
+            inherited: Vec::new(),
         }
     }
 
@@ -38,6 +41,12 @@ impl Receipts {
     pub(super) fn note_copy(&mut self) {
         self.old_keys.push(std::mem::replace(&mut self.key, rand::random()));
         self.old_keys.drain(..self.old_keys.len().saturating_sub(OLD_KEYS_MAX));
+        self.inherited = self.held.values().copied().collect();
+    }
+
+    pub(super) fn drop_inherited(&mut self) {
+        let inherited = std::mem::take(&mut self.inherited);
+        self.held.retain(|_, it| !inherited.contains(it));
     }
 
     pub(super) fn issue(&self, issuer: RaftId, members: LogId) -> Receipt {
@@ -62,6 +71,7 @@ impl Receipts {
             }
         }
         self.held.retain(|id, _| is_member(*id));
+        self.inherited.retain(|it| it.issuer != hello.from);
     }
 
     /// The file `receipts` (docs/format.md).
@@ -81,6 +91,7 @@ impl Receipts {
         Some(Self {
             key: u64::from_le_bytes(*key),
             old_keys,
+            inherited: Vec::new(),
             former: former.into_iter().filter_map(RaftId::from_raw).collect(),
             held: Receipt::decode_all(held).into_iter().map(|it| (it.issuer, it)).collect(),
         })
@@ -130,5 +141,7 @@ mod tests {
         let copy = Receipts::decode(&own.encode()).unwrap();
         assert!(copy.has_issued_before_restore(&receipt) && !copy.has_issued(&receipt));
         assert!(!read.has_issued(&copy.issue(first, batch(2, 9))));
+        own.drop_inherited();
+        assert_eq!((copy.held.len(), own.held.len()), (1, 0));
     }
 }

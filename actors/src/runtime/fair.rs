@@ -74,7 +74,7 @@ enum Load {
 struct Ring {
     /// The owners that have actors here. The first is served next.
     order: VecDeque<u64>,
-    /// Actors of the first owner that were served in a row.
+    /// Turns that the first owner has had in a row; a long one counts as several.
     served: u64,
     waiters: HashMap<u64, VecDeque<Waiter>>,
 }
@@ -94,7 +94,7 @@ pub(crate) struct FairShare {
     owner: u64,
     /// Of its last two turns. The lighter one counts, since the system may interrupt any turn.
     loads: [Load; 2],
-    /// The longer one of these is expected of the next turn.
+    /// The longer one is expected of the next turn: an error then only shortens a slice.
     turns_us: [u64; 2],
     /// Set from the moment it has to wait until it runs; false once it was called.
     is_waiting: Option<Arc<AtomicBool>>,
@@ -143,7 +143,7 @@ impl FairQueue {
         }
     }
 
-    /// Calls as many as will fill a slice, and gives each kind of load the same time. Returns
+    /// Calls enough to fill a slice; each kind of load gets at least a third of one. Returns
     /// whether others still wait.
     fn begin_slice(&self) -> bool {
         let mut state = lock(&self.state);

@@ -10,7 +10,7 @@ impl Admission {
     /// those of its log: otherwise the members of a forked log would circulate for ever.
     #[must_use]
     pub fn answer(&self) -> Option<&Membership> {
-        self.own_members().filter(|_| self.leadership > Leadership::Never).or(self.members())
+        self.own_members().filter(|_| self.has_been_led()).or(self.members())
     }
 
     /// The members of the log, if this node is one of them.

@@ -96,8 +96,14 @@ impl Admission {
         }
     }
 
+    /// Whether this node has known a leader since its start.
+    #[must_use]
+    pub fn has_been_led(&self) -> bool {
+        self.leadership > Leadership::Never
+    }
+
     pub(crate) fn set_leadership(&mut self, now: Leadership) {
-        if self.leadership > Leadership::Never || now > Leadership::Lost {
+        if self.has_been_led() || now > Leadership::Lost {
             self.leadership = now;
         }
     }

@@ -11,7 +11,7 @@ use loglog_proto::peer::{PeerHello, Receipt};
 use loglog_proto::{LogId, NodeId, RaftId};
 use loglog_storage::Membership;
 
-use super::evidence::{Leadership, Witness};
+use super::evidence::Witness;
 use super::{Admission, Confirmation, all, names};
 
 /// So many former members are remembered. Older ones are hardly started again.
@@ -37,14 +37,14 @@ impl Admission {
         self.former.drain(..self.former.len().saturating_sub(FORMER_MAX));
     }
 
-    /// Whether the speaker is unknown, and its receipt is for our `members` or later ones. A
-    /// former member can claim another incarnation, but its certificate proves its number.
+    /// Whether the speaker was never a member here, and its receipt is for our present `members`
+    /// or for later ones.
     #[must_use]
     pub fn has_joined_later(&self, hello: &PeerHello, members: LogId) -> bool {
         self.is_for_us(hello)
             && (members.index == self.saved_members().index || self.lacks(members))
             && self.address(hello.from).is_none()
-            && !self.former.iter().any(|id| id.node() == hello.from.node())
+            && !self.former.contains(&hello.from)
     }
 
     fn is_for_us(&self, hello: &PeerHello) -> bool {
@@ -89,7 +89,7 @@ impl Admission {
     /// waits for its first leader, and only if it is at a member's address.
     pub fn note_answer_of_unknown(&mut self, answer: Confirmation) {
         let Confirmation { members, address, .. } = self.compare(answer);
-        let waits = self.was_copy && self.leadership == Leadership::Never;
+        let waits = self.was_copy && !self.has_been_led();
         if waits && self.is_member_address(&address) {
             self.learn(members.as_slice());
         }

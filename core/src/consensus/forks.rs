@@ -17,7 +17,7 @@ use crate::control::{MEMBERS_MAX, SnapshotContent};
 /// one, the leader steps down after two, and its followers forget it after two more.
 const MAJORITY_TIMEOUTS: usize = 5;
 
-/// Forks that are noted from answers: with the members of both sides. An answer may name any node.
+/// Limits the forks noted from answers, which may name any node. It covers both sides' members.
 const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
 impl<T> Consensus<T> {

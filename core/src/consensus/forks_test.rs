@@ -226,7 +226,7 @@ fn s40_a_receipt_for_members_that_the_log_lacks_stops_a_node() {
         let mut shell = led();
         told(&mut shell, objection(0));
         let mut admission = admission_of(&mut shell);
-        admission.recall_former(vec![RaftId::new(id(8).node(), Incarnation::new(99).unwrap())]);
+        admission.recall_former(vec![id(8)]);
         admission.note_refusal(&showing(from, members));
         shell.consensus.correct(&mut admission);
         assert_eq!(follows(&mut shell), !stops, "{case}");

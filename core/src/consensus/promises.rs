@@ -36,7 +36,7 @@ impl fmt::Display for Fork {
 }
 
 /// A reverted node names this index of members in its objections, so that its own side stops until
-/// it restarts. No log gets so far.
+/// the reverted node restarts. No log gets so far.
 pub(super) const REVERTED: Index = Index::new(1 << 62);
 
 /// The other side of a fork, which has a majority of its own members.

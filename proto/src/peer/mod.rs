@@ -96,7 +96,7 @@ pub struct PeerHello {
     /// Drawn by the speaker's process at its start and told to members only. The process at the
     /// member's address confirms the hello by it.
     pub secret: u64,
-    /// The speaker's peer port, for a node that waits to join and knows no member yet.
+    /// The speaker's peer port, for a listener that does not know it.
     pub address: String,
     /// Where others reach the speaker's admin endpoint; empty if they cannot.
     pub admin_address: String,
@@ -112,7 +112,7 @@ pub struct Receipt {
     pub issuer: RaftId,
     /// The batch that made the members. Its term is 0 if the issuer no longer knows it.
     pub members: LogId,
-    /// A hash of that batch and of a key that only the issuer has.
+    /// A hash of that batch and of the issuer's key.
     pub tag: u64,
 }
 
