@@ -1,4 +1,5 @@
-use loglog_proto::Incarnation;
+use loglog_proto::peer::Receipt;
+use loglog_proto::{Incarnation, LogId, Term};
 
 use super::*;
 
@@ -329,4 +330,21 @@ fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
     let mut new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
     assert_eq!(code(new.reserve(["peer:2"].into_iter())), Code::BadRequest);
     assert_eq!(admission(0, &[]).reserve(["peer:2"].into_iter()), Ok(()));
+}
+
+/// Found by an adversary: a member that was replaced on purpose stopped the others when it booted.
+#[test]
+fn s40_a_member_that_the_log_has_removed_stops_nobody_also_after_a_restart() {
+    let mut running = admission(1, &[1, 2, 3]);
+    running.follow(members(4, &[1, 2]));
+    let mut restarted = admission(4, &[1, 2]);
+    restarted.recall_former(running.former().to_vec());
+    let later = LogId { term: Term::new(2), index: Index::new(9) };
+    for mut node in [running, restarted] {
+        for (from, forgotten) in [(3, None), (5, Some(id(5).node()))] {
+            let receipts = vec![Receipt { issuer: id(OWN), members: later, tag: 0 }];
+            node.note_refusal(&PeerHello { receipts, ..hello(from, 9, 9) });
+            assert_eq!(node.forgotten(), forgotten, "node {from}");
+        }
+    }
 }
