@@ -18,8 +18,9 @@ pub(crate) enum Members {
     List(List),
     /// Take in a new node, first as a learner, and as a voter once it has caught up
     ///
-    /// The node must run in an empty directory, with `cluster.join = true` and addresses that the
-    /// others reach. configs/join/4.toml is an example. If this is interrupted, run it again.
+    /// The node must run in an empty directory, with `cluster.join = true`, the members in
+    /// `cluster.nodes`, and addresses that the others reach. configs/join/4.toml is an example. If
+    /// this is interrupted, run it again.
     Add(Add),
     /// Make a learner that has caught up a voter
     Promote(One),
@@ -27,9 +28,9 @@ pub(crate) enum Members {
     Remove(One),
     /// Replace a member whose disk is lost with an empty node of the same id
     ///
-    /// The new node must run in an empty directory, with `cluster.join = true`. Name its addresses
-    /// if they differ from the old ones. If this is interrupted, run it again. A learner stays a
-    /// learner.
+    /// The new node must run in an empty directory, with `cluster.join = true` and the members in
+    /// `cluster.nodes`. Name its addresses if they differ from the old ones. If this is
+    /// interrupted, run it again. A learner stays a learner.
     Replace(Replace),
 }
 

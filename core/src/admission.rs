@@ -43,8 +43,6 @@ pub struct Admission {
     /// The secret of the process that was confirmed last for each member.
     confirmed: BTreeMap<RaftId, u64>,
     is_removed: bool,
-    /// Whether `meta` had a term at the start.
-    had_term: bool,
     /// Whether the node started from a copied directory. Its members may be out of date.
     was_copy: bool,
     /// Index of the newest members that a speaker named whom nobody here knows.
@@ -59,12 +57,11 @@ pub struct Admission {
     leadership: Leadership,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
     /// whole cannot write its new addresses into the log before its nodes have found each other.
+    /// A node that waits to be taken in has no other source.
     configured: BTreeMap<NodeId, String>,
     /// Entries of the configuration that count no more, since the log has named them. Once a member
     /// has left an address, anybody may listen there.
     spent: BTreeMap<NodeId, String>,
-    /// The peer addresses of the cluster that is about to take this node in.
-    reserved_for: Option<BTreeSet<String>>,
     predecessor: Option<Predecessor>,
 }
 
@@ -112,7 +109,6 @@ impl Admission {
             told: None,
             confirmed: BTreeMap::new(),
             is_removed: false,
-            had_term: false,
             was_copy: false,
             claimed: Index::ZERO,
             witness: None,
@@ -123,7 +119,6 @@ impl Admission {
             leadership: Leadership::Never,
             configured: BTreeMap::new(),
             spent: BTreeMap::new(),
-            reserved_for: None,
             predecessor: None,
         }
     }
@@ -177,51 +172,28 @@ impl Admission {
         self.logged.as_ref().is_some_and(|it| it.index > Index::ZERO)
     }
 
-    /// `meta` had a term at the start, so this node has followed a leader.
-    pub const fn note_term(&mut self) {
-        self.had_term = true;
-    }
-
     /// The directory is a copy (S39). True if that is new.
     pub const fn note_copy(&mut self) -> bool {
         self.witness = None;
         !std::mem::replace(&mut self.was_copy, true)
     }
 
-    /// Whether this node belongs to a cluster, or has believed one. While it waits to be taken in
-    /// it must believe anybody, so no cluster may take it in after a stranger has spoken to it.
+    /// Whether this node belongs to a cluster: its log or a configured node names it a member.
     #[must_use]
     pub fn is_taken(&self) -> bool {
-        self.is_formed() || self.told.is_some() || self.had_term
+        self.is_formed() || self.told.is_some()
     }
 
-    /// A cluster whose nodes are at `addresses`, the leader first, is about to take this node in.
-    /// From now on no other node is believed. Anybody can say this, so it can only narrow what was
-    /// said before.
+    /// Checks that a leader may take this node in (S24).
     ///
     /// # Errors
-    /// This node does not wait to be taken in, or is reserved for other addresses.
-    pub fn reserve<'a>(&mut self, addresses: impl Iterator<Item = &'a str>) -> Result<(), Refusal> {
-        if self.logged.is_none() {
-            let message =
-                "it is making a new log: start it in an empty directory with cluster.join";
-            return Err(Refusal::new(Code::BadRequest, message));
+    /// This node has a log or is making one.
+    pub fn check_waiting(&self) -> Result<(), Refusal> {
+        if self.logged.is_some() && !self.is_taken() {
+            return Ok(());
         }
-        let mut addresses = addresses.peekable();
-        if !addresses.peek().is_some_and(|leader| self.may_be_taken_by(leader)) {
-            let message = match self.is_taken() {
-                true => "it has believed another cluster: it must begin in an empty directory",
-                false => "it is reserved for other addresses: restart it, then add it again",
-            };
-            return Err(Refusal::new(Code::BadRequest, message));
-        }
-        let left = addresses.filter(|it| self.may_be_taken_by(it)).map(str::to_owned).collect();
-        self.reserved_for = Some(left);
-        Ok(())
-    }
-
-    fn may_be_taken_by(&self, address: &str) -> bool {
-        !self.is_taken() && self.reserved_for.as_ref().is_none_or(|it| it.contains(address))
+        let message = "it has or is making a log: start it in an empty directory with cluster.join";
+        Err(Refusal::new(Code::BadRequest, message))
     }
 
     /// Whether the members say that this node is none any more. Its log may never hear of that.
@@ -300,14 +272,13 @@ impl Admission {
         if self.hears(hello.from, hello.secret) && !is_newer {
             return Ok(Verdict::Heard);
         }
-        if self.may_be_taken_by(&hello.address) {
-            return Ok(Verdict::Confirm(vec![hello.address.clone()]));
-        }
-        if !self.is_taken() {
-            return refuse(Code::Unavailable, "this node waits to be taken in by other nodes");
-        }
         if is_newer && !has_asked {
             return Ok(Verdict::AskMembers);
+        }
+        if !self.is_taken() {
+            let message = "this node waits to be taken in, and no node in its cluster.nodes names \
+                it a member yet. If that lasts, name a living member there and restart it";
+            return refuse(Code::Unavailable, message);
         }
         match self.addresses_of_speaker(hello) {
             addresses if !addresses.is_empty() => Ok(Verdict::Confirm(addresses)),
@@ -344,10 +315,8 @@ impl Admission {
         let node = hello.from.node();
         let forbidden = |message| Err(Refusal::new(Code::Forbidden, message));
         // The members may have changed while the answer was awaited.
-        let is_in_place = |it: &Confirmation| {
-            self.may_be_taken_by(&it.address)
-                || self.addresses_of_speaker(hello).contains(&it.address)
-        };
+        let is_in_place =
+            |it: &Confirmation| self.addresses_of_speaker(hello).contains(&it.address);
         let Some(answer) = answer.filter(is_in_place) else {
             return forbidden(format!(
                 "node {node} does not answer where the members know it to be. If it has moved, \
@@ -363,9 +332,8 @@ impl Admission {
                  not heard. Stop it"
             ));
         }
-        // Those that it goes by are the members, also where this node has not heard of them, or
-        // waits to be taken in.
-        let (known, was_taken) = (self.index(), self.is_taken());
+        // Those that it goes by are the members, also where this node has not heard of them.
+        let known = self.index();
         let Confirmation { members, address, .. } = self.compare(answer);
         let members = members.filter(|_| !self.forked.contains(&hello.from));
         let newer =
@@ -373,8 +341,7 @@ impl Admission {
         if newer.is_some() {
             self.change(newer, self.logged.clone());
         }
-        let addresses = self.addresses(hello.from);
-        if addresses.is_empty() || was_taken && !addresses.contains(&address) {
+        if !self.addresses(hello.from).contains(&address) {
             return forbidden(format!(
                 "{} names no members that include both it and this node, or its log has forked",
                 hello.from

@@ -195,68 +195,42 @@ fn s22_a_node_that_lags_hears_a_leader_that_its_members_name() {
     assert_eq!(code(lags.judge(&leader, false)), Code::NotMember);
 }
 
+/// Found by an adversary: a stranger made such a node acknowledge appends.
 #[test]
-fn s22_who_waits_to_be_taken_in_believes_who_names_it_a_member() {
+fn s22_a_node_that_waits_to_be_taken_in_believes_only_what_its_configured_nodes_say() {
     let mut waits = admission(0, &[]);
+    waits.configure([(id(3).node(), "peer:3".to_owned())].into());
     let leader = hello(2, 5, 9);
-    assert_eq!(waits.judge(&leader, false), Ok(Verdict::Confirm(vec!["claimed:2".to_owned()])));
-    for nodes in [&[2, 3][..], &[1, 3]] {
-        assert_eq!(
-            code(waits.confirm(&leader, yes("claimed:2", Some(members(5, nodes))))),
-            Code::Forbidden
-        );
-    }
-    assert_eq!(code(waits.confirm(&leader, yes("claimed:2", None))), Code::Forbidden);
-    assert!(!waits.is_taken());
-    assert_eq!(waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2, 3])))), Ok(()));
+    assert_eq!(waits.judge(&leader, false), Ok(Verdict::AskMembers));
+    assert!(waits.sources().iter().eq(["peer:3"]));
+    let claim = yes("claimed:2", Some(members(5, &[1, 2])));
+    assert_eq!(code(waits.confirm(&leader, claim)), Code::Forbidden);
+
+    let [before, after] = [members(4, &[2, 3]), members(5, &[1, 2, 3])]
+        .map(|members| yes("peer:3", Some(members)).unwrap());
+    assert!(!waits.is_sound(&before) && waits.is_sound(&after));
+    waits.learn_from_answers(vec![before]);
+    assert_eq!(code(waits.judge(&leader, true)), Code::Unavailable);
+    assert!(!waits.is_taken() && !waits.is_removed());
+    assert_eq!((waits.claimed(), waits.check_waiting()), (Index::ZERO, Ok(())));
+
+    waits.learn_from_answers(vec![after]);
+    assert_eq!(waits.judge(&leader, true), at(2));
     assert!(!waits.is_formed(), "its log knows nobody yet");
-    assert!(waits.is_taken(), "no other cluster may take it in");
-    assert_eq!(
-        code(waits.judge(&hello(4, 5, 9), false)),
-        Code::NotMember,
-        "from now on as anybody"
-    );
+    assert_eq!(code(waits.check_waiting()), Code::BadRequest, "no other cluster may take it in");
 }
 
-/// Found by an adversary: a stranger wrote into the log of a learner that was still copying it.
-#[test]
-fn s22_who_was_taken_in_asks_at_no_address_that_a_hello_names() {
-    let mut restarted = admission(0, &[]);
-    restarted.note_term();
-    let stranger = hello(3, 5, 9);
-    assert_eq!(code(restarted.judge(&stranger, true)), Code::Forbidden);
-    restarted.learn(&[members(5, &[1, 2, 3])]);
-    assert_eq!(restarted.judge(&stranger, false), Ok(Verdict::Confirm(vec!["peer:3".to_owned()])));
-}
-
-/// Found by an adversary: a stranger held back its answer until the real cluster had come.
+/// Found by an adversary: a stranger held back its answer until the member had moved.
 #[test]
 fn s22_an_answer_counts_only_if_its_address_still_does() {
-    let mut waits = admission(0, &[]);
-    let (stranger, leader) = (hello(3, 99, 8), hello(2, 5, 9));
-    assert_eq!(waits.judge(&stranger, false), Ok(Verdict::Confirm(vec!["claimed:3".to_owned()])));
-    waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2, 3])))).unwrap();
+    let (mut three, stranger) = (admission(1, &[1, 2, 3]), hello(3, 1, 8));
+    assert_eq!(three.judge(&stranger, false), at(3));
+    three.follow(members(5, &[1, 2]));
     for said in [None, Some(members(99, &[1, 3]))] {
-        assert_eq!(code(waits.confirm(&stranger, yes("claimed:3", said))), Code::Forbidden);
+        assert_eq!(code(three.confirm(&stranger, yes("peer:3", said))), Code::Forbidden);
     }
-    assert!(!waits.hears(stranger.from, stranger.secret));
-    assert_eq!(waits.members().map(|it| it.index.get()), Some(5));
-}
-
-/// Found by an adversary: a stranger came between the leader's look at the node and its hello.
-#[test]
-fn s22_a_node_that_is_reserved_for_a_cluster_believes_no_other() {
-    let mut waits = admission(0, &[]);
-    let (stranger, leader) = (hello(3, 99, 8), hello(2, 5, 9));
-    waits.judge(&stranger, false).unwrap();
-    waits.reserve(["claimed:2", "peer:4"].into_iter()).unwrap();
-    let answer = yes("claimed:3", Some(members(99, &[1, 3])));
-    assert_eq!(code(waits.confirm(&stranger, answer)), Code::Forbidden);
-    assert_eq!(code(waits.reserve(["claimed:3", "peer:4"].into_iter())), Code::BadRequest);
-    waits.reserve(["claimed:2", "claimed:3"].into_iter()).unwrap();
-    assert_eq!(code(waits.judge(&stranger, false)), Code::Unavailable);
-    waits.confirm(&leader, yes("claimed:2", Some(members(5, &[1, 2])))).unwrap();
-    assert_eq!(code(waits.reserve(["claimed:2"].into_iter())), Code::BadRequest, "it is taken");
+    assert!(!three.hears(stranger.from, stranger.secret));
+    assert_eq!(three.index().get(), 5);
 }
 
 /// Found by an adversary, who listened where a replaced node had been.
@@ -327,9 +301,8 @@ fn s22_a_removed_node_believes_most_of_the_members() {
 /// Found by an adversary: such a node was added, and then acknowledged appends alone.
 #[test]
 fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
-    let mut new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
-    assert_eq!(code(new.reserve(["peer:2"].into_iter())), Code::BadRequest);
-    assert_eq!(admission(0, &[]).reserve(["peer:2"].into_iter()), Ok(()));
+    let new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
+    assert_eq!(code(new.check_waiting()), Code::BadRequest);
 }
 
 /// Found by an adversary: a member that was replaced on purpose stopped the others when it booted.

@@ -204,7 +204,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         cluster: cluster(),
         speaker: member.id,
         secret: 9,
-        reserved_for: "a:1 b:2".to_owned(),
+        taken_in_by: "a:1 b:2".to_owned(),
         committed: Index::new(9),
     };
     let members = encode_membership(Some(&state.membership));

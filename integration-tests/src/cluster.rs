@@ -130,7 +130,8 @@ impl Cluster {
     /// If it does not.
     pub fn join(&mut self, id: u32) {
         self.nodes.entry(id).or_insert_with(|| Node { place: Place::here(), child: None, life: 0 });
-        self.configure(id, "cluster.join = true");
+        let others = self.ids().filter(|it| *it != id).collect::<Vec<_>>();
+        self.configure(id, &format!("cluster.join = true\n{}", self.nodes_setting(&others)));
         self.launch(id);
         self.serves(id);
     }
@@ -159,19 +160,6 @@ impl Cluster {
         for id in &ids {
             self.name_nodes(*id, &ids);
         }
-    }
-
-    /// Has the configuration of a node that is down name these nodes as its cluster's.
-    pub fn name_nodes(&self, id: u32, named: &[u32]) {
-        let place = |id: &u32| &self.nodes[id].place;
-        let nodes = named.iter().map(|id| {
-            format!(
-                "{{ id = {id}, peer = \"{}\", client = \"{}\" }}, ",
-                place(id).peer,
-                place(id).client
-            )
-        });
-        self.configure(id, &format!("cluster.nodes = [{}]", nodes.collect::<String>()));
     }
 
     fn configure(&self, id: u32, cluster: &str) {

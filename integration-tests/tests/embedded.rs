@@ -327,6 +327,7 @@ fn a_program_grows_from_the_library_to_a_cluster_of_three() {
         for number in [2_u32, 3] {
             let Place { client, peer, .. } = &places[number as usize - 1];
             let newcomer = builder(&dir.path().join(number.to_string())).id(number).join(cluster);
+            let newcomer = newcomer.member(1, &places[0].peer, &places[0].client);
             let newcomer = newcomer.listen(client).listen_peers(peer);
             nodes.push(newcomer.start().await.unwrap());
             let member = NewMember {

@@ -25,11 +25,27 @@ fn grown(before: &Path) -> Cluster {
     cluster.stop(1);
     copy(&cluster.data(1), before);
     cluster.restart(1);
-    for newcomer in [2, 3] {
+    grow(&mut cluster, [2, 3]);
+    cluster
+}
+
+fn grow(cluster: &mut Cluster, newcomers: [u32; 2]) {
+    for newcomer in newcomers {
         cluster.join(newcomer);
         cluster.take_in(newcomer);
     }
-    cluster
+}
+
+/// The old directory is moved to the one with its number in `aside`.
+fn replace_in_place(cluster: &mut Cluster, id: u32, aside: &Path) {
+    cluster.kill(id);
+    std::fs::rename(cluster.data(id), aside.join(id.to_string())).unwrap();
+    cluster.join(id);
+    let node = NodeId::new(id).unwrap();
+    let (peer, client) = (Some(cluster.peer(id).to_owned()), Some(cluster.client(id).to_owned()));
+    let replace = Change::Replace(NewMember { node, peer, client });
+    within("it is replaced", DEADLINE, || cluster.manage(&replace).ok());
+    cluster.manage(&Change::Promote(node)).unwrap();
 }
 
 fn append(cluster: &Cluster, writer: u64, nodes: &[u32]) {
@@ -131,10 +147,7 @@ fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
         copy(&cluster.data(id), &copied(id));
         cluster.restart(id);
     }
-    for newcomer in [4, 5] {
-        cluster.join(newcomer);
-        cluster.take_in(newcomer);
-    }
+    grow(&mut cluster, [4, 5]);
     let _ = cluster.converge();
     cluster.ids().for_each(|id| cluster.kill(id));
     for id in [1, 2] {
@@ -194,10 +207,7 @@ fn s40_a_reverted_node_stops_though_it_has_changed_its_members_since() {
     revert(&cluster, 1, copied.path());
     cluster.restart(1);
     (1..30).for_each(|writer| append(&cluster, writer, &[1]));
-    for newcomer in [4, 5] {
-        cluster.join(newcomer);
-        cluster.take_in(newcomer);
-    }
+    grow(&mut cluster, [4, 5]);
     cluster.restart(2);
     until("both sides report it", DEADLINE, || [1, 2].iter().all(|id| reports_fork(&cluster, *id)));
     cluster.restart(3);
@@ -205,6 +215,61 @@ fn s40_a_reverted_node_stops_though_it_has_changed_its_members_since() {
         [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, true, true, false, false]
     });
     append(&cluster, 30, &[2, 3]);
+}
+
+/// Found by an adversary: the reverted node stopped, and the two that it had taken in went on.
+#[test]
+fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter() {
+    let (copied, mut cluster) =
+        (tempfile::tempdir().unwrap(), Cluster::alone(env!("CARGO_BIN_EXE_loglogd")));
+    cluster.stop(1);
+    copy(&cluster.data(1), copied.path());
+    cluster.restart(1);
+    (1..60).for_each(|writer| append(&cluster, writer, &[1]));
+    grow(&mut cluster, [2, 3]);
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    revert(&cluster, 1, copied.path());
+    cluster.restart(1);
+    grow(&mut cluster, [4, 5]);
+    cluster.restart(2);
+    cluster.restart(3);
+    until("only the others are ready", DEADLINE, || {
+        [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, true, true, false, false]
+    });
+    append(&cluster, 60, &[2, 3]);
+}
+
+/// Found by an adversary: both sides reported the fork, and both stayed ready.
+#[test]
+fn s40_reverted_members_stop_if_only_successors_answer_at_the_addresses_that_they_know() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let copies = tempfile::tempdir().unwrap();
+    let copied = |id: u32| copies.path().join(id.to_string());
+    for id in [1, 2] {
+        cluster.stop(id);
+        copy(&cluster.data(id), &copied(id));
+        cluster.restart(id);
+    }
+    grow(&mut cluster, [4, 5]);
+    let aside = tempfile::tempdir().unwrap();
+    (1..=3).for_each(|id| replace_in_place(&mut cluster, id, aside.path()));
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    for id in [1, 2] {
+        cluster.wipe(id);
+        std::fs::rename(aside.path().join(id.to_string()), cluster.data(id)).unwrap();
+        cluster.name_nodes(id, &[1, 2, 3]);
+        revert(&cluster, id, &copied(id));
+        cluster.launch(id);
+    }
+    cluster.all_serve();
+    append(&cluster, 1, &[1, 2]);
+    [3, 4, 5].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    until("only the side with the newer members is ready", 2 * DEADLINE, || {
+        [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, true, true, true]
+    });
 }
 
 /// Node 3 is down, and has missed that nodes 4 and 5 took the places of 1 and 2. These are down,
@@ -284,17 +349,8 @@ fn s39_a_copy_from_before_the_others_were_replaced_in_place_follows_them() {
     cluster.stop(1);
     copy(&cluster.data(1), copied.path());
     cluster.restart(1);
-    for id in [2, 3] {
-        cluster.kill(id);
-        cluster.wipe(id);
-        cluster.join(id);
-        let node = NodeId::new(id).unwrap();
-        let (peer, client) =
-            (Some(cluster.peer(id).to_owned()), Some(cluster.client(id).to_owned()));
-        let replace = Change::Replace(NewMember { node, peer, client });
-        within("it is replaced", DEADLINE, || cluster.manage(&replace).ok());
-        cluster.manage(&Change::Promote(node)).unwrap();
-    }
+    let aside = tempfile::tempdir().unwrap();
+    (2..=3).for_each(|id| replace_in_place(&mut cluster, id, aside.path()));
     cluster.kill(1);
     put_back(&cluster, 1, copied.path());
     cluster.restart(1);

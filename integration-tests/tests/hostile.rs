@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use loglog_integration_tests::{Daemon, RawClient, raw, until};
 use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, Manage};
-use loglog_proto::request::{Append, Read, Request, RequestBody};
+use loglog_proto::request::{Append, Part, Read, Request, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId, Sequence, WriterId};
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
@@ -81,8 +81,14 @@ fn attacks() -> Vec<Attack> {
         let (writer, previous) = (WriterId::new(1000 + writer), Some(Sequence::new(1)));
         RequestBody::Append(Append { writer, previous, ..raw::append(2, Some(Bytes::new())) })
     };
+    let empty_upload = |writer: u64| {
+        let (writer, sequence) = (WriterId::new(1000 + writer), Sequence::new(1));
+        let parts = vec![Part { length: 0, crc: 0 }];
+        RequestBody::Upload(Upload { writer, sequence, parts, payloads: Bytes::new() })
+    };
     vec![
         attack("4,000 appends of the same writers", 40, encoded((0..4000).map(orphan))),
+        attack("4,000 empty uploads", 40, encoded((0..4000).map(empty_upload))),
         attack("nothing but a hello", 1000, Vec::new()),
         attack("4,096 times Status", 100, encoded(vec![RequestBody::Status; 4096])),
         attack(

@@ -1,6 +1,5 @@
 //! Members come, go, die and are replaced, and the log is trimmed, while appends go on.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_integration_tests::appender::{Appender, payload};
@@ -14,8 +13,7 @@ use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::{Change, Manage, NewMember};
 use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::ResponseBody;
-use loglog_proto::{NodeId, Offset, Term};
-use loglog_storage::{DataDir, MetaState, OpenOptions, OsVfs};
+use loglog_proto::{NodeId, Offset};
 
 use crate::cluster::same_logs;
 
@@ -357,19 +355,21 @@ fn a_learner_whose_machine_is_replaced_stays_a_learner() {
     assert_eq!(role(), "voter");
 }
 
-/// A stranger's heartbeat leaves a term in `meta`, which all voters would take over.
+/// Found by an adversary: such a node was added, and then acknowledged appends alone.
 #[test]
-fn s22_a_node_that_has_followed_a_stranger_is_not_taken_in() {
-    let mut cluster = Cluster::alone(program());
-    cluster.join(2);
-    cluster.stop(2);
-    {
-        let data = DataDir::lock(Arc::new(OsVfs::default()), &cluster.data(2)).unwrap();
-        let mut meta = data.open(OpenOptions::default()).unwrap().meta;
-        meta.save(MetaState { term: Term::new(1 << 63), ..meta.state().clone() }).unwrap();
-    }
-    cluster.restart(2);
-    let (peer, client) = (Some(cluster.peer(2).to_owned()), Some(cluster.client(2).to_owned()));
+fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
+    let (cluster, mut other) = (Cluster::alone(program()), Cluster::prepare(program(), 2));
+    other.launch(2);
+    until("it listens", RESUME, || std::net::TcpStream::connect(other.peer(2)).is_ok());
+    let (peer, client) = (Some(other.peer(2).to_owned()), Some(other.client(2).to_owned()));
     let refusal = cluster.manage(&Change::Add(NewMember { node: node(2), peer, client }));
-    assert!(refusal.unwrap_err().message.contains("has believed another cluster"));
+    assert!(refusal.unwrap_err().message.contains("start it in an empty directory"));
+}
+
+#[test]
+fn s22_a_node_that_is_to_join_and_knows_no_member_does_not_start() {
+    let mut cluster = Cluster::prepare(program(), 1);
+    cluster.launch_under(1, &["env", "LOGLOGD_CLUSTER__JOIN=true"]);
+    assert_eq!(cluster.ended(1).code(), Some(1));
+    assert!(cluster.text(1).contains("name its members in cluster.nodes"));
 }

@@ -57,7 +57,8 @@ fn a_node_that_waits_to_be_taken_in_says_so_and_is_not_ready() {
     let path = dir.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
     let options = daemon(&dir).set("cluster.id=5").set("cluster.join=true").set("node.id=2");
-    let options = options.set("listen.peer=127.0.0.1:0");
+    let members = r#"cluster.nodes=[{id=1,peer="127.0.0.1:9",client="127.0.0.1:9"}]"#;
+    let options = options.set("listen.peer=127.0.0.1:0").set(members);
     let node = notifying(options, &socket, path.display().to_string()).start();
     let why = || get(node.admin(), "/health/ready").json()["why"].as_str().map(str::to_owned);
     let waits = || why().filter(|why| why.starts_with("node 2 waits to be taken in: "));

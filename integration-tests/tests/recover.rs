@@ -81,7 +81,10 @@ fn the_log_of_the_last_machine_goes_on_as_a_new_cluster() {
     let (joining, empty) = (Place::here(), new.path().join("joining"));
     let id = survivor + 10;
     let options = options(id, empty.to_str().unwrap(), &joining);
-    let other = options.set("cluster.join=true").set(&format!("cluster.id={cluster}")).start();
+    let Place { peer, client, .. } = &place;
+    let members = format!("cluster.nodes=[{{id={survivor},peer={peer:?},client={client:?}}}]");
+    let options = options.set("cluster.join=true").set(&members);
+    let other = options.set(&format!("cluster.id={cluster}")).start();
     let id = id.to_string();
     let add = ["members", "add", &id, "--peer", &joining.peer, "--client", &joining.client];
     let (code, _, words) = loglog(&[&["--endpoints", node.address()], &add[..]].concat());

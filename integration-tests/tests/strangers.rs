@@ -8,6 +8,7 @@ use loglog_client::Client;
 use loglog_core::control::{SnapshotContent, encode_membership};
 use loglog_integration_tests::appender::{check_log, payload};
 use loglog_integration_tests::cluster::CLUSTER;
+use loglog_integration_tests::layout::Place;
 use loglog_integration_tests::{Appender, Cluster, Layout, RawClient, StandIn, until};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NewMember};
@@ -322,9 +323,8 @@ fn s22_a_stranger_where_a_removed_node_was_is_not_believed_after_a_restart() {
     until("it warns", DEADLINE, || cluster.says(leader, "cluster.nodes names an outdated"));
 }
 
-/// A node that says that it waits to be taken in, and does nothing else. It is reserved for the
-/// cluster that asks, if it `is_free`.
-fn waiting(node: u32, is_free: bool) -> StandIn {
+/// A node that says that it waits to be taken in, and does nothing else.
+fn waiting(node: u32) -> StandIn {
     let announcement = Announcement {
         levels: LEVELS,
         cluster: CLUSTER.parse().unwrap(),
@@ -335,9 +335,6 @@ fn waiting(node: u32, is_free: bool) -> StandIn {
     };
     StandIn::new("127.0.0.1:0", move |asked| match asked {
         PeerMessage::Announce(_) => Some(PeerMessage::Announced(announcement)),
-        PeerMessage::Confirm(asked) if !is_free && !asked.reserved_for.is_empty() => {
-            Some(PeerMessage::Refused(Refusal::new(Code::BadRequest, "a stranger came first")))
-        }
         PeerMessage::Confirm(_) => Some(PeerMessage::Confirmed(Confirmed {
             is_speaker: false,
             members: Bytes::new(),
@@ -348,20 +345,26 @@ fn waiting(node: u32, is_free: bool) -> StandIn {
     })
 }
 
+/// Found by an adversary: the node then acknowledged appends into the stranger's log.
 #[test]
-fn s22_a_node_that_a_stranger_takes_after_the_leaders_look_is_not_added() {
-    let cluster = Cluster::start(program(), 1);
-    let (node, port) = (NodeId::new(2).unwrap(), waiting(2, false));
-    let (peer, client) = (Some(port.address().to_owned()), Some("127.0.0.1:2".to_owned()));
-    let refused = cluster.manage(&Change::Add(NewMember { node, peer, client })).unwrap_err();
-    assert!(format!("{refused:?}").contains("a stranger came first"), "{refused:?}");
+fn s22_a_node_that_waits_to_be_taken_in_believes_no_stranger() {
+    let mut cluster = Cluster::alone(program());
+    cluster.join(2);
+    let mut hello = stranger(&cluster, 2, "127.0.0.1:0");
+    hello.address = Place::here().peer;
+    let _liar = liar(&hello, &[hello.from, hello.to]);
+    let refusal = take_over(Stranger::at(&cluster, 2), &hello).expect("a refusal");
+    assert_eq!(refusal.code, Code::Unavailable, "{refusal}");
+    assert_eq!(cluster.status(2).unwrap().role, "joining");
+    cluster.take_in(2);
+    append(&mut Appender::new(1, cluster.clients()), 5);
 }
 
 #[test]
 fn a_node_that_saw_many_come_and_go_follows_a_leader_that_came_while_it_was_away() {
     let mut cluster = Cluster::start(program(), 3);
     for id in 10..45 {
-        let (node, port) = (NodeId::new(id).unwrap(), waiting(id, true));
+        let (node, port) = (NodeId::new(id).unwrap(), waiting(id));
         let (peer, client) = (Some(port.address().to_owned()), Some(format!("127.0.0.1:{id}")));
         cluster.manage(&Change::Add(NewMember { node, peer, client })).unwrap();
         cluster.manage(&Change::Remove(node)).unwrap();

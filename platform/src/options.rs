@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::net::sockopt;
 use tokio::net::TcpStream;
 
-use crate::socket::{ReceiveHalf, SendHalf};
+use crate::socket::{ReceiveHalf, SendHalf, Socket};
 use crate::system;
 
 /// How often an idle connection is probed, once it has been idle for half of its patience.
@@ -37,6 +37,22 @@ impl ReceiveHalf {
             Self::Tcp(half) | Self::Tls(half, _) => system::limit_unsent(half.as_ref(), bytes),
             Self::Unix(_) | Self::Simulated(_) => Ok(()),
         }
+    }
+}
+
+impl Socket {
+    /// Lets the kernel hold only about twice so many bytes that were not read yet. No more can be
+    /// in flight, so a far line gets slow. This has an effect only for TCP.
+    pub fn limit_unread(&self, bytes: usize) -> io::Result<()> {
+        let (ReceiveHalf::Tcp(half) | ReceiveHalf::Tls(half, _)) = &self.receive else {
+            return Ok(());
+        };
+        Ok(sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes)?)
+    }
+
+    /// As [`ReceiveHalf::limit_unsent`].
+    pub fn limit_unsent(&self, bytes: u32) -> io::Result<()> {
+        self.receive.limit_unsent(bytes)
     }
 }
 
@@ -74,7 +90,16 @@ fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
-    use crate::socket::Socket;
+
+    #[tokio::test]
+    async fn the_kernel_holds_little_that_was_not_read() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let socket = Socket::from(listener.accept().await.unwrap().0);
+        socket.limit_unread(16 << 10).unwrap();
+        let ReceiveHalf::Tcp(half) = &socket.receive else { panic!("no TCP") };
+        assert_eq!(sockopt::socket_recv_buffer_size(half.as_ref()), Ok(32 << 10));
+    }
 
     #[tokio::test]
     async fn the_kernel_holds_little_for_a_client_that_does_not_read() {

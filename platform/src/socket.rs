@@ -23,7 +23,7 @@ use crate::tls::session::Session;
 
 #[derive(Debug)]
 pub struct Socket {
-    receive: ReceiveHalf,
+    pub(crate) receive: ReceiveHalf,
     send: SendHalf,
 }
 

@@ -98,12 +98,12 @@ impl SimulatedNode {
         &self.machine
     }
 
-    /// Its directory is deleted while it does not run: from its next start on it waits to
-    /// be taken in.
-    pub fn wipe(&mut self) {
+    /// Its directory is deleted while it does not run. From its next start on it waits to be taken
+    /// in by the nodes up to the number `nodes`.
+    pub fn wipe(&mut self, nodes: usize) {
         self.machine.disk().put_back(DATA_DIR.as_ref(), &SimVfs::new());
         self.options.settings.cluster.join = true;
-        self.options.settings.cluster.nodes.clear();
+        self.options.settings.cluster.nodes = (1..).take(nodes).map(cluster_node).collect();
     }
 
     /// How long the node takes for one of Raft's ticks from its next start on: a clock of its own.
@@ -166,16 +166,19 @@ impl SimulatedNode {
     }
 }
 
-fn options(id: u32, nodes: u32, machine: &Machine) -> NodeOptions {
-    let node = |id| NodeId::new(id).expect("nodes are counted from 1");
-    let all = (1..=nodes).map(|id| ClusterNode {
-        id: node(id),
+fn cluster_node(id: u32) -> ClusterNode {
+    ClusterNode {
+        id: NodeId::new(id).expect("nodes are counted from 1"),
         peer: peer_address(id).to_string(),
         client: client_address(id).to_string(),
-    });
+    }
+}
+
+fn options(id: u32, nodes: u32, machine: &Machine) -> NodeOptions {
+    let all = (1..=nodes).map(cluster_node);
     let settings = NodeSettings {
         cluster: ClusterSettings { id: ClusterId::new(1), nodes: all.collect(), join: false },
-        node: IdentitySettings { id: node(id) },
+        node: IdentitySettings { id: cluster_node(id).id },
         data: DataSettings {
             dir: PathBuf::from(DATA_DIR),
             tail_bytes_max: Length::new(1 << 20),

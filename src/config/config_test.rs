@@ -233,14 +233,9 @@ fn values_that_cannot_both_be_are_refused() {
     assert!(said.contains("set 'cluster.id'"), "{said}");
     let twice = r#"cluster.nodes=[{id=1,peer="a:1",client="a:2"},{id=1,peer="b:1",client="b:2"}]"#;
     assert!(message("", &[], &[twice]).contains("id 1 is there twice"));
-    let nodes = r#"cluster.nodes=[{id=1,peer="a:1",client="a:2"}]"#;
-    let said = message("", &[], &["cluster.join=true", "cluster.id=ab", nodes]);
+    let others = r#"cluster.nodes=[{id=2,peer="a:1",client="a:2"}]"#;
     assert!(
-        said.contains("'cluster.join' (from flag --set)") && said.contains("'cluster.nodes'"),
-        "{said}"
-    );
-    assert!(
-        load("", &[], &["cluster.join=true", "cluster.id=ab"])
+        load("", &[], &["cluster.join=true", "cluster.id=ab", others])
             .unwrap()
             .config
             .settings

@@ -226,17 +226,11 @@ impl Effective {
                 );
             }
         }
-        if !nodes.is_empty() && !nodes.iter().any(|node| node.id == config.node.id) {
+        let forms = !nodes.is_empty() && !config.cluster.join;
+        if forms && !nodes.iter().any(|node| node.id == config.node.id) {
             let problem =
                 format!("{} is not among the ids in 'cluster.nodes': add it there", config.node.id);
             return Err(self.conflict("node.id", problem));
-        }
-        if config.cluster.join && !nodes.is_empty() {
-            let problem =
-                "a node either joins a cluster that is there or forms one with 'cluster.nodes': \
-                 leave one of the two out"
-                    .to_owned();
-            return Err(self.conflict("cluster.join", problem));
         }
         if config.cluster.join && config.cluster.id.is_none() {
             let problem =

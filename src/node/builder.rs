@@ -85,8 +85,9 @@ impl NodeBuilder {
         self
     }
 
-    /// With an empty directory, waits until an existing cluster takes the node
-    /// in with `Client::add_member`.
+    /// With an empty directory, waits until an existing cluster takes the node in with
+    /// `Client::add_member`. Name living members with [`NodeBuilder::member`]: the node believes
+    /// nobody else.
     pub fn join(self, cluster: ClusterId) -> Self {
         self.cluster(cluster).set("cluster.join", "true")
     }

@@ -3,12 +3,14 @@
 //! Keeps:  a newcomer finds a place, as at a node (`loglog_core::places`).
 
 use std::collections::HashMap;
+use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use loglog_actors::FairQueue;
+use loglog_actors::{FairQueue, unread_bytes_max, unsent_bytes_max};
 use loglog_core::places::Places;
+use loglog_platform::Socket;
 use loglog_proto::marks::millis;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -19,9 +21,11 @@ use crate::reply::Failure;
 
 /// Connections at a time.
 const CONNECTIONS_MAX: u64 = 20_000;
-/// File descriptors that stay for the store, the log, and evicted connections that are not closed
-/// yet.
+/// File descriptors that stay for the store, the log, the lobby, and evicted connections that are
+/// not closed yet.
 const DESCRIPTORS_RESERVED: u64 = 256;
+/// Connections that may wait while all places are taken: a quarter of that reserve.
+pub(crate) const LOBBY_PLACES: usize = 64;
 /// Bytes that one address may have on their way in each [`Direction`]. Another address waits behind
 /// no more than these.
 const CREDIT_BYTES: u32 = 1 << 20;
@@ -110,6 +114,11 @@ impl Connections {
         open.insert(number, OpenConnection { task, used_at: now });
     }
 
+    /// How many places are free.
+    pub(crate) fn free(&self) -> usize {
+        lock(&self.table).places.free()
+    }
+
     fn source(&mut self, address: IpAddr) -> Arc<AddressShare> {
         if self.sources.len() > 2 * self.tasks.len() {
             self.sources.retain(|_, source| source.strong_count() > 0);
@@ -138,6 +147,13 @@ impl Place {
     /// How many connections there are, from all addresses.
     pub(crate) fn count(&self) -> usize {
         lock(&self.table).open.len()
+    }
+
+    /// Limits what the kernel holds for the connection, as at a node.
+    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<()> {
+        socket.limit_unsent(unsent_bytes_max(self.count() as u64))?;
+        let unread = unread_bytes_max(Arc::strong_count(&self.source));
+        unread.map_or(Ok(()), |bytes| socket.limit_unread(bytes))
     }
 
     /// The turn of this address for a TLS handshake.

@@ -13,10 +13,10 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_actors::{FairQueue, Word};
+use loglog_actors::{FairQueue, Lobby, Word};
 use loglog_client::Client;
 use loglog_platform::tls::{Certificate, ClientAuth};
-use loglog_platform::{Acceptor, Listener, Socket};
+use loglog_platform::{Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
 use redb::ReadableTableMetadata as _;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
@@ -25,7 +25,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
-use crate::connections::{Connections, Place};
+use crate::connections::{Connections, LOBBY_PLACES, Place};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::headers::{self, TEXT_BYTES_MAX};
@@ -62,7 +62,7 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
 
 /// A gateway that listens, and has opened its store.
 pub struct Server {
-    acceptor: Acceptor,
+    lobby: Lobby,
     address: SocketAddr,
     cursor: Option<String>,
     routes: Arc<Routes>,
@@ -84,10 +84,13 @@ impl Server {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let listener = Listener::bind(options.listen, ARRIVING_MAX).map_err(refused)?;
+        let Listener::Tcp(tcp) = &listener else {
+            return Err(refused(io::ErrorKind::Unsupported.into()));
+        };
         let gateway = Gateway::open(log, &options).await?;
         let is_stopping = watch::Sender::new(false);
         Ok(Self {
-            acceptor: listener.accept().map_err(refused)?,
+            lobby: Lobby::without_peers(tcp, LOBBY_PLACES).map_err(refused)?,
             address: listener.local_addr().unwrap_or(options.listen),
             cursor: options.cursor,
             routes: Arc::new(Routes { gateway, access, metrics: Metrics::new(), is_stopping }),
@@ -104,12 +107,12 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
-    pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
+    pub async fn serve(mut self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
         let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
         let serving = async {
             let mut connections = Connections::new(Arc::clone(&turns));
             tokio::select! {
-                never = self.accept(&mut connections) => match never {},
+                never = self.routes.accept(&mut self.lobby, &mut connections) => match never {},
                 () = stop => self.routes.is_stopping.send_replace(true),
             };
             let _ = timeout(GRACE, connections.ended()).await;
@@ -131,25 +134,30 @@ impl Server {
             () = serving => Ok(()),
         }
     }
+}
 
-    async fn accept(&self, connections: &mut Connections) -> Infallible {
+impl Routes {
+    async fn accept(
+        self: &Arc<Self>,
+        lobby: &mut Lobby,
+        connections: &mut Connections,
+    ) -> Infallible {
         loop {
-            let Ok(socket) = self.acceptor.next().await else {
+            let Ok(socket) = lobby.next(connections.free()).await else {
                 sleep(ACCEPT_RETRY_WAIT).await;
                 continue;
             };
-            let routes = Arc::clone(&self.routes);
+            let routes = Arc::clone(self);
             connections.open(socket.source(), |place| async move {
                 // Errors concern this client alone, and it notices.
                 let _ = routes.connection(socket, place).await;
             });
         }
     }
-}
 
-impl Routes {
     async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
+        place.limit_kernel_memory(&socket)?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
             let accepting =
                 tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes());

@@ -46,8 +46,9 @@ impl PeerAddresses {
     }
 }
 
+/// Accepts the connections of one port, in turns by address.
 #[derive(Debug)]
-pub(crate) struct Lobby {
+pub struct Lobby {
     /// Accepts without the cost of entering each socket into the runtime.
     listener: TcpListener,
     /// The same socket, to wait for it.
@@ -61,6 +62,15 @@ pub(crate) struct Lobby {
 }
 
 impl Lobby {
+    /// A lobby in the current runtime, for a port that no node connects to. Each of its `places`
+    /// takes a file descriptor.
+    ///
+    /// # Errors
+    /// There is no file descriptor left.
+    pub fn without_peers(listener: &TcpListener, places: usize) -> io::Result<Self> {
+        Self::new(listener, places, PeerAddresses::default())
+    }
+
     pub(super) fn new(
         listener: &TcpListener,
         places: usize,
@@ -80,7 +90,10 @@ impl Lobby {
     }
 
     /// The next connection. Beyond the lobby's own places, `free` more may wait.
-    pub(super) async fn next(&mut self, free: usize) -> io::Result<Socket> {
+    ///
+    /// # Errors
+    /// There is no file descriptor left.
+    pub async fn next(&mut self, free: usize) -> io::Result<Socket> {
         loop {
             if self.work >= WORK_PER_TURN {
                 self.work = 0;
@@ -240,7 +253,7 @@ mod tests {
             rustix::net::listen(&listener, 1024).unwrap();
             let connect = |_| TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let clients: Vec<_> = (0..count).map(connect).collect();
-            let mut lobby = Lobby::new(&listener, 4, PeerAddresses::default()).unwrap();
+            let mut lobby = Lobby::without_peers(&listener, 4).unwrap();
             for _ in 0..served {
                 drop(lobby.next(free).await.unwrap());
             }

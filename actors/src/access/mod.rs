@@ -28,6 +28,7 @@ pub use audit::AUDIT_TAG;
 use audit::Audit;
 pub(crate) use audit::{AuditedChange, Usage};
 pub(crate) use door::{Arrivals, Port};
+pub use lobby::Lobby;
 pub(crate) use lobby::oldest_of_most;
 pub(crate) use peers::Proven;
 pub(crate) use rights::writer_prefix;

@@ -21,11 +21,11 @@ use super::owners::{ByOwner, OfOwner};
 /// and for answers that are not sent. Enough for a hello, for reads and for small appends.
 pub const OWN_BYTES: usize = 4 << 10;
 
-/// What an append or upload costs beyond its payload, bytes. It takes a quarter of that in memory;
+/// What an append costs beyond its payload, bytes. It takes a quarter of that in memory;
 /// but all that have credit may be in one queue, and whoever comes behind them is to wait for less
 /// than a tenth of a second.
 pub const APPEND_COST: usize = 1 << 10;
-/// The same for other requests that consensus answers, which take longer.
+/// The same for uploads, and for other requests that consensus answers. Both take longer.
 pub const QUESTION_COST: usize = 3 << 10;
 /// The same for each part of an upload, which is checked by itself even if it is empty.
 pub const PART_COST: usize = 128;

@@ -41,6 +41,14 @@ pub fn unsent_bytes_max(connections: u64) -> u32 {
     ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
 }
 
+/// Limits a new connection's unread bytes in the kernel, if its address has very many
+/// `connections`: 10,000 then hold 500 MiB. Others keep the kernel's own limit, which grows as a
+/// far line needs it.
+#[must_use]
+pub fn unread_bytes_max(connections: usize) -> Option<usize> {
+    (connections > 1024).then(|| ((64 << 20) / connections).max(16 << 10))
+}
+
 /// A node's budgets.
 #[derive(Debug)]
 pub struct Budgets {

@@ -26,8 +26,15 @@ impl<T: Default> ByOwner<T> {
 
     /// The owner's value, unless something of that owner uses it already.
     pub(crate) fn alone(&self, owner: u64) -> Option<OfOwner<T>> {
-        // The other reference is the map's.
-        Some(self.of(owner)).filter(|it| Arc::strong_count(&it.value) == 2)
+        Some(self.of(owner)).filter(|it| it.users() == 1)
+    }
+}
+
+impl<T> OfOwner<T> {
+    /// How many use the owner's value, this one included.
+    pub(crate) fn users(&self) -> usize {
+        // One reference is the map's.
+        Arc::strong_count(&self.value) - 1
     }
 }
 
@@ -42,8 +49,7 @@ impl<T> Deref for OfOwner<T> {
 impl<T> Drop for OfOwner<T> {
     fn drop(&mut self) {
         let mut all = lock(&self.all);
-        // The other reference is the map's.
-        if Arc::strong_count(&self.value) == 2 {
+        if self.users() == 1 {
             all.remove(&self.owner);
         }
     }

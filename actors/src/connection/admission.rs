@@ -129,7 +129,7 @@ pub(super) fn cost(request: &Request) -> usize {
             payload.as_ref().map_or(0, bytes::Bytes::len) + APPEND_COST
         }
         RequestBody::Upload(upload) => {
-            upload.payloads.len() + upload.parts.len() * PART_COST + APPEND_COST
+            upload.payloads.len() + upload.parts.len() * PART_COST + QUESTION_COST
         }
         RequestBody::End { linearizable: true } => QUESTION_COST,
         RequestBody::Hello { .. }
@@ -183,7 +183,7 @@ mod tests {
         let (writer, sequence) = (WriterId::new(1), Sequence::new(1));
         let parts = vec![Part { length: 0, crc: 0 }; 4096];
         let upload = Upload { writer, sequence, parts, payloads: Bytes::new() };
-        assert_eq!(batch([RequestBody::Upload(upload)]).cost(), 513 << 10);
+        assert_eq!(batch([RequestBody::Upload(upload)]).cost(), 515 << 10);
     }
 
     #[tokio::test]

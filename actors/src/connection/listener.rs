@@ -21,6 +21,8 @@ use slog::warn;
 use tokio::sync::watch;
 
 use crate::access::{Arrivals, Port};
+use crate::budget::owners::{ByOwner, OfOwner};
+use crate::budget::unread_bytes_max;
 use crate::connection::client_socket::{ClientSocket, ClientSockets};
 use crate::connection::permission::RightsChanged;
 use crate::connection::places::{ClientPlace, ClientPlaces, Heard, Holder, lock};
@@ -60,12 +62,15 @@ pub struct Connections {
     next: Arc<AtomicU64>,
     living: Arc<Mutex<BTreeMap<u64, Living>>>,
     places: Arc<Mutex<ClientPlaces>>,
+    /// Counts the connections of each address, whatever names they have.
+    sources: Arc<ByOwner<()>>,
 }
 
 /// A connection that lives.
 struct Living {
     handle: Handle<Connection>,
     heard: Heard,
+    _source: OfOwner<()>,
 }
 
 impl Connections {
@@ -78,6 +83,7 @@ impl Connections {
             thread,
             next: Arc::new(AtomicU64::new(1)),
             living: Arc::default(),
+            sources: Arc::default(),
             places,
         }
     }
@@ -113,6 +119,12 @@ impl Connections {
             }
             places.enter(number, source);
         }
+        let source = self.sources.of(Holder::Address(socket.source()).owner());
+        if let (ClientSocket::Port(port), Some(bytes)) = (&socket, unread_bytes_max(source.users()))
+        {
+            // A socket that fails here fails at its first read, too.
+            let _ = port.limit_unread(bytes);
+        }
         let child = Child {
             name: format!("connection-{number}"),
             kind: CONNECTION,
@@ -124,7 +136,7 @@ impl Connections {
         let (own, count) = (Arc::clone(services), Arc::clone(&services.state.connections));
         let build = move || Connection::new(number, socket, place, own, count);
         let handle = self.supervisor.spawn_once(child, &self.thread, build);
-        living.insert(number, Living { handle: handle.clone(), heard });
+        living.insert(number, Living { handle: handle.clone(), heard, _source: source });
         let (living, places) = (Arc::clone(&self.living), Arc::clone(&self.places));
         self.thread.spawn(async move {
             handle.ended().await;

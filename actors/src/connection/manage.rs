@@ -55,13 +55,12 @@ pub(crate) async fn order(
                 let message = "a node that is taken in needs a peer address and a client address";
                 return Err(Refusal::new(Code::BadRequest, message));
             };
-            let found = find(new.node, (peer, client), identity, log).await?;
-            reserve(found, MemberChange::Add, manage.dry_run, services).await?
+            Order::Members(MemberChange::Add(find(new.node, (peer, client), identity, log).await?))
         }
         Change::Replace(new) => {
             let (peer, client) = addresses(&new, identity)?;
             let found = find(new.node, (peer, client), identity, log).await?;
-            reserve(found, MemberChange::Replace, manage.dry_run, services).await?
+            Order::Members(MemberChange::Replace(found))
         }
     })
 }
@@ -173,25 +172,6 @@ fn addresses(new: &NewMember, identity: &SharedIdentity) -> Result<(String, Stri
     Ok((or(&new.peer, &old.peer_address), or(&new.client, &old.client_address)))
 }
 
-/// The order to take `new` in. No stranger can take it between this and the members' hello (S22).
-async fn reserve(
-    new: Member,
-    change: fn(Member) -> MemberChange,
-    is_dry: bool,
-    services: &Services,
-) -> Result<Order, Refusal> {
-    let order = || Order::Members(change(new.clone()));
-    if !is_dry && services.identity.member(new.id).is_none() {
-        // A change that is refused must reserve nothing: its remedy may be another address.
-        let planned = services.dry_run(order()).await?.members;
-        let (node, address) = (new.id.node(), &new.peer_address);
-        services.identity.reserve(address, &planned).await.map_err(|refusal| {
-            Refusal::new(refusal.code, format!("node {node} at {address}: {}", refusal.message))
-        })?;
-    }
-    Ok(order())
-}
-
 /// The node at a peer address, with the incarnation that it tells.
 ///
 /// Whoever may ask for this can name any address inside our network. So there is one look at
@@ -224,11 +204,11 @@ async fn find(
                     format!("the node at {peer_address} is node {}, not {node}", theirs.node);
                 return Err(Refusal::new(Code::WrongNode, message));
             }
-            if theirs.is_formed && identity.member(id).is_none() {
-                return bad(format!(
-                    "node {node} at {peer_address} has a log already, or has believed another \
-                     cluster: it must begin in an empty directory"
-                ));
+            if identity.member(id).is_none() {
+                identity.check_waiting(&peer_address).await.map_err(|refusal| {
+                    let message = format!("node {node} at {peer_address}: {}", refusal.message);
+                    Refusal::new(refusal.code, message)
+                })?;
             }
             Ok(Member { id, peer_address, client_address })
         }

@@ -119,17 +119,8 @@ pub struct Services {
 impl Services {
     /// Gives consensus an order of the node's own, and waits for the answer.
     pub(crate) async fn order(&self, order: Order) -> Result<Managed, Refusal> {
-        self.ask_consensus(order, false).await
-    }
-
-    /// What an order would come to.
-    pub(super) async fn dry_run(&self, order: Order) -> Result<Managed, Refusal> {
-        self.ask_consensus(order, true).await
-    }
-
-    async fn ask_consensus(&self, order: Order, dry_run: bool) -> Result<Managed, Refusal> {
         let (ticket, mut replies) = Ticket::own(Arc::clone(&self.state));
-        let ordered = Ordered { ticket, order, dry_run };
+        let ordered = Ordered { ticket, order, dry_run: false };
         // An order that is lost in a dying actor's mailbox is answered by its ticket.
         let _ = self.consensus.get().ok_or_else(unavailable)?.tell(ordered);
         match replies.recv().await.and_then(|mut replies| replies.0.pop()).map(|it| it.body) {

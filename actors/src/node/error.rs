@@ -40,6 +40,16 @@ pub enum NodeError {
         /// The data directory.
         path: PathBuf,
     },
+    /// The node is to join a cluster, and knows no node that it may believe (S22).
+    #[error(
+        "there is no log in {}. If its disk is not mounted, mount it. To join a cluster, name its \
+         members in cluster.nodes: this node believes nobody else",
+        path.display()
+    )]
+    NobodyToJoin {
+        /// The data directory.
+        path: PathBuf,
+    },
     /// The process may open too few files.
     #[error(
         "the limit of {found} open files is too low: set it to {least} or more (ulimit -n, \

@@ -28,7 +28,7 @@ pub(super) async fn form(
         return Err(NodeError::NoLog { path: settings.data.dir.clone() });
     }
     let mut peers = None;
-    let state = if is_cluster(settings) {
+    let state = if settings.cluster.nodes.len() > 1 && !settings.cluster.join {
         let cluster =
             formation::check(&settings.cluster.nodes, settings.node.id, settings.cluster.id)?;
         let drawn = || draw(|| Incarnation::new(rng.random()));
@@ -45,6 +45,9 @@ pub(super) async fn form(
         let incarnation = draw(|| Incarnation::new(rng.random()));
         match settings.cluster.id {
             Some(cluster) if settings.cluster.join => {
+                if settings.cluster.nodes.iter().all(|node| node.id == settings.node.id) {
+                    return Err(NodeError::NobodyToJoin { path: settings.data.dir.clone() });
+                }
                 genesis::joining(settings, cluster, incarnation)
             }
             cluster => {
@@ -78,9 +81,10 @@ pub(super) fn open_peer_port(
     peers.open(address).map_err(|source| NodeError::BindPeer { address, source })
 }
 
-/// Whether the node is one of a static cluster, rather than alone or waiting to be taken in.
-pub(super) const fn is_cluster(settings: &NodeSettings) -> bool {
-    settings.cluster.nodes.len() > 1
+/// Whether the configuration names this node and others.
+pub(super) fn is_cluster(settings: &NodeSettings) -> bool {
+    let nodes = &settings.cluster.nodes;
+    nodes.len() > 1 && nodes.iter().any(|node| node.id == settings.node.id)
 }
 
 fn draw<T>(mut one: impl FnMut() -> Option<T>) -> T {

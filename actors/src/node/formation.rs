@@ -69,9 +69,9 @@ pub enum FormationError {
     #[error(
         "the node at {caller} calls this one node {node} of cluster {cluster}, but the data \
          directory is empty: a log made here would not be the cluster's. If its disk is not \
-         mounted, mount it. If it is lost, start this node with --set cluster.join=true --set \
-         cluster.id={cluster}, then `loglog members replace {node}`. For a log of its own, let it \
-         listen for peers at another address"
+         mounted, mount it. If it is lost, name the members in cluster.nodes, start this node with \
+         --set cluster.join=true --set cluster.id={cluster}, then `loglog members replace {node}`. \
+         For a log of its own, let it listen for peers at another address"
     )]
     Missed { node: NodeId, cluster: ClusterId, caller: String },
 }

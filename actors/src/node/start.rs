@@ -266,7 +266,6 @@ impl Node {
             port(known.cluster, known.incarnation, known.segment_bytes_max)
         });
         peers.know(&known.membership);
-        peers.identity().note_term(known.term);
         let recalled = peers.identity().recall(&dir).await;
         for address in recalled.map_err(|failure| RecoveryError::Open(failure.into()))? {
             warn!(log, "cluster.nodes names an outdated address, which is ignored: remove it. If a \

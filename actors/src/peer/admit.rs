@@ -12,7 +12,6 @@ use futures_util::stream::FuturesUnordered;
 use loglog_core::admission::{Confirmation, Verdict};
 use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::manage::MemberStatus;
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
@@ -26,7 +25,8 @@ use crate::runtime::stats::lock;
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
-/// So long they have for their answers: the speaker waits meanwhile.
+/// So long they have for their answers: the speaker waits meanwhile. A node that waits to be taken
+/// in gives them more, since it can do nothing without an answer.
 const ASK_WAIT: Duration = Duration::from_secs(1);
 
 impl PeerIdentity {
@@ -44,10 +44,8 @@ impl PeerIdentity {
         let checked = self.check_speaker(&hello).await;
         if checked.is_err() {
             self.admission_mut().note_refusal(&hello);
-            if let Some(old) = shown.filter(|it| lock(&self.receipts).has_issued_before_restore(it))
-            {
-                self.compare_with_unknown(&hello, old.members).await;
-            }
+            let old = shown.filter(|it| lock(&self.receipts).has_issued_before_restore(it));
+            self.compare_with_unknown(&hello, old.map(|it| it.members)).await;
         }
         let is_new = checked?;
         let others = self.others();
@@ -56,27 +54,22 @@ impl PeerIdentity {
         Ok(is_new)
     }
 
-    async fn compare_with_unknown(&self, hello: &PeerHello, receipted: LogId) {
-        let is_later = self.admission().has_joined_later(hello, receipted);
-        if is_later && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
+    /// `restored` names the members of the speaker's receipt, if that is from before a restore.
+    async fn compare_with_unknown(&self, hello: &PeerHello, restored: Option<LogId>) {
+        let is_asked = self.admission().asks_witness(hello.from)
+            || restored.is_some_and(|it| self.admission().has_joined_later(hello, it));
+        if is_asked && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
             self.admission_mut().note_answer_of_unknown(answer);
         }
     }
 
-    /// Tells the node at `address`, which waits to be taken in, to believe only `planned` members.
+    /// Asks the node at `address` whether it waits to be taken in.
     ///
     /// # Errors
-    /// It has believed a stranger meanwhile, or does not answer.
-    pub(crate) async fn reserve(
-        &self,
-        address: &str,
-        planned: &[MemberStatus],
-    ) -> Result<(), Refusal> {
-        let (own, others): (Vec<_>, Vec<_>) =
-            planned.iter().partition(|member| member.node == self.node.get());
-        let addresses: Vec<&str> = own.iter().chain(&others).map(|it| &*it.peer).collect();
-        let reserved_for = addresses.join(" ");
-        let question = Confirm { reserved_for, ..self.question(self.raft_id(), 0) };
+    /// It has or is making a log, or does not answer.
+    pub(crate) async fn check_waiting(&self, address: &str) -> Result<(), Refusal> {
+        let taken_in_by = self.address.clone();
+        let question = Confirm { taken_in_by, ..self.question(self.raft_id(), 0) };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {
             Ok((PeerMessage::Confirmed(_), _)) => Ok(()),
             Ok((PeerMessage::Refused(refusal), _)) => Err(refusal),
@@ -148,7 +141,7 @@ impl PeerIdentity {
 
     /// If this fails, the next hello tries again.
     fn keep_receipts(&self, notes: &Notes) -> impl Future<Output = ()> + use<> {
-        self.current_receipts();
+        self.update_receipts();
         let (receipts, notes) = (Arc::clone(&self.receipts), notes.clone());
         async move {
             // A write that is under way looks for changes when it ends.
@@ -201,12 +194,16 @@ impl PeerIdentity {
                 answers.push(answer);
                 if is_enough {
                     // The other voters were not waited for, so they must not count as absent.
-                    return answers.retain(|it| self.admission().is_member_address(&it.address));
+                    let admission = self.admission();
+                    return answers.retain(|it| {
+                        admission.is_member_address(&it.address) || admission.is_sound(it)
+                    });
                 }
             }
         };
         // Who has not answered by then says nothing.
-        let _ = tokio::time::timeout(ASK_WAIT, gathering).await;
+        let wait = if self.admission().is_taken() { ASK_WAIT } else { socket::HANDSHAKE };
+        let _ = tokio::time::timeout(wait, gathering).await;
         *asked = Some(Instant::now());
         self.admission_mut().learn_from_answers(answers);
     }
@@ -264,6 +261,6 @@ impl PeerIdentity {
     fn question(&self, speaker: RaftId, secret: u64) -> Confirm {
         let (levels, cluster) = (self.levels(), self.cluster);
         let committed = self.admission().committed();
-        Confirm { levels, cluster, speaker, secret, reserved_for: String::new(), committed }
+        Confirm { levels, cluster, speaker, secret, taken_in_by: String::new(), committed }
     }
 }

@@ -42,7 +42,7 @@ use loglog_core::control::encode_membership;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
 use loglog_proto::versions::Versions;
-use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId, Term};
+use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
 use self::receipts::{Receipts, keyed_hash};
@@ -138,13 +138,6 @@ impl PeerIdentity {
         self.admission().levels()
     }
 
-    /// `meta` has this term at the start.
-    pub(crate) fn note_term(&self, term: Term) {
-        if term != Term::ZERO {
-            self.admission_mut().note_term();
-        }
-    }
-
     /// What we say of ourselves.
     #[must_use]
     pub fn announcement(&self) -> Announcement {
@@ -182,20 +175,19 @@ impl PeerIdentity {
     }
 
     fn receipts_for(&self, listener: RaftId) -> Vec<Receipt> {
-        let (receipts, admission) = (self.current_receipts(), self.admission());
+        self.update_receipts();
+        let (admission, receipts) = (self.admission(), lock(&self.receipts));
         let own = receipts.issue(self.raft_id(), admission.saved_members());
-        let all = std::iter::once(own).chain(receipts.held.into_values());
+        let all = std::iter::once(own).chain(receipts.held.values().copied());
         all.filter(|it| admission.passes_on(it, listener)).collect()
     }
 
-    /// Brings the receipts up to date with admission, and returns them.
-    fn current_receipts(&self) -> Receipts {
+    fn update_receipts(&self) {
         let (admission, mut receipts) = (self.admission(), lock(&self.receipts));
         receipts.former = admission.former().to_vec();
         if admission.has_been_led() {
             receipts.drop_inherited();
         }
-        receipts.clone()
     }
 
     /// The answer to one who asks back about a hello.
@@ -204,8 +196,8 @@ impl PeerIdentity {
     /// The refusal to answer with.
     pub fn confirm(&self, asked: &Confirm) -> Result<Confirmed, Refusal> {
         self.admission().check(asked.levels, asked.cluster)?;
-        if !asked.reserved_for.is_empty() {
-            self.admission_mut().reserve(asked.reserved_for.split(' '))?;
+        if !asked.taken_in_by.is_empty() {
+            self.admission().check_waiting()?;
         }
         let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
         let admission = self.admission();
@@ -366,9 +358,8 @@ impl PeerIdentity {
                 format!(
                     "node {node} is a member under another incarnation than {}: its directory was \
                      lost or is another's, and it must \
-                     not come back under its old place. Start it with --set cluster.join=true \
-                     --set 'cluster.nodes=[]', then `loglog \
-                     members replace {node}`",
+                     not come back under its old place. Start it with --set cluster.join=true, \
+                     then `loglog members replace {node}`",
                     theirs.incarnation,
                     node = theirs.node,
                 ),
@@ -391,8 +382,8 @@ pub type SharedIdentity = Arc<PeerIdentity>;
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::LogId;
     use loglog_proto::versions::LEVELS;
+    use loglog_proto::{LogId, Term};
 
     use super::*;
 

@@ -201,8 +201,8 @@ fn standing(members: &Managed, node: NodeId) -> Standing {
     }
     match (member.active, member.lag) {
         (Some(false), _) => Standing::Behind(format!(
-            "not heard from: is it running? If it lost its directory, use `loglog members replace \
-             {node}`"
+            "not heard from: is it running, with a living member in its cluster.nodes? If it lost \
+             its directory, use `loglog members replace {node}`"
         )),
         (Some(true), Some(lag)) if lag <= LAG_MAX && member.is_copying != Some(true) => {
             Standing::CaughtUp

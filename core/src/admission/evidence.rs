@@ -29,4 +29,6 @@ pub(super) struct Witness {
     pub(super) speaker: RaftId,
     /// The batch that made those members.
     pub(super) members: LogId,
+    /// A batch that the speaker has committed, and that contradicts our log.
+    pub(super) differing: Option<LogId>,
 }

@@ -1,6 +1,5 @@
 //! Hearsay: members that other nodes have named, and that this node's log lacks (S22).
 
-use loglog_proto::peer::PeerHistory;
 use loglog_storage::{Member, Membership};
 
 use super::{Admission, Confirmation, Leadership, names};
@@ -22,10 +21,6 @@ impl Admission {
     /// former node that the configuration still names. So only members count under a leader, or if
     /// most voters have answered: these would know of newer members, unless they are copies.
     pub fn learn_from_answers(&mut self, mut answers: Vec<Confirmation>) {
-        for answer in answers.extract_if(.., |it| self.is_from_successor(it)).collect::<Vec<_>>() {
-            let history = answer.history.map(|it| PeerHistory { has_majority: false, ..it });
-            self.compare(Confirmation { history, ..answer });
-        }
         let voters = self.members().map_or(&[][..], |it| &it.voters);
         let has_answered = |voter: &&Member| {
             voter.id == self.own || answers.iter().any(|it| it.address == voter.peer_address)
@@ -47,7 +42,7 @@ impl Admission {
         // Most of them: one may run on an old copy of its directory and have gone on by itself,
         // another may lag.
         let say_no = without.iter().filter(|it| it.index > known).count();
-        if say_no + with_us.len() > 0 {
+        if self.is_taken() && say_no + with_us.len() > 0 {
             self.is_removed = say_no > with_us.len();
         }
         let newest = with_us.into_iter().filter(|it| it.index > known).max_by_key(|it| it.index);
@@ -56,20 +51,16 @@ impl Admission {
         }
     }
 
-    /// Whether a member gave this answer, and nothing speaks against the members that it names.
+    /// Whether a member gave this answer, and nothing speaks against the members that it names. A
+    /// node that waits to be taken in knows no member, and needs an answer that names it.
     #[must_use]
     pub fn is_sound(&self, answer: &Confirmation) -> bool {
+        if !self.is_taken() {
+            return answer.members.as_ref().is_some_and(|it| names(it, self.own));
+        }
         self.is_member_address(&answer.address)
             && !self.is_forked_address(&answer.address)
-            && !self.is_from_successor(answer)
             && !self.doubts(answer)
-    }
-
-    /// Whether an unknown node has answered at a member's address. It may wait to be taken in, and
-    /// then repeats what any stranger has told it. So it can report a fork, and no more.
-    fn is_from_successor(&self, answer: &Confirmation) -> bool {
-        self.is_member_address(&answer.address)
-            && answer.history.is_some_and(|it| self.address(it.node).is_none())
     }
 
     fn is_forked_address(&self, address: &String) -> bool {

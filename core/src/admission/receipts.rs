@@ -80,14 +80,26 @@ impl Admission {
             && self.has_joined_later(hello, members)
             && self.forgotten().is_none()
         {
-            self.witness = Some(Witness { speaker: hello.from, members });
+            self.witness = Some(Witness { speaker: hello.from, members, differing: None });
         }
     }
 
-    /// Takes the answer of a speaker that has a receipt from before this directory was restored.
-    /// The operator may have given that speaker up. So its members are believed only by a copy that
-    /// waits for its first leader, and only if it is at a member's address.
+    /// Whether this speaker has shown that the directory was reverted, and no batch is known yet
+    /// that the directory has lost.
+    #[must_use]
+    pub fn asks_witness(&self, speaker: RaftId) -> bool {
+        self.witness.is_some_and(|it| it.speaker == speaker) && self.overwritten().is_none()
+    }
+
+    /// Takes the answer of a witness, or of a speaker that has a receipt from before this directory
+    /// was restored. The operator may have given that speaker up. So its members are believed only
+    /// by a copy that waits for its first leader, and only if it is at a member's address.
     pub fn note_answer_of_unknown(&mut self, answer: Confirmation) {
+        if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch))
+            && let Some(witness) = self.witness.as_mut().filter(|it| it.speaker == history.node)
+        {
+            witness.differing = Some(history.batch);
+        }
         let Confirmation { members, address, .. } = self.compare(answer);
         let waits = self.was_copy && !self.has_been_led();
         if waits && self.is_member_address(&address) {
@@ -101,9 +113,11 @@ impl Admission {
         self.witness.filter(|it| self.lacks(it.members)).map(|it| it.speaker.node())
     }
 
-    /// A batch that this directory committed before it was reverted, and another one since.
+    /// A batch of the history from before this directory was reverted. It has committed another
+    /// one there since.
     pub(crate) fn overwritten(&self) -> Option<LogId> {
-        self.witness.map(|it| it.members).filter(|it| self.contradicts(*it))
+        let Witness { members, differing, .. } = self.witness?;
+        differing.or(Some(members)).filter(|it| self.contradicts(*it))
     }
 
     /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came

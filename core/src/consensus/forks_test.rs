@@ -268,20 +268,24 @@ fn s40_a_successor_at_a_members_address_is_compared_and_another_cluster_is_not()
         admission.learn_from_answers(vec![answer]);
         shell.consensus.correct(&mut admission);
         assert_eq!(shell.consensus.status().fork.is_some(), has_forked);
-        assert!(follows(&mut shell), "a stranger may have told it all that");
+        assert_eq!(follows(&mut shell), !has_forked);
     }
 }
 
-/// Found by an adversary: a stranger got in through a node that waited to replace a member.
+/// Found by an adversary: the reverted node stopped, and the members that it had taken in went on.
 #[test]
-fn s22_the_members_that_a_successor_names_are_not_believed() {
-    let mut shell = follower();
+fn s40_a_reverted_node_with_a_shorter_log_tells_its_members_a_batch_of_the_witness() {
+    let mut shell = led();
     let mut admission = admission_of(&mut shell);
-    let answer =
-        Confirmation { address: "p3".to_owned(), ..answer(&shell, 9, "named", batch(1, 1)) };
-    assert!(!admission.is_sound(&answer));
-    admission.learn_from_answers(vec![answer]);
-    assert_eq!(admission.index(), Index::new(1));
+    admission.note_refusal(&showing(9, batch(4, 7)));
+    assert!(admission.asks_witness(id(9)) && !admission.asks_witness(id(8)));
+    admission.note_answer_of_unknown(answer(&shell, 9, "named", batch(4, 2)));
+    assert!(!admission.asks_witness(id(9)));
+    shell.consensus.correct(&mut admission);
+    shell.consensus.tick();
+    let calls = shell.consensus.messages().into_iter().filter(|it| it.index == REVERTED);
+    let calls = calls.map(|it| (it.to, LogId { term: it.commit_term, index: it.commit }));
+    assert!(calls.eq([2, 3].map(|node| (id(node), batch(4, 2)))));
 }
 
 /// Found by an adversary: it also stopped a member on the right side, and all for good.

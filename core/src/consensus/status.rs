@@ -82,17 +82,18 @@ impl ConsensusStatus {
             this directory may be a copy from before. If only this node was put back, replace it. \
             If all were, name their peer addresses in cluster.nodes here, and restart \
             (docs/backups.md)";
-        let reverted = || {
-            self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
-                format!(
-                    "the log may have forked: this directory was put back to before node {node} \
-                     joined. Stop this node and keep its directory (docs/backups.md). Or, \
-                     to give up the newer entries, stop all nodes that joined since, and \
-                     restart this node"
-                )
-            })
+        let reverted = self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
+            format!(
+                "directory was put back to before node {node} joined. Stop this node and keep its \
+                 directory (docs/backups.md). Or, to give up the newer entries, stop all nodes \
+                 that joined since, and restart this node"
+            )
+        });
+        let fork = match (self.fork, reverted) {
+            (Some(fork), Some(reverted)) => Some(format!("{fork}. This {reverted}")),
+            (None, Some(reverted)) => Some(format!("the log may have forked: this {reverted}")),
+            (fork, None) => fork.map(|it| it.to_string()),
         };
-        let fork = self.fork.map(|fork| fork.to_string()).or_else(reverted);
         let copied =
             if self.is_outdated { Some(outdated) } else { self.is_in_doubt.then_some(doubt) };
         let no_space = self.lacking.map(|bytes| {

@@ -14,6 +14,23 @@ use crate::wait::within;
 use super::{Cluster, DEADLINE};
 
 impl Cluster {
+    /// Has the configuration of a node that is down name these nodes as its cluster's.
+    pub fn name_nodes(&self, id: u32, named: &[u32]) {
+        self.configure(id, &self.nodes_setting(named));
+    }
+
+    pub(super) fn nodes_setting(&self, named: &[u32]) -> String {
+        let place = |id: &u32| &self.nodes[id].place;
+        let nodes = named.iter().map(|id| {
+            format!(
+                "{{ id = {id}, peer = \"{}\", client = \"{}\" }}, ",
+                place(id).peer,
+                place(id).client
+            )
+        });
+        format!("cluster.nodes = [{}]", nodes.collect::<String>())
+    }
+
     /// Asks the leader for a change, again and again as long as it is told to try later.
     ///
     /// # Errors

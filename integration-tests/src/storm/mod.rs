@@ -162,8 +162,9 @@ impl Storm {
     /// Rounds of faults, each followed by calm, until the time is up.
     async fn live(&mut self, time: Duration) -> Result<(), String> {
         let began = Instant::now();
-        for at in self.report.nodes as usize..self.cluster.nodes.len() {
-            self.cluster.nodes[at].wipe();
+        let machines = self.cluster.nodes.len();
+        for at in self.report.nodes as usize..machines {
+            self.cluster.nodes[at].wipe(machines);
             self.cluster.spares.insert(at);
         }
         // A static cluster forms only with all its nodes present (S24).

@@ -209,7 +209,8 @@ impl Storm {
     /// A copy of the directory goes, too: it is no copy of the node's successor (seed 202494).
     async fn erase(&mut self, at: usize) {
         self.cluster.nodes[at].kill().await;
-        self.cluster.nodes[at].wipe();
+        let machines = self.cluster.nodes.len();
+        self.cluster.nodes[at].wipe(machines);
         self.copies.remove(&at);
     }
 }

@@ -91,6 +91,7 @@ async fn n15_a_follower_inside_a_program_appends_under_its_own_name() {
     let leader = certs.daemon_with("").set(&format!("listen.peer={}", first.peer)).start();
     let builder = Node::builder().data_dir(dir.path()).join(CLUSTER.parse().unwrap());
     let builder = builder.set("node.id", "2").set("tls.dir", certs.node(2).to_str().unwrap());
+    let builder = builder.member(1, &first.peer, leader.address());
     let builder = builder.listen(&second.client).listen_peers(&second.peer);
     let follower = builder.set("data.free_min", "1 MiB").start().await.unwrap();
     let add = ["members", "add", "2", "--peer", &second.peer, "--client", &second.client];

@@ -62,7 +62,7 @@ impl PeerMessage {
                 to.uint(confirm.cluster.get());
                 to.uint(confirm.speaker.get());
                 to.uint(confirm.secret);
-                to.text(&confirm.reserved_for);
+                to.text(&confirm.taken_in_by);
                 to.uint(confirm.committed.get());
                 to.finish();
             }
@@ -183,9 +183,9 @@ impl PeerMessage {
                 cluster: cluster(&mut from)?,
                 speaker: raft_id(&mut from, "speaker")?,
                 secret: from.uint("secret")?,
-                reserved_for: match from.left() {
+                taken_in_by: match from.left() {
                     0 => String::new(),
-                    _ => from.text("reserved for")?.to_owned(),
+                    _ => from.text("taken in by")?.to_owned(),
                 },
                 committed: Index::new(if from.left() > 0 { from.uint("committed")? } else { 0 }),
             }),

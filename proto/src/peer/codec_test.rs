@@ -64,7 +64,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         cluster: hello.cluster,
         speaker: id(1),
         secret: 9,
-        reserved_for: "a".to_owned(),
+        taken_in_by: "a".to_owned(),
         committed: Index::new(10),
     };
     let members = Bytes::from_static(b"xy");

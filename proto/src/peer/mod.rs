@@ -125,9 +125,9 @@ pub struct Confirm {
     pub speaker: RaftId,
     /// The secret in the hello, or 0 to ask for the members only.
     pub secret: u64,
-    /// Peer addresses with spaces between, the leader's first. If there are any, the listener is
-    /// about to be taken in, and is to believe only these, or to refuse. Older programs ignore it.
-    pub reserved_for: String,
+    /// The peer address of a leader that is about to take the listener in, or empty. A listener
+    /// that does not wait for this refuses. Older programs ignore it.
+    pub taken_in_by: String,
     /// The last batch that the asker has committed, or 0.
     pub committed: Index,
 }
