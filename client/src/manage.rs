@@ -68,7 +68,8 @@ impl Client {
         self.manage(Change::Trim(before)).await
     }
 
-    /// Takes in a node as a learner. It must run, in an empty directory, with `cluster.join`.
+    /// Takes in a node as a learner. It must run, in an empty directory, with `cluster.join`
+    /// and living members in `cluster.nodes`.
     ///
     /// # Errors
     /// As [`Client::manage`].

@@ -187,12 +187,13 @@ impl Admission {
     /// Checks that a leader may take this node in (S24).
     ///
     /// # Errors
-    /// This node has a log or is making one.
+    /// This node belongs to a cluster, or is making a log.
     pub fn check_waiting(&self) -> Result<(), Refusal> {
         if self.logged.is_some() && !self.is_taken() {
             return Ok(());
         }
-        let message = "it has or is making a log: start it in an empty directory with cluster.join";
+        let message = "it belongs to a cluster or is making a log: start it in an empty directory, \
+            with cluster.join and the members in cluster.nodes";
         Err(Refusal::new(Code::BadRequest, message))
     }
 
@@ -277,7 +278,7 @@ impl Admission {
         }
         if !self.is_taken() {
             let message = "this node waits to be taken in, and no node in its cluster.nodes names \
-                it a member yet. If that lasts, name a living member there and restart it";
+                it a member yet. If that lasts, add a living member to that list and restart it";
             return refuse(Code::Unavailable, message);
         }
         match self.addresses_of_speaker(hello) {
@@ -332,7 +333,7 @@ impl Admission {
                  not heard. Stop it"
             ));
         }
-        // Those that it goes by are the members, also where this node has not heard of them.
+        // The speaker may know newer members than this node.
         let known = self.index();
         let Confirmation { members, address, .. } = self.compare(answer);
         let members = members.filter(|_| !self.forked.contains(&hello.from));

@@ -41,8 +41,8 @@ impl ReceiveHalf {
 }
 
 impl Socket {
-    /// Lets the kernel hold only about twice so many bytes that were not read yet. No more can be
-    /// in flight, so a far line gets slow. This has an effect only for TCP.
+    /// Limits the kernel's receive buffer to about twice `bytes`. No more can be in flight, so long
+    /// round trips get slow. This has an effect only for TCP, and fails only if the system does.
     pub fn limit_unread(&self, bytes: usize) -> io::Result<()> {
         let (ReceiveHalf::Tcp(half) | ReceiveHalf::Tls(half, _)) = &self.receive else {
             return Ok(());

@@ -25,7 +25,8 @@ pub enum Change {
     List,
     /// Drop the segments that end at or before this offset.
     Trim(Offset),
-    /// Take in a new node as a learner. It must run, in an empty directory, with `cluster.join`.
+    /// Take in a new node as a learner. It must run, in an empty directory, with `cluster.join`
+    /// and living members in `cluster.nodes`.
     Add(NewMember),
     /// Make a learner that has caught up a voter.
     Promote(NodeId),

@@ -99,7 +99,7 @@ impl SimulatedNode {
     }
 
     /// Its directory is deleted while it does not run. From its next start on it waits to be taken
-    /// in by the nodes up to the number `nodes`.
+    /// in, with nodes 1 to `nodes` in its `cluster.nodes`.
     pub fn wipe(&mut self, nodes: usize) {
         self.machine.disk().put_back(DATA_DIR.as_ref(), &SimVfs::new());
         self.options.settings.cluster.join = true;

@@ -76,7 +76,7 @@ impl NodeBuilder {
 
     /// Adds a member of a new cluster, with its addresses for other nodes and for clients. Add all
     /// members, this node too: they form the cluster together. Once the directory has a log, the
-    /// members in the log count.
+    /// members in the log count. With [`NodeBuilder::join`], add living members of that cluster.
     ///
     /// The node listens at its own two addresses. If these are names, or those of another machine,
     /// also call [`NodeBuilder::listen_peers`] and [`NodeBuilder::listen`].
@@ -87,7 +87,7 @@ impl NodeBuilder {
 
     /// With an empty directory, waits until an existing cluster takes the node in with
     /// `Client::add_member`. Name living members with [`NodeBuilder::member`]: the node believes
-    /// nobody else.
+    /// no other node.
     pub fn join(self, cluster: ClusterId) -> Self {
         self.cluster(cluster).set("cluster.join", "true")
     }

@@ -114,7 +114,6 @@ impl Connections {
         open.insert(number, OpenConnection { task, used_at: now });
     }
 
-    /// How many places are free.
     pub(crate) fn free(&self) -> usize {
         lock(&self.table).places.free()
     }

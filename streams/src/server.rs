@@ -84,6 +84,7 @@ impl Server {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let listener = Listener::bind(options.listen, ARRIVING_MAX).map_err(refused)?;
+        // Only the simulator binds another kind, and it runs no gateway.
         let Listener::Tcp(tcp) = &listener else {
             return Err(refused(io::ErrorKind::Unsupported.into()));
         };

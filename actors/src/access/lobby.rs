@@ -1,4 +1,4 @@
-//! Lobby: connections that the kernel has handed over, and that the node has not taken yet.
+//! Lobby: connections that the kernel has handed over, and that are not served yet.
 //!
 //! The kernel's queue serves connections in order, and once it is full, a newcomer loses a second.
 //! To accept and close takes a small part of the time that it takes to serve a connection. So the

@@ -22,11 +22,11 @@ use super::owners::{ByOwner, OfOwner};
 pub const OWN_BYTES: usize = 4 << 10;
 
 /// What an append costs beyond its payload, bytes. It takes a quarter of that in memory;
-/// but all that have credit may be in one queue, and whoever comes behind them is to wait for less
+/// but all that have credit may be in one queue, and a later request is to wait for less
 /// than a tenth of a second.
 pub const APPEND_COST: usize = 1 << 10;
 /// The same for uploads, and for other requests that consensus answers. Both take longer.
-pub const QUESTION_COST: usize = 3 << 10;
+pub const SLOW_REQUEST_COST: usize = 3 << 10;
 /// The same for each part of an upload, which is checked by itself even if it is empty.
 pub const PART_COST: usize = 128;
 

@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
-use self::credits::{Credits, NodeCredits, QUESTION_COST};
+use self::credits::{Credits, NodeCredits, SLOW_REQUEST_COST};
 use self::share::Pool;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
@@ -33,6 +33,13 @@ const WAITING_READS_MAX: usize = 1 << 16;
 const ORDERS_MAX: usize = 512;
 /// Those of one connection, so that it leaves most of them to others.
 const CONNECTION_ORDERS_MAX: usize = 128;
+/// An address with more connections gets small receive buffers. At the kernel's 128 KiB each,
+/// 10,000 use up the memory for TCP of a machine with 24 GiB.
+const CROWD_CONNECTIONS: usize = 1024;
+/// Divided by their number, so that the first small buffer is as large as the kernel's.
+const UNREAD_BYTES_SHARED: usize = 64 << 20;
+/// The smallest of these buffers still takes ten packets in a round trip.
+const UNREAD_BYTES_MIN: usize = 16 << 10;
 
 /// Limits a new connection's unsent bytes in the kernel, given the number of `connections`: 10,000
 /// hold 334 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
@@ -41,12 +48,12 @@ pub fn unsent_bytes_max(connections: u64) -> u32 {
     ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
 }
 
-/// Limits a new connection's unread bytes in the kernel, if its address has very many
-/// `connections`: 10,000 then hold 500 MiB. Others keep the kernel's own limit, which grows as a
-/// far line needs it.
+/// Limits a new connection's unread bytes in the kernel, given the `connections` of its address.
+/// `None` leaves the kernel's own limit, which grows as a long round trip needs it.
 #[must_use]
 pub fn unread_bytes_max(connections: usize) -> Option<usize> {
-    (connections > 1024).then(|| ((64 << 20) / connections).max(16 << 10))
+    let share = || (UNREAD_BYTES_SHARED / connections).max(UNREAD_BYTES_MIN);
+    (connections > CROWD_CONNECTIONS).then(share)
 }
 
 /// A node's budgets.
@@ -84,10 +91,10 @@ impl Budgets {
     pub fn new(bytes: usize, connection_bytes: u32, connections: usize) -> Self {
         let shared_bytes = bytes / 2;
         let of_connection =
-            u32::try_from(CONNECTION_ORDERS_MAX * QUESTION_COST).expect("it is small");
+            u32::try_from(CONNECTION_ORDERS_MAX * SLOW_REQUEST_COST).expect("it is small");
         Self {
             credits: NodeCredits::new(shared_bytes, connection_bytes, connections),
-            orders: NodeCredits::new(ORDERS_MAX * QUESTION_COST, of_connection, connections),
+            orders: NodeCredits::new(ORDERS_MAX * SLOW_REQUEST_COST, of_connection, connections),
             buffers: Buffers::new(bytes),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),

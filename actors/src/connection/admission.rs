@@ -10,7 +10,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Append, Request, RequestBody};
 
 use crate::budget::buffers::Paid;
-use crate::budget::credits::{APPEND_COST, Credit, Credits, PART_COST, QUESTION_COST};
+use crate::budget::credits::{APPEND_COST, Credit, Credits, PART_COST, SLOW_REQUEST_COST};
 use crate::budget::owners::OfOwner;
 
 /// Requests that arrived together.
@@ -129,9 +129,9 @@ pub(super) fn cost(request: &Request) -> usize {
             payload.as_ref().map_or(0, bytes::Bytes::len) + APPEND_COST
         }
         RequestBody::Upload(upload) => {
-            upload.payloads.len() + upload.parts.len() * PART_COST + QUESTION_COST
+            upload.payloads.len() + upload.parts.len() * PART_COST + SLOW_REQUEST_COST
         }
-        RequestBody::End { linearizable: true } => QUESTION_COST,
+        RequestBody::End { linearizable: true } => SLOW_REQUEST_COST,
         RequestBody::Hello { .. }
         | RequestBody::Manage(_)
         | RequestBody::Check { .. }

@@ -70,7 +70,8 @@ pub struct Connections {
 struct Living {
     handle: Handle<Connection>,
     heard: Heard,
-    _source: OfOwner<()>,
+    /// Counts this connection for its address until it is dropped.
+    _of_address: OfOwner<()>,
 }
 
 impl Connections {
@@ -119,8 +120,9 @@ impl Connections {
             }
             places.enter(number, source);
         }
-        let source = self.sources.of(Holder::Address(socket.source()).owner());
-        if let (ClientSocket::Port(port), Some(bytes)) = (&socket, unread_bytes_max(source.users()))
+        let of_address = self.sources.of(Holder::Address(socket.source()).owner());
+        if let (ClientSocket::Port(port), Some(bytes)) =
+            (&socket, unread_bytes_max(of_address.users()))
         {
             // A socket that fails here fails at its first read, too.
             let _ = port.limit_unread(bytes);
@@ -136,7 +138,7 @@ impl Connections {
         let (own, count) = (Arc::clone(services), Arc::clone(&services.state.connections));
         let build = move || Connection::new(number, socket, place, own, count);
         let handle = self.supervisor.spawn_once(child, &self.thread, build);
-        living.insert(number, Living { handle: handle.clone(), heard, _source: source });
+        living.insert(number, Living { handle: handle.clone(), heard, _of_address: of_address });
         let (living, places) = (Arc::clone(&self.living), Arc::clone(&self.places));
         self.thread.spawn(async move {
             handle.ended().await;

@@ -17,7 +17,7 @@ use super::admission::Held;
 use super::services::unavailable;
 use super::{Connection, manage};
 use crate::access::AuditedChange;
-use crate::budget::credits::{Credit, QUESTION_COST};
+use crate::budget::credits::{Credit, SLOW_REQUEST_COST};
 use crate::messages::Ordered;
 use crate::runtime::context::Ctx;
 use crate::runtime::faults::{Fault, How};
@@ -65,7 +65,7 @@ impl Connection {
 
     /// Takes the credit that an order holds until it is answered, or refuses it.
     fn open_order(&mut self, id: RequestId) -> Option<Credit> {
-        let credit = self.order_credits.try_take(QUESTION_COST);
+        let credit = self.order_credits.try_take(SLOW_REQUEST_COST);
         if credit.is_some() {
             self.in_flight += 1;
         } else {

@@ -43,10 +43,10 @@ pub enum NodeError {
     /// The node is to join a cluster, and knows no node that it may believe (S22).
     #[error(
         "there is no log in {}. If its disk is not mounted, mount it. To join a cluster, name its \
-         members in cluster.nodes: this node believes nobody else",
+         members in cluster.nodes: this node believes no other node",
         path.display()
     )]
-    NobodyToJoin {
+    NoMembersConfigured {
         /// The data directory.
         path: PathBuf,
     },

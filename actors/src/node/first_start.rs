@@ -46,7 +46,7 @@ pub(super) async fn form(
         match settings.cluster.id {
             Some(cluster) if settings.cluster.join => {
                 if settings.cluster.nodes.iter().all(|node| node.id == settings.node.id) {
-                    return Err(NodeError::NobodyToJoin { path: settings.data.dir.clone() });
+                    return Err(NodeError::NoMembersConfigured { path: settings.data.dir.clone() });
                 }
                 genesis::joining(settings, cluster, incarnation)
             }
@@ -79,12 +79,6 @@ pub(super) fn open_peer_port(
     let identity = peers.identity();
     identity.access.check_member(identity.node, identity.cluster)?;
     peers.open(address).map_err(|source| NodeError::BindPeer { address, source })
-}
-
-/// Whether the configuration names this node and others.
-pub(super) fn is_cluster(settings: &NodeSettings) -> bool {
-    let nodes = &settings.cluster.nodes;
-    nodes.len() > 1 && nodes.iter().any(|node| node.id == settings.node.id)
 }
 
 fn draw<T>(mut one: impl FnMut() -> Option<T>) -> T {

@@ -32,7 +32,7 @@ use crate::log::storage_group::{GroupParts, Opened, StorageGroup};
 use crate::log::upload_buffer::{self, UploadBuffer};
 use crate::measures::Measures;
 use crate::messages::{ConsensusSlot, FetcherSlot};
-use crate::node::first_start::{form, is_cluster, open_peer_port};
+use crate::node::first_start::{form, open_peer_port};
 use crate::node::genesis::{peer_address, reached_at, reached_beside};
 use crate::node::trimmer::Trimmer;
 use crate::node::{descriptors, formation};
@@ -51,6 +51,7 @@ use crate::runtime::stats::State;
 use crate::runtime::supervisor::Supervisor;
 use crate::runtime::thread::Thread;
 use crate::runtime::workers;
+use crate::settings::NodeSettings;
 use crate::state::NodeState;
 use crate::tree::{self, permanent};
 use crate::view::LogView;
@@ -275,7 +276,7 @@ impl Node {
         // Set once, here.
         let _ = state.identity.set(Arc::clone(peers.identity()));
         let is_alone = !known.membership.voters.is_empty() && known.membership.is_alone();
-        if is_alone && is_cluster(settings) && known.membership.index == Index::new(1) {
+        if is_alone && names_self_and_others(settings) && known.membership.index == Index::new(1) {
             warn!(
                 log,
                 "cluster.nodes names other nodes, but this log was made by this node alone. \
@@ -309,17 +310,18 @@ impl Node {
             faults: faults.clone(),
         };
         // What a static cluster is configured with stands; any other node says where it is reached.
-        let here = (!is_cluster(settings) && (settings.listen.peer.is_some() || address.is_some()))
-            .then(|| {
-                let client = identity.client_address.clone();
-                (
-                    Reached {
-                        address: identity.address.clone(),
-                        is_told: settings.advertise.peer.is_some(),
-                    },
-                    Reached { address: client, is_told: settings.advertise.client.is_some() },
-                )
-            });
+        let here = (!names_self_and_others(settings)
+            && (settings.listen.peer.is_some() || address.is_some()))
+        .then(|| {
+            let client = identity.client_address.clone();
+            (
+                Reached {
+                    address: identity.address.clone(),
+                    is_told: settings.advertise.peer.is_some(),
+                },
+                Reached { address: client, is_told: settings.advertise.client.is_some() },
+            )
+        });
         group.set_peers(peers.start(&meta.membership, receiver), here.clone());
         group.run();
         // From here on there is a writer: who gives this start up must not leave the directory to
@@ -449,4 +451,9 @@ async fn open(group: &mut StorageGroup, identity: &SharedIdentity) -> Result<Ope
             },
         }
     }
+}
+
+fn names_self_and_others(settings: &NodeSettings) -> bool {
+    let nodes = &settings.cluster.nodes;
+    nodes.len() > 1 && nodes.iter().any(|node| node.id == settings.node.id)
 }

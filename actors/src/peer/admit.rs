@@ -25,8 +25,8 @@ use crate::runtime::stats::lock;
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
-/// So long they have for their answers: the speaker waits meanwhile. A node that waits to be taken
-/// in gives them more, since it can do nothing without an answer.
+/// How long members may take to answer, while the speaker waits. A node that waits to be taken in
+/// allows [`socket::HANDSHAKE`]: it can do nothing without an answer.
 const ASK_WAIT: Duration = Duration::from_secs(1);
 
 impl PeerIdentity {
@@ -56,7 +56,7 @@ impl PeerIdentity {
 
     /// `restored` names the members of the speaker's receipt, if that is from before a restore.
     async fn compare_with_unknown(&self, hello: &PeerHello, restored: Option<LogId>) {
-        let is_asked = self.admission().asks_witness(hello.from)
+        let is_asked = self.admission().should_ask_witness(hello.from)
             || restored.is_some_and(|it| self.admission().has_joined_later(hello, it));
         if is_asked && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
             self.admission_mut().note_answer_of_unknown(answer);
@@ -201,7 +201,7 @@ impl PeerIdentity {
                 }
             }
         };
-        // Who has not answered by then says nothing.
+        // Later answers are ignored.
         let wait = if self.admission().is_taken() { ASK_WAIT } else { socket::HANDSHAKE };
         let _ = tokio::time::timeout(wait, gathering).await;
         *asked = Some(Instant::now());

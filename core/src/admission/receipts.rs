@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   for the present members          one of them has trusted the speaker, so it is believed
-//!   for members that our log lacks   this directory was reverted, so the node stops
+//!   for members that our log lacks   this directory was reverted: the node stops, and compares logs
 //!   for earlier members              nothing: the speaker may have been removed since
 //!   from before a restore            the two logs are compared
 //! ```
@@ -87,7 +87,7 @@ impl Admission {
     /// Whether this speaker has shown that the directory was reverted, and no batch is known yet
     /// that the directory has lost.
     #[must_use]
-    pub fn asks_witness(&self, speaker: RaftId) -> bool {
+    pub fn should_ask_witness(&self, speaker: RaftId) -> bool {
         self.witness.is_some_and(|it| it.speaker == speaker) && self.overwritten().is_none()
     }
 
@@ -113,8 +113,8 @@ impl Admission {
         self.witness.filter(|it| self.lacks(it.members)).map(|it| it.speaker.node())
     }
 
-    /// A batch of the history from before this directory was reverted. It has committed another
-    /// one there since.
+    /// A batch from before this directory was reverted, at whose index this node has since
+    /// committed another.
     pub(crate) fn overwritten(&self) -> Option<LogId> {
         let Witness { members, differing, .. } = self.witness?;
         differing.or(Some(members)).filter(|it| self.contradicts(*it))

@@ -278,9 +278,9 @@ fn s40_a_reverted_node_with_a_shorter_log_tells_its_members_a_batch_of_the_witne
     let mut shell = led();
     let mut admission = admission_of(&mut shell);
     admission.note_refusal(&showing(9, batch(4, 7)));
-    assert!(admission.asks_witness(id(9)) && !admission.asks_witness(id(8)));
+    assert!(admission.should_ask_witness(id(9)) && !admission.should_ask_witness(id(8)));
     admission.note_answer_of_unknown(answer(&shell, 9, "named", batch(4, 2)));
-    assert!(!admission.asks_witness(id(9)));
+    assert!(!admission.should_ask_witness(id(9)));
     shell.consensus.correct(&mut admission);
     shell.consensus.tick();
     let calls = shell.consensus.messages().into_iter().filter(|it| it.index == REVERTED);

@@ -74,7 +74,7 @@ pub struct Announcement {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Whether it is part of a formed cluster, or has believed one while it waited (S22).
+    /// Whether it is part of a formed cluster, or a configured node has named it a member (S22).
     pub is_formed: bool,
     /// The formed cluster's segment limit, else the configured one: all nodes must agree (S35).
     pub segment_bytes_max: Length,
@@ -126,7 +126,7 @@ pub struct Confirm {
     /// The secret in the hello, or 0 to ask for the members only.
     pub secret: u64,
     /// The peer address of a leader that is about to take the listener in, or empty. A listener
-    /// that does not wait for this refuses. Older programs ignore it.
+    /// that does not wait for this refuses. Only older programs look at the address.
     pub taken_in_by: String,
     /// The last batch that the asker has committed, or 0.
     pub committed: Index,
