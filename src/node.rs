@@ -147,7 +147,12 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
     let name = format!("loglog-node-{}", options.settings.node.id);
     let tls = options.settings.tls.dir.clone();
     let live = move || {
-        let end = actix_rt::System::new().block_on(live(options, log, tell_start, stopped));
+        let system = match loglog_actors::start_system() {
+            Ok(system) => system,
+            // The caller may have given up.
+            Err(error) => return drop(tell_start.send(Err(StartError::Thread(error)))),
+        };
+        let end = system.block_on(live(options, log, tell_start, stopped));
         // Nobody may be waiting for it.
         tell_end.send_replace(Some(end));
     };
@@ -155,12 +160,8 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
     let about = match started.await {
         Ok(started) => started?,
         Err(_) => {
-            return Err(NodeError::Disk(
-                "the node's thread panicked at its \
-                start"
-                    .to_owned(),
-            )
-            .into());
+            let message = "the node's thread panicked at its start".to_owned();
+            return Err(NodeError::Disk(message).into());
         }
     };
     let local = LocalEndpoint::new(Port(about.local.clone()));
@@ -175,7 +176,7 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
 async fn live(
     options: loglog_actors::NodeOptions,
     log: Logger,
-    tell_start: oneshot::Sender<Result<About, NodeError>>,
+    tell_start: oneshot::Sender<Result<About, StartError>>,
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), EndError> {
     let node = tokio::select! {
@@ -187,7 +188,7 @@ async fn live(
         Ok(node) => node,
         Err(error) => {
             // The caller may have given up.
-            let _ = tell_start.send(Err(error));
+            let _ = tell_start.send(Err(error.into()));
             return Ok(());
         }
     };

@@ -27,6 +27,7 @@ pub use access::AUDIT_TAG;
 pub use admin::health::Health;
 pub use connection::local_port::{LocalChannels, LocalPort};
 pub use node::{Node, NodeError, NodeOptions};
+pub use runtime::thread::start_system;
 pub use state::LogControl;
 
 // The gateway for streams checks its callers, and shares its thread, as a node does.

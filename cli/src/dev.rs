@@ -89,7 +89,9 @@ pub(crate) fn run(args: &Args) -> Outcome {
         secure(&dir, args.nodes)?;
     }
     let logging = Logging::start(LogFormat::Auto, &args.log);
-    actix_rt::System::new().block_on(serve(args, &logging))
+    let system = loglog_actors::start_system();
+    let system = system.map_err(|error| Stop::failed(format!("cannot start: {error}")))?;
+    system.block_on(serve(args, &logging))
 }
 
 async fn serve(args: &Args, logging: &Logging) -> Outcome {

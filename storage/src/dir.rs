@@ -113,8 +113,9 @@ impl DataDir {
         let file = self.vfs.open(&path, OpenMode::Read).meant("open", &path)?;
         let mut text = [0; 16];
         let len = read_full_at(&*file, &mut text, 16).meant("read", &path)?;
+        let birth = file.birth().meant("ask the age of", &path)?;
         // Older programs did not write it.
-        Ok(len > 0 && text != format!("{:016x}", file.birth()).as_bytes())
+        Ok(len > 0 && text != format!("{birth:016x}").as_bytes())
     }
 
     /// The incarnation of a new node. It is kept in a file, and durable when this returns, so
@@ -141,7 +142,8 @@ impl DataDir {
         }
         let incarnation = draw();
         let file = self.vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
-        let text = format!("{:15}\n{:016x}\n", incarnation.to_string(), file.birth());
+        let birth = file.birth().meant("ask the age of", &temporary)?;
+        let text = format!("{:15}\n{birth:016x}\n", incarnation.to_string());
         file.write_all_at(text.as_bytes(), 0).meant("write", &temporary)?;
         file.sync_all().meant("sync", &temporary)?;
         self.vfs.rename(&temporary, &path).meant("rename to", &path)?;

@@ -227,8 +227,8 @@ async fn find(
                 "node" => node.get(), "address" => &peer_address, "error" => found);
             tokio::time::sleep_until(deadline).await;
             let message = format!(
-                "no node answers at {peer_address}: start node {node} with cluster.join first. \
-                 This node's log says what is there instead"
+                "no node answers at {peer_address}: start node {node} first, with cluster.join \
+                 and the members in cluster.nodes. This node's log says what is there instead"
             );
             Err(Refusal::new(Code::Unavailable, message))
         }

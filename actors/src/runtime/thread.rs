@@ -3,10 +3,19 @@
 
 use std::io;
 
-use actix_rt::{Arbiter, ArbiterHandle};
+use actix_rt::{Arbiter, ArbiterHandle, System, SystemRunner};
 use loglog_platform::machine;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
+
+/// Starts the actor system that a node runs in, on this thread.
+///
+/// # Errors
+/// The process has too few file descriptors or too little memory.
+pub fn start_system() -> io::Result<SystemRunner> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    Ok(System::with_tokio_rt(|| runtime))
+}
 
 /// A thread for actors. Dropped, it ends after what it does just now.
 #[derive(Debug)]

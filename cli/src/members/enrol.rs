@@ -226,9 +226,9 @@ fn go_on(node: NodeId) -> String {
 fn not_there(node: NodeId, timeout: Duration) -> Stop {
     let timeout = loglog::units::format_duration(timeout);
     let message = format!(
-        "node {node} was not taken in within {timeout}: is it running, with cluster.join, where \
-         the leader reaches it? (`loglog members \
-         list` tells whether it was after all)"
+        "node {node} was not taken in within {timeout}: is it running where the leader reaches \
+         it, with cluster.join and the members in cluster.nodes? (`loglog members list` \
+         tells whether it was after all)"
     );
     Stop::new(Exit::Unavailable, message)
 }

@@ -55,7 +55,10 @@ fn main() -> ExitCode {
     log_panics(log.clone());
     info!(log, "configured"; "values" => effective.summary());
     raise_descriptor_limit(&log);
-    let result = actix_rt::System::new().block_on(run(&args, &effective, &logging));
+    let result = match loglog_actors::start_system() {
+        Ok(system) => system.block_on(run(&args, &effective, &logging)),
+        Err(error) => Err(format!("cannot start: {error}").into()),
+    };
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(reason) => {

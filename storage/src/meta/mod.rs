@@ -47,6 +47,8 @@ pub enum MetaError {
 pub struct Meta {
     file: Arc<dyn VfsFile>,
     path: PathBuf,
+    /// When `file` was created.
+    birth: u64,
     slot: Slot,
     /// The slot that `slot` is in: 0 or 1.
     slot_at: usize,
@@ -71,18 +73,18 @@ impl Meta {
     /// Whether this node may have forgotten its promises, because the file is a copy (S39).
     #[must_use]
     pub fn is_in_doubt(&self) -> bool {
-        self.slot.birth != birth(&*self.file)
+        self.slot.birth != self.birth
     }
 
     /// Whether the file is a copy that no node has used yet, and not one of `loglog backup`. Another
     /// tool may have missed parts of the log.
     pub(crate) fn is_fresh_copy(&self) -> bool {
-        is_fresh_copy(&self.slot, &*self.file)
+        is_fresh_copy(&self.slot, self.birth)
     }
 
     /// Ends the doubt, durably.
     pub fn trust(&mut self) -> Result<(), MetaError> {
-        self.set_birth(birth(&*self.file))
+        self.set_birth(self.birth)
     }
 
     /// Puts this node in doubt, durably.
@@ -318,7 +320,7 @@ impl Meta {
         state: &MetaState,
         mark: Mark,
     ) -> Result<(), MetaError> {
-        Self::form_with(vfs, dir, state, mark, |_| BIRTH_OF_NO_FILE)
+        Self::form_with(vfs, dir, state, mark, |_, _| Ok(BIRTH_OF_NO_FILE))
     }
 
     fn form_with(
@@ -326,7 +328,7 @@ impl Meta {
         dir: &Path,
         state: &MetaState,
         mark: Mark,
-        birth: fn(&dyn VfsFile) -> u64,
+        birth: fn(&dyn VfsFile, &Path) -> Result<u64, IoFailure>,
     ) -> Result<(), MetaError> {
         let temporary = dir.join(names::META_TEMPORARY);
         let path = dir.join(names::META);
@@ -334,9 +336,10 @@ impl Meta {
             vfs.remove(&temporary).meant("remove", &temporary)?;
         }
         let file = vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
+        let birth = birth(&*file, &temporary)?;
         let mut bytes = Vec::with_capacity(META_BYTES);
         for number in [1, 2] {
-            let slot = Slot { number, state: state.clone(), install: None, birth: birth(&*file) };
+            let slot = Slot { number, state: state.clone(), install: None, birth };
             bytes.extend_from_slice(&slot.encode().ok_or(MetaError::TooLarge { max: SLOT })?);
             bytes.resize(bytes.len().next_multiple_of(SLOT), 0);
         }
@@ -381,6 +384,7 @@ impl Meta {
         file.sync_data().meant("sync", &path)?;
         let findings = contents.findings();
         let meta = Self {
+            birth: birth(&*file, &path)?,
             file,
             path,
             is_mirrored: contents.are_slots_alike(),
@@ -407,7 +411,7 @@ impl Meta {
         check_install(&slot, mark, path)?;
         let findings = MetaFindings {
             is_installing: slot.install.is_some(),
-            is_fresh_copy: is_fresh_copy(&slot, &*file),
+            is_fresh_copy: is_fresh_copy(&slot, birth(&*file, path)?),
             ..contents.findings()
         };
         Ok((slot.state, mark, findings))
@@ -449,16 +453,16 @@ fn check_install(slot: &Slot, mark: Option<Mark>, path: &Path) -> Result<(), Met
     }
 }
 
-fn is_fresh_copy(slot: &Slot, file: &dyn VfsFile) -> bool {
-    ![0, BIRTH_OF_NO_FILE, birth(file)].contains(&slot.birth)
+fn is_fresh_copy(slot: &Slot, birth: u64) -> bool {
+    ![0, BIRTH_OF_NO_FILE, birth].contains(&slot.birth)
 }
 
 /// What `meta` says of its creation in a copy that `loglog backup` made.
 const BIRTH_OF_NO_FILE: u64 = u64::MAX;
 
 /// The creation time of `meta`, never 0.
-fn birth(file: &dyn VfsFile) -> u64 {
-    file.birth().clamp(1, BIRTH_OF_NO_FILE - 1)
+fn birth(file: &dyn VfsFile, path: &Path) -> Result<u64, IoFailure> {
+    Ok(file.birth().meant("ask the age of", path)?.clamp(1, BIRTH_OF_NO_FILE - 1))
 }
 
 fn slot_pos(at: usize) -> u64 {

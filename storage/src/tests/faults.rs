@@ -66,6 +66,21 @@ fn s02_a_failed_rename_or_directory_sync_is_final() {
 }
 
 #[test]
+fn s02_a_writer_whose_truncation_failed_still_tells_its_space() {
+    for kind in [OpKind::Remove, OpKind::SyncDir, OpKind::SetLen, OpKind::Sync] {
+        let (sim, _dir, mut log) = log(1000);
+        let mut chain = Chain::new();
+        let kept = log.writer.write(&[chain.next(1, &[10])]).unwrap();
+        log.writer.write(&[chain.next(1, &[10]), chain.next(2, &[10])]).unwrap();
+        sim.inject(kind, 0, Fault::Fail);
+        let error = log.writer.truncate(kept.last.index.next(), kept.end, kept.last).unwrap_err();
+        assert!(matches!(error, WriteError::Failed(_)), "{error}");
+        assert!(log.writer.available() > 0);
+        assert_eq!((log.writer.end(), log.reader.end()), (kept.end, kept.end));
+    }
+}
+
+#[test]
 fn s02_a_failed_save_of_meta_is_final() {
     let (sim, _dir, mut log) = log(1000);
     sim.inject(OpKind::Sync, 0, Fault::Fail);

@@ -50,16 +50,18 @@ pub(super) fn forget_cached(file: &File) {
 }
 
 /// As [`super::VfsFile::birth`].
-pub(super) fn birth(file: &File) -> u64 {
+pub(super) fn birth(file: &File) -> io::Result<u64> {
     let wanted = StatxFlags::BTIME | StatxFlags::INO;
-    let Ok(asked) = rustix::fs::statx(file, "", AtFlags::EMPTY_PATH, wanted) else {
-        return 0;
+    let asked = match rustix::fs::statx(file, "", AtFlags::EMPTY_PATH, wanted) {
+        // An old kernel or a sandbox lacks the call.
+        Err(Errno::NOSYS | Errno::PERM) => return Ok(0),
+        asked => asked?,
     };
     if asked.stx_mask & StatxFlags::BTIME.bits() == 0 {
-        return asked.stx_ino;
+        return Ok(asked.stx_ino);
     }
     let seconds = u64::try_from(asked.stx_btime.tv_sec).unwrap_or_default();
-    seconds.saturating_mul(1_000_000_000).saturating_add(asked.stx_btime.tv_nsec.into())
+    Ok(seconds.saturating_mul(1_000_000_000).saturating_add(asked.stx_btime.tv_nsec.into()))
 }
 
 /// On btrfs, has files that are created in `dir` from now on overwritten in place. Otherwise each

@@ -132,8 +132,8 @@ pub trait VfsFile: Send + Sync + fmt::Debug {
     /// When the file was created, in the file system's own unit. A copy has another value, a
     /// renamed file has not. Where no creation times are kept, it is the file's number, which a
     /// copy may get again once the original is removed.
-    fn birth(&self) -> u64 {
-        0
+    fn birth(&self) -> io::Result<u64> {
+        Ok(0)
     }
 
     /// The file of the operating system, for calls like `sendfile`.

@@ -285,7 +285,7 @@ impl VfsFile for OsFile {
         system::forget_cached(&self.file);
     }
 
-    fn birth(&self) -> u64 {
+    fn birth(&self) -> io::Result<u64> {
         system::birth(&self.file)
     }
 

@@ -46,8 +46,8 @@ pub(super) fn forget_cached(_: &File) {}
 
 /// The file's number: copies can have the creation time of the original here, and APFS gives no
 /// number twice.
-pub(super) fn birth(file: &File) -> u64 {
-    file.metadata().map_or(0, |about| about.ino())
+pub(super) fn birth(file: &File) -> io::Result<u64> {
+    Ok(file.metadata()?.ino())
 }
 
 /// No file system of macOS has this switch.

@@ -72,16 +72,17 @@ impl LogWriter {
         self.end = to;
         self.last = last;
         self.limits.truncate(to);
+        self.shared.tail().clear();
+        if !gone.is_empty() {
+            self.active = reopened;
+        }
+        // Memory is consistent from here on: the writer is still asked after a step has failed.
         let Shared { vfs, dir, .. } = &*self.shared;
         for segment in gone.iter().rev() {
             vfs.remove(&segment.path).meant("remove", &segment.path)?;
             // After each one: a gap in the middle would look like damage.
             vfs.sync_dir(dir).meant("sync", dir)?;
             self.shared.forget(segment.id);
-        }
-        self.shared.tail().clear();
-        if !gone.is_empty() {
-            self.active = reopened;
         }
         let dead_end = gone.front().map_or(old_end, |segment| segment.header.base_offset);
         if let Some(active) = &mut self.active

@@ -350,8 +350,8 @@ impl VfsFile for SimFile {
         state.change(self.inode, FileOp::SetLen(pos + len))
     }
 
-    fn birth(&self) -> u64 {
-        self.inode + 1
+    fn birth(&self) -> io::Result<u64> {
+        Ok(self.inode + 1)
     }
 }
 
