@@ -187,14 +187,23 @@ impl Admission {
     /// Checks that a leader may take this node in (S24).
     ///
     /// # Errors
-    /// This node belongs to a cluster, or is making a log.
-    pub fn check_waiting(&self) -> Result<(), Refusal> {
-        if self.logged.is_some() && !self.is_taken() {
-            return Ok(());
+    /// This node belongs to a cluster, or is making a log. Or its configuration names one of the
+    /// `removed` nodes: it would believe whoever listens at that address.
+    pub fn check_waiting(&self, removed: &[NodeId]) -> Result<(), Refusal> {
+        let refuse = |message| Err(Refusal::new(Code::BadRequest, message));
+        if self.logged.is_none() || self.is_taken() {
+            return refuse(String::from(
+                "it belongs to a cluster or is making a log: start it in an empty directory, \
+                with cluster.join and the members in cluster.nodes",
+            ));
         }
-        let message = "it belongs to a cluster or is making a log: start it in an empty directory, \
-            with cluster.join and the members in cluster.nodes";
-        Err(Refusal::new(Code::BadRequest, message))
+        match self.configured.keys().find(|node| removed.contains(node)) {
+            Some(node) => refuse(format!(
+                "its cluster.nodes names node {node}, which was removed: delete that entry, and \
+                restart it"
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Whether the members say that this node is none any more. Its log may never hear of that.

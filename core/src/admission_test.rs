@@ -212,12 +212,15 @@ fn s22_a_node_that_waits_to_be_taken_in_believes_only_what_its_configured_nodes_
     waits.learn_from_answers(vec![before]);
     assert_eq!(code(waits.judge(&leader, true)), Code::Unavailable);
     assert!(!waits.is_taken() && !waits.is_removed());
-    assert_eq!((waits.claimed(), waits.check_waiting()), (Index::ZERO, Ok(())));
+    assert_eq!((waits.claimed(), waits.check_waiting(&[])), (Index::ZERO, Ok(())));
+    let removed = |node| waits.check_waiting(&[NodeId::new(node).unwrap()]);
+    assert!(removed(3).unwrap_err().message.contains("names node 3, which was removed"));
+    assert_eq!(removed(4), Ok(()));
 
     waits.learn_from_answers(vec![after]);
     assert_eq!(waits.judge(&leader, true), at(2));
     assert!(!waits.is_formed(), "its log knows nobody yet");
-    assert_eq!(code(waits.check_waiting()), Code::BadRequest, "no other cluster may take it in");
+    assert_eq!(code(waits.check_waiting(&[])), Code::BadRequest, "no other cluster may take it in");
 }
 
 /// Found by an adversary: a stranger held back its answer until the member had moved.
@@ -302,7 +305,7 @@ fn s22_a_removed_node_believes_most_of_the_members() {
 #[test]
 fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
     let new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
-    assert_eq!(code(new.check_waiting()), Code::BadRequest);
+    assert_eq!(code(new.check_waiting(&[])), Code::BadRequest);
 }
 
 /// Found by an adversary: a member that was replaced on purpose stopped the others when it booted.

@@ -99,6 +99,10 @@ impl Record {
 
 /// How often all writers are looked at while the log grows by `memory`.
 const SWEEPS: u64 = 32;
+/// Limits the writers that one commit looks at, so that a large entry does not wait for a crowd.
+const SWEPT_PER_COMMIT: usize = 4096;
+/// Each committed entry adds so many. It adds one writer at most, so the sweep keeps ahead.
+const SWEPT_PER_ENTRY: usize = 8;
 
 /// What is to be done with an append.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -234,6 +238,7 @@ impl Writers {
     pub fn commit(&mut self, committed: Offset) {
         assert!(committed >= self.committed, "the committed offset never sinks");
         self.committed = committed;
+        let uncommitted = self.tail.len();
         while let Some(&Noted { writer, .. }) = self.tail.front().filter(|it| it.offset < committed)
         {
             let is_in_run = |it: &&Noted| it.writer == writer && it.offset < committed;
@@ -249,7 +254,7 @@ impl Writers {
             }
         }
         self.weights.commit(committed, self.floor(committed));
-        self.sweep();
+        self.sweep(SWEPT_PER_COMMIT + SWEPT_PER_ENTRY * (uncommitted - self.tail.len()));
     }
 
     /// The log starts at `start` from now on.
@@ -318,7 +323,7 @@ impl Writers {
 
     /// Forgets the entries that nobody can ask for any more. All writers are looked at once in a
     /// while, a few at a time: nobody waits for a crowd to be let go of.
-    fn sweep(&mut self) {
+    fn sweep(&mut self, writers_max: usize) {
         let since = (self.committed - self.swept_at).get();
         let share = self.sweep.len() as u64 * since / (self.memory.get() / SWEEPS).max(1);
         if share == 0 {
@@ -328,7 +333,7 @@ impl Writers {
         // Nothing at or behind the committed end can be truncated, so no later end can reach back
         // further.
         let window = self.floor(self.committed).max(self.weights.begin_settled());
-        for _ in 0..share.min(self.sweep.len() as u64) {
+        for _ in 0..share.min(self.sweep.len().min(writers_max) as u64) {
             let Some(writer) = self.sweep.pop_front() else { return };
             if self.writers.get_mut(&writer).is_some_and(|it| it.forget_before(window)) {
                 self.sweep.push_back(writer);

@@ -275,3 +275,16 @@ fn s27_a_writer_that_goes_on_keeps_no_records_from_before_the_window() {
     let records = &table.writers[&WriterId::new(7)].records;
     assert!(records.len() <= 3 && records.capacity() <= 7, "{records:?}");
 }
+
+/// Found by an adversary: each large entry had all of 450,000 writers looked at.
+#[test]
+fn s27_a_crowd_of_writers_is_forgotten_in_portions() {
+    let mut table = Writers::new(Length::new(1 << 20), SEQUENCES, Offset::ZERO);
+    (0..10_000).for_each(|at| record(&mut table, at + 1, 1, 40 * at));
+    table.commit(Offset::new(400_000));
+    let left = [2, 3, 4].map(|mebibytes| {
+        table.commit(Offset::new(mebibytes << 20));
+        table.len()
+    });
+    assert_eq!(left, [10_000 - SWEPT_PER_COMMIT, 10_000 - 2 * SWEPT_PER_COMMIT, 0]);
+}

@@ -240,6 +240,41 @@ fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter
     append(&cluster, 60, &[2, 3]);
 }
 
+/// Found by an adversary: node 1 stopped before it had committed anything, and the others went on.
+#[test]
+fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_never_followed() {
+    for elections_since in [0, 4] {
+        let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+        let copies = tempfile::tempdir().unwrap();
+        let copied = |id: u32| copies.path().join(id.to_string());
+        let _ = cluster.converge();
+        cluster.ids().for_each(|id| cluster.kill(id));
+        (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
+        (1..=3).for_each(|id| cluster.launch(id));
+        cluster.all_serve();
+        for _ in 0..elections_since {
+            let leader = cluster.leader().0;
+            cluster.stop(leader);
+            cluster.restart(leader);
+        }
+        grow(&mut cluster, [4, 5]);
+        for id in [2, 3] {
+            cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
+            cluster.kill(id);
+        }
+        append(&cluster, 1, &[1, 4, 5]);
+        cluster.kill(1);
+        (1..=3).for_each(|id| revert(&cluster, id, &copied(id)));
+        [2, 3].into_iter().for_each(|id| cluster.launch(id));
+        cluster.all_serve();
+        until("the reverted side is ready", DEADLINE, || is_ready(&cluster, 2));
+        cluster.restart(1);
+        until("only the side with the newer members is ready", DEADLINE, || {
+            [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, false, true, true]
+        });
+    }
+}
+
 /// Found by an adversary: both sides reported the fork, and both stayed ready.
 #[test]
 fn s40_reverted_members_stop_if_only_successors_answer_at_the_addresses_that_they_know() {
@@ -282,9 +317,8 @@ fn renewed(before: &Path) -> Cluster {
     cluster.restart(1);
     let _ = cluster.converge();
     cluster.stop(3);
-    for (newcomer, former) in [(4, 1), (5, 2)] {
-        cluster.join(newcomer);
-        cluster.take_in(newcomer);
+    grow(&mut cluster, [4, 5]);
+    for former in [1, 2] {
         cluster.manage(&Change::Remove(NodeId::new(former).unwrap())).unwrap();
         cluster.kill(former);
     }
@@ -355,4 +389,22 @@ fn s39_a_copy_from_before_the_others_were_replaced_in_place_follows_them() {
     put_back(&cluster, 1, copied.path());
     cluster.restart(1);
     until("it is ready", DEADLINE, || is_ready(&cluster, 1));
+}
+
+/// Found by an adversary: the new node believed a stranger at the removed node's address.
+#[test]
+fn s22_a_node_that_is_configured_with_a_removed_one_is_not_taken_in() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let _ = cluster.converge();
+    cluster.manage(&Change::Remove(NodeId::new(3).unwrap())).unwrap();
+    cluster.kill(3);
+    cluster.join(4);
+    let (peer, client) = (Some(cluster.peer(4).to_owned()), Some(cluster.client(4).to_owned()));
+    let add = Change::Add(NewMember { node: NodeId::new(4).unwrap(), peer, client });
+    let refusal = cluster.manage(&add).unwrap_err();
+    assert!(refusal.message.contains("names node 3, which was removed"), "{refusal}");
+    cluster.forget(3);
+    cluster.kill(4);
+    cluster.join(4);
+    cluster.take_in(4);
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use loglog_client::{Client, PipelineOptions};
 use loglog_integration_tests::daemon::peak_resident_bytes;
+use loglog_integration_tests::http::get;
 use loglog_integration_tests::{Appender, Cluster, Layout, Load, LoadOptions, until};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -278,15 +279,36 @@ fn a_follower_500_mb_behind_catches_up_while_appends_go_on() {
     steady(before, &cluster);
 }
 
-#[test]
-fn a_follower_that_appends_wait_for_catches_up_as_fast_as_it_can() {
-    const BEHIND: u64 = 20 << 20;
+/// Three nodes that copy 512 KiB a second.
+fn paced() -> Cluster {
     let mut layout = Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3);
     for place in layout.places.values_mut() {
         let pace = ("LOGLOGD_PEERS__BULK_BYTES_PER_SECOND".to_owned(), "512 KiB".to_owned());
         place.environment.extend([pace]);
     }
-    let mut cluster = Cluster::form(layout);
+    Cluster::form(layout)
+}
+
+/// Found by an adversary: one client appended faster than the pace, and a follower that had
+/// stalled for a moment never caught up.
+#[test]
+fn a_follower_that_keeps_its_leader_is_not_paced() {
+    let cluster = paced();
+    let (leader, late) = (cluster.leader().0, cluster.follower());
+    until("it is ready", RESUME, || get(&cluster.admin(late), "/health/ready").status == 200);
+    let mut appender = Appender::new(1, vec![cluster.client(leader).to_owned()]);
+    cluster.freeze(late);
+    repair::fill(&mut appender, 1, 50, 20 << 20);
+    cluster.thaw(late);
+    let began = Instant::now();
+    let _ = cluster.converge();
+    assert!(began.elapsed() < Duration::from_secs(20), "at its pace it takes 40 s");
+}
+
+#[test]
+fn a_follower_that_appends_wait_for_catches_up_as_fast_as_it_can() {
+    const BEHIND: u64 = 20 << 20;
+    let mut cluster = paced();
     let mut appender = Appender::new(1, cluster.clients());
     let late = cluster.follower();
     cluster.kill(late);

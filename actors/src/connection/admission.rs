@@ -27,6 +27,8 @@ pub(crate) struct Batch {
     pub(crate) bytes_beside: usize,
     /// Other connections are served before the next batch.
     pub(crate) is_full: bool,
+    /// It has so many requests that connections with few are served before this one for a while.
+    pub(crate) is_flood: bool,
 }
 
 /// Memory that requests hold; it returns when the last of them is answered.
@@ -106,7 +108,8 @@ impl Admission {
             };
             batch.refused.extend(batch.requests.extract_if(.., has_cost).map(|it| (it.id, busy())));
         }
-        (!batch.is_empty()).then_some(batch)
+        // The scheduler has to know of a flood before its appends get credit.
+        (!batch.is_empty() || batch.is_flood).then_some(batch)
     }
 
     /// Appends that had to wait, once there is credit for them.

@@ -19,9 +19,12 @@ use crate::ticket::{Route, Ticket, answer_all};
 
 impl Connection {
     pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
-        let Batch { requests, refused, last, mut held, is_full, .. } = batch;
+        let Batch { requests, refused, last, mut held, is_full, is_flood, .. } = batch;
         if is_full {
             ctx.give_way();
+        }
+        if is_flood {
+            ctx.note_flood();
         }
         self.place.heard();
         for (id, refusal) in refused {

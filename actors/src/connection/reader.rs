@@ -344,6 +344,7 @@ impl RequestReader {
             return None;
         }
         batch.held.buffer = self.buffer.as_ref().map(Buffer::paid);
+        batch.is_flood = batch.requests.len() + batch.refused.len() >= OWN_REQUESTS;
         batch.is_full = answers >= ANSWERS_OF_TURN || batch.requests.len() >= BATCH_REQUESTS;
         if let Some(buffer) = &self.buffer {
             self.known.has_seen(buffer);

@@ -66,10 +66,11 @@ impl PeerIdentity {
     /// Asks the node at `address` whether it waits to be taken in.
     ///
     /// # Errors
-    /// It has or is making a log, or does not answer.
+    /// It has or is making a log, is configured with a removed node, or does not answer.
     pub(crate) async fn check_waiting(&self, address: &str) -> Result<(), Refusal> {
         let taken_in_by = self.address.clone();
-        let question = Confirm { taken_in_by, ..self.question(self.raft_id(), 0) };
+        let removed = self.admission().removed_nodes();
+        let question = Confirm { taken_in_by, removed, ..self.question(self.raft_id(), 0) };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {
             Ok((PeerMessage::Confirmed(_), _)) => Ok(()),
             Ok((PeerMessage::Refused(refusal), _)) => Err(refusal),
@@ -261,6 +262,7 @@ impl PeerIdentity {
     fn question(&self, speaker: RaftId, secret: u64) -> Confirm {
         let (levels, cluster) = (self.levels(), self.cluster);
         let committed = self.admission().committed();
-        Confirm { levels, cluster, speaker, secret, taken_in_by: String::new(), committed }
+        let (taken_in_by, removed) = Default::default();
+        Confirm { levels, cluster, speaker, secret, taken_in_by, committed, removed }
     }
 }

@@ -22,7 +22,7 @@ pub struct Pace {
     bytes_per_second: u64,
     /// When all that was taken is paid for.
     paid: Arc<Mutex<Option<Instant>>>,
-    /// Whether appends wait for a node that catches up.
+    /// Whether consensus wants no copy slowed down.
     is_lifted: Arc<AtomicBool>,
 }
 

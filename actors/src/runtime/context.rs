@@ -157,6 +157,11 @@ impl<A: Actor<Context = Self>> Ctx<A> {
         self.gives_way = true;
     }
 
+    /// The actor has taken many small requests. That ends a turn which it got as a light one.
+    pub(crate) fn note_flood(&mut self) {
+        self.gives_way |= self.share.as_mut().is_some_and(FairShare::note_flood);
+    }
+
     /// To be asked right after something was handled.
     pub(super) fn is_turn_over(&self) -> bool {
         let now = if self.is_timed { self.clock } else { now_us() };

@@ -36,6 +36,9 @@ const OWNER_SLICE_US: u64 = SLICE_US * 3 / 2;
 /// would wait for several rounds of a crowd that has an address for each. A long turn counts as
 /// several.
 const OWNER_TURNS: u64 = 32;
+/// An actor counts as a flood for so many turns after it took many requests. It has some light
+/// turns between two batches, for credit and for answers.
+const FLOOD_TURNS: u8 = 8;
 
 /// The actors of one thread that wait for their turn.
 #[derive(Debug, Default)]
@@ -66,7 +69,7 @@ enum Load {
     Light,
     /// It took all of [`SHORT_TURN_US`], as for a large payload.
     Long,
-    /// It gave way, as after many small requests.
+    /// It gave way, or has taken many small requests lately.
     Flood,
 }
 
@@ -94,6 +97,8 @@ pub(crate) struct FairShare {
     owner: u64,
     /// Of its last two turns. The lighter one counts, since the system may interrupt any turn.
     loads: [Load; 2],
+    /// Turns for which it counts as a flood, whatever they take.
+    flood_turns: u8,
     /// The longer one is expected of the next turn: an error then only shortens a slice.
     turns_us: [u64; 2],
     /// Set from the moment it has to wait until it runs; false once it was called.
@@ -110,6 +115,7 @@ impl FairQueue {
             queue: Arc::clone(self),
             owner,
             loads: [Load::Light; 2],
+            flood_turns: 0,
             turns_us: [0; 2],
             is_waiting: None,
             number: 0,
@@ -208,7 +214,7 @@ impl FairShare {
             return Poll::Ready(());
         }
         let is_waiting = Arc::clone(self.is_waiting.insert(Arc::new(AtomicBool::new(true))));
-        let load = self.loads[0].min(self.loads[1]);
+        let load = self.load();
         state.waiting += 1;
         if state.waiting == 1 {
             self.queue.slice_is_over.notify_one();
@@ -231,6 +237,15 @@ impl FairShare {
         Poll::Pending
     }
 
+    fn load(&self) -> Load {
+        if self.flood_turns > 0 { Load::Flood } else { self.loads[0].min(self.loads[1]) }
+    }
+
+    /// The actor has taken many small requests at once. True if it did not count as a flood yet.
+    pub(crate) const fn note_flood(&mut self) -> bool {
+        std::mem::replace(&mut self.flood_turns, FLOOD_TURNS) == 0
+    }
+
     /// The actor's turn is over, and took so many microseconds.
     pub(crate) fn used(&mut self, took_us: u64, gave_way: bool) {
         let load = match () {
@@ -239,6 +254,7 @@ impl FairShare {
             () => Load::Light,
         };
         self.loads = [self.loads[1], load];
+        self.flood_turns = self.flood_turns.saturating_sub(1);
         self.turns_us = [self.turns_us[1], took_us];
         let mut state = lock(&self.queue.state);
         state.used_us += took_us;
@@ -362,6 +378,19 @@ mod tests {
             let waited = Stage::crowded(owners, FLOOD).await.longest_wait(1, ours).await;
             assert!(waited <= 4 * SLICE_US, "{waited} µs");
         }
+    }
+
+    /// Found by an adversary: floods had light turns in between, and reads waited 2 s for them.
+    #[test]
+    fn a_flood_stays_one_over_some_light_turns() {
+        let queue = Arc::<FairQueue>::default();
+        let mut share = queue.share(1);
+        assert!(share.note_flood() && !share.note_flood());
+        let loads = [(); FLOOD_TURNS as usize].map(|()| {
+            share.used(LIGHT_TURN_US, false);
+            share.load()
+        });
+        assert_eq!(loads[FLOOD_TURNS as usize - 2..], [Load::Flood, Load::Light]);
     }
 
     #[actix::test]

@@ -25,6 +25,13 @@ impl Admission {
         &self.former
     }
 
+    /// The numbers of former members that no member has now.
+    #[must_use]
+    pub fn removed_nodes(&self) -> Vec<NodeId> {
+        let nodes = self.former.iter().map(|id| id.node());
+        nodes.filter(|node| self.known().all(|member| member.id.node() != *node)).collect()
+    }
+
     /// Takes what [`Admission::former`] gave before this start.
     pub fn recall_former(&mut self, former: Vec<RaftId>) {
         self.former = former;
@@ -115,9 +122,14 @@ impl Admission {
 
     /// A batch from before this directory was reverted, at whose index this node has since
     /// committed another.
-    pub(crate) fn overwritten(&self) -> Option<LogId> {
+    fn overwritten(&self) -> Option<LogId> {
         let Witness { members, differing, .. } = self.witness?;
         differing.or(Some(members)).filter(|it| self.contradicts(*it))
+    }
+
+    /// A batch that was committed before this directory was reverted, and that it lacks now.
+    pub(crate) fn lost_batch(&self) -> Option<LogId> {
+        self.overwritten().or(self.witness.map(|it| it.members))
     }
 
     /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came

@@ -250,7 +250,7 @@ fn s36_only_the_leaders_start_is_followed_where_there_is_room() {
 }
 
 #[test]
-fn a_leader_tells_the_others_while_appends_wait_for_a_voter_that_lags() {
+fn a_leader_paces_no_copy_while_appends_wait_for_a_voter_that_lags() {
     let (mut cluster, at) = settled();
     let (late, gone) = ((at + 1) % 3, (at + 2) % 3);
     let is_of = |node: RaftId, it: &RaftMessage| it.from == node || it.to == node;
@@ -261,12 +261,12 @@ fn a_leader_tells_the_others_while_appends_wait_for_a_voter_that_lags() {
             cluster.network.retain(|(_, it)| !is_lost(it));
         }
         assert_eq!(cluster.leader(), Some(at));
-        [at, late].map(|node| cluster.nodes[node].consensus.status().is_held_up)
+        !cluster.nodes[at].consensus.status().is_paced
     };
-    assert_eq!(go_on(&|it| is_of(late_id, it)), [false; 2], "two of three hold all");
+    assert!(!go_on(&|it| is_of(late_id, it)), "two of three hold all");
     let is_lost = |it: &RaftMessage| is_of(gone_id, it) || it.kind == RaftKind::Append;
-    assert_eq!(go_on(&is_lost), [true; 2], "one does, and another answers");
-    assert_eq!(go_on(&|it| is_of(gone_id, it)), [false; 2], "that one has caught up");
+    assert!(go_on(&is_lost), "one does, and another answers");
+    assert!(!go_on(&|it| is_of(gone_id, it)), "that one has caught up");
 }
 
 #[test]

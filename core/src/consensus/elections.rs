@@ -79,7 +79,7 @@ impl<T> Consensus<T> {
     pub fn heed(&mut self, admission: &Admission) {
         self.set_removed(admission.is_removed());
         self.set_forgotten(admission.forgotten().filter(|_| !self.is_loss_accepted()));
-        self.promises.overwritten = admission.overwritten();
+        self.promises.lost_batch = admission.lost_batch();
         if self.promises.is_in_doubt() || self.is_sole_voter() {
             self.promises.claimed = admission.claimed();
             let told = admission.members();
@@ -146,15 +146,15 @@ impl<T> Consensus<T> {
         self.may_be_led_by(own_id(&self.meta), self.last_of_raft(), Index::ZERO)
     }
 
-    fn last_of_raft(&self) -> LogId {
+    pub(super) fn last_of_raft(&self) -> LogId {
         let log = &self.raw.raft.raft_log;
         LogId { term: Term::new(log.last_term()), index: Index::new(log.last_index()) }
     }
 
     /// A node that has committed more than this one holds, while there is no leader.
-    pub(super) fn awaited(&self) -> Option<NodeId> {
+    pub(super) fn awaited(&self) -> Option<RaftId> {
         let is_leaderless = self.raw.raft.leader_id == raft::INVALID_ID;
-        self.promises.ahead_of(self.last_of_raft()).filter(|_| is_leaderless).map(RaftId::node)
+        self.promises.ahead_of(self.last_of_raft()).filter(|_| is_leaderless)
     }
 
     /// Whether a request for a vote is heard.

@@ -1,7 +1,7 @@
 //! Forks: nodes that have committed different batches at one index ignore each other (S40).
 //!
-//! Keeps:  a node reports only its own commits. A commit of another node could come from a forked
-//!         log, and would block elections even after that node has gone.
+//! Keeps:  a node reports only its own commits, also those that it has lost. A commit of another
+//!         node could come from a forked log, and would block elections after that node has gone.
 //! Never:  decides which of two forked logs is the right one: that is for people.
 
 use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
@@ -21,26 +21,36 @@ const MAJORITY_TIMEOUTS: usize = 5;
 const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
 impl<T> Consensus<T> {
-    /// Notes what a message says about the log of its sender. False: that log has forked from ours,
-    /// and nothing of the message is to be heard.
+    /// Notes what a message says about the log of its sender. False: that log has forked from ours
+    /// or was reverted, and nothing of the message is to be heard.
     pub(super) fn agrees(&mut self, message: &RaftMessage) -> bool {
         let (from, told) =
             (message.from, LogId { term: message.commit_term, index: message.commit });
+        let is_reverted = messages::is_objection(message) && message.index == REVERTED;
+        let lost = is_reverted.then(|| self.fork_at_or_before(from, told)).flatten();
+        if is_reverted {
+            self.promises.reverted.insert(from);
+        }
         if !self.promises.has_forked_from(from) {
-            if told.term > Term::ZERO {
+            // Other messages of a reverted node name what it has committed since.
+            if told.term > Term::ZERO && (is_reverted || !self.promises.reverted.contains(&from)) {
                 self.promises.committed.insert(from, told);
             }
             let mut named = std::iter::once(told).chain(self.committed_by_leader(message));
-            let fork = named.find_map(|theirs| self.fork_at(from, theirs));
+            let fork = lost.or_else(|| named.find_map(|theirs| self.fork_at(from, theirs)));
             drop(named);
             if let Some(fork) = fork {
                 self.promises.fork_from(fork);
                 self.object(from, fork.ours);
             }
         }
+        if is_reverted && self.role == Role::Leader && self.last_of_raft() < told {
+            // It is deposed or forked. No node that was told votes for a log without that batch.
+            self.step_down();
+        }
         if let Some(&fork) = self.promises.forks.get(&from) {
             // A reverted node also calls on old members that are on the right side.
-            let is_meant = message.index != REVERTED || self.fork_at(from, told).is_some();
+            let is_meant = !is_reverted || lost.is_some();
             if messages::is_objection(message)
                 && is_meant
                 && message.index > self.meta.membership.index
@@ -56,7 +66,7 @@ impl<T> Consensus<T> {
             let term = self.raw.store().term_of(index).unwrap_or_default();
             self.object(from, LogId { term, index });
         }
-        true
+        !is_reverted
     }
 
     /// The batches that a leader's message names at indexes that are committed here. A leader holds
@@ -90,14 +100,14 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        if let Some(batch) = self.promises.forgotten.and(self.promises.overwritten)
+        if let Some(batch) = self.promises.forgotten.and(self.promises.lost_batch)
             && !self.settings.accept_loss
         {
             self.stop_members(batch);
         }
     }
 
-    /// The other members share this node's forked log, and may be a majority without it. So it
+    /// The other members may have been reverted, too, and may be a majority without it. So it
     /// objects with the `batch` that it had committed before it was reverted.
     fn stop_members(&mut self, batch: LogId) {
         let (own, term) = (own_id(&self.meta), Term::new(self.raw.raft.term));
@@ -180,6 +190,13 @@ impl<T> Consensus<T> {
         let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index))?;
         let fork = Fork { peer, ours: LogId { term: ours, index }, theirs: theirs.term };
         (ours != theirs.term).then_some(fork)
+    }
+
+    /// Also compares a batch beyond our commit: terms never sink along a log (Raft §5.3).
+    fn fork_at_or_before(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {
+        let index = theirs.index.min(self.committed.index);
+        let fork = self.fork_at(peer, LogId { index, ..theirs });
+        fork.filter(|it| index == theirs.index || it.ours.term > theirs.term)
     }
 
     /// Tells a peer of a batch that is committed here, and which members this node goes by if it

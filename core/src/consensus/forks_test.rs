@@ -291,17 +291,40 @@ fn s40_a_reverted_node_with_a_shorter_log_tells_its_members_a_batch_of_the_witne
 /// Found by an adversary: it also stopped a member on the right side, and all for good.
 #[test]
 fn s40_a_reverted_node_stops_the_members_that_share_its_log_until_it_restarts() {
-    for (overwritten, stops) in [(batch(9, 2), true), (batch(5, 2), false)] {
+    for (lost, stops) in [
+        (batch(9, 2), true),
+        (batch(5, 2), false),
+        // Beyond our log: only the first cannot follow our batch 2 of term 5.
+        (batch(4, 7), true),
+        (batch(5, 7), false),
+    ] {
         let mut shell = led();
         let accepted = |life| PeerAccepted { life, last: batch(1, 1), term: Term::new(1) };
         shell.consensus.accepted(id(3), accepted(1));
         told(&mut shell, objection(0));
-        let call = messages::objection(id(3), id(1), Term::new(9), overwritten);
+        let call = messages::objection(id(3), id(1), Term::new(9), lost);
         told(&mut shell, RaftMessage { index: REVERTED, ..call });
         assert_eq!(follows(&mut shell), !stops);
         shell.consensus.accepted(id(3), accepted(2));
         assert!(follows(&mut shell));
     }
+}
+
+/// Found by an adversary: it stopped before it had committed anything, and its members went on.
+#[test]
+fn s40_a_reverted_node_that_has_overwritten_nothing_tells_the_batch_of_its_receipt() {
+    let mut shell = led();
+    let mut admission = admission_of(&mut shell);
+    admission.note_refusal(&showing(9, batch(6, 7)));
+    shell.consensus.correct(&mut admission);
+    shell.consensus.tick();
+    let call = shell.consensus.messages().into_iter().find(|it| it.index == REVERTED).unwrap();
+    assert_eq!(LogId { term: call.commit_term, index: call.commit }, batch(6, 7));
+    let mut member = led();
+    told(&mut member, RaftMessage { from: id(3), to: id(1), ..call });
+    assert!(follows(&mut member), "it may only lag");
+    assert!(!campaigns(&mut member));
+    assert!(member.consensus.status().trouble().unwrap().contains("node 3 was put back"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Promises: what this node knows of what it and others have promised or committed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use loglog_proto::peer::PeerAccepted;
@@ -52,6 +52,8 @@ pub(super) struct Rival {
 pub(super) struct Promises {
     /// The last batch that each other node has told to be committed.
     pub(super) committed: BTreeMap<RaftId, LogId>,
+    /// Nodes that have lost what they told to be committed.
+    pub(super) reverted: BTreeSet<RaftId>,
     /// Nodes with another history.
     pub(super) forks: BTreeMap<RaftId, Fork>,
     pub(super) rival: Option<Rival>,
@@ -63,8 +65,8 @@ pub(super) struct Promises {
     pub(super) hearsay_ticks: usize,
     /// A member that this node has forgotten, as a receipt proves.
     pub(super) forgotten: Option<NodeId>,
-    /// The batch of that receipt, if this node has committed another one there since.
-    pub(super) overwritten: Option<LogId>,
+    /// A committed batch that this node lost when it forgot that member.
+    pub(super) lost_batch: Option<LogId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
@@ -135,6 +137,7 @@ impl Promises {
         if self.lives.insert(peer, life).is_some_and(|before| before != life) {
             self.forks.remove(&peer);
             self.committed.remove(&peer);
+            self.reverted.remove(&peer);
             self.rival.take_if(|it| (it.fork.peer, it.members) == (peer, REVERTED));
         }
     }
@@ -144,6 +147,7 @@ impl Promises {
         let told = self.told.iter().flat_map(|told| told.voters.iter().chain(&told.learners));
         let told: Vec<RaftId> = told.map(|member| member.id).collect();
         self.committed.retain(|id, _| members.contains(id));
+        self.reverted.retain(|id| members.contains(id));
         self.forks.retain(|id, _| members.contains(id));
         self.held.retain(|id, _| members.contains(id) || told.contains(id));
         self.lives.retain(|id, _| members.contains(id) || told.contains(id));

@@ -19,8 +19,9 @@ pub struct ConsensusStatus {
     pub is_current: bool,
     /// Whether it has had all that was committed, since it last found its leader.
     pub is_caught_up: bool,
-    /// Whether appends wait until a voter that lags has caught up. Then no copy is slowed down.
-    pub is_held_up: bool,
+    /// Whether copies are slowed down. They are not while appends wait for them. Nor are batches
+    /// that were committed after a follower found its leader: the log may grow faster than the pace.
+    pub is_paced: bool,
     /// How far the log is committed.
     pub committed: Committed,
     /// How far it is synced here.
@@ -48,6 +49,8 @@ pub struct ConsensusStatus {
     pub forgotten: Option<NodeId>,
     /// While there is no leader: a node that has committed batches that this one lacks (S39).
     pub awaited: Option<NodeId>,
+    /// Whether that node was reverted, and has lost these batches itself (S40).
+    pub is_awaited_reverted: bool,
     /// Whether this node doubts its own promises, and so does not vote as it likes (S39).
     pub is_in_doubt: bool,
     /// Whether this node has had a leader since its start. Else it may run on a copy, and the
@@ -135,11 +138,16 @@ impl ConsensusStatus {
         });
         let known = removed.or(copied).or(full).map(str::to_owned);
         let awaited = || {
-            self.awaited.map(|node| {
-                format!(
+            self.awaited.map(|node| match self.is_awaited_reverted {
+                true => format!(
+                    "no leader is known: node {node} was put back to an older copy, and this node \
+                     lacks what it had committed. Start a member that holds it. If none does, this \
+                     node was put back, too: stop it and keep its directory (docs/backups.md)"
+                ),
+                false => format!(
                     "no leader is known: a leader must hold all that node {node} has committed. \
                      Start a node that holds it. If node {node} has forked, restart this node"
-                )
+                ),
             })
         };
         let clock = || {
@@ -209,14 +217,15 @@ impl<T> Consensus<T> {
     #[must_use]
     pub fn status(&self) -> ConsensusStatus {
         let leader = RaftId::from_raw(self.raw.raft.leader_id);
+        let awaited = self.awaited();
+        let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
         ConsensusStatus {
             role: self.role,
             term: Term::new(self.raw.raft.term),
             leader,
             is_current: self.is_current(),
-            is_caught_up: self.role == Role::Leader
-                || self.to_catch_up.is_some_and(|index| index <= self.committed.index),
-            is_held_up: self.is_held_up,
+            is_caught_up: self.role == Role::Leader || has_caught_up,
+            is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),
             committed: self.committed,
             durable: self.write.durable().end,
             accepted: PeerAccepted {
@@ -233,7 +242,8 @@ impl<T> Consensus<T> {
             is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.rival().or_else(|| self.promises.fork()),
             forgotten: self.promises.forgotten,
-            awaited: self.awaited(),
+            awaited: awaited.map(RaftId::node),
+            is_awaited_reverted: awaited.is_some_and(|it| self.promises.reverted.contains(&it)),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,
             learner_ahead: self.learner_ahead(),

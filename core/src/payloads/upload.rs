@@ -6,7 +6,7 @@
 //!         other.
 //! Never:  blocks a batch that the log needs: uploads are hints.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -22,6 +22,10 @@ use crate::payloads::Want;
 /// What a held upload costs beyond its bytes, and each payload in it.
 const OVERHEAD: usize = 256;
 const PART_OVERHEAD: usize = 16;
+
+/// Limits the uploads that expire in one call to a few milliseconds of work: consensus runs on the
+/// same thread.
+const EXPIRED_MAX: usize = 8192;
 
 /// An upload below this is copied, lest a few bytes keep a whole receive buffer alive.
 const COPY_BELOW: usize = 64 << 10;
@@ -51,12 +55,11 @@ pub struct UploadBuffer {
     limits: UploadLimits,
     /// By their first payload.
     held: BTreeMap<Key, Held>,
-    /// Oldest first; may name what is gone or was uploaded again since (its
-    /// `arrival` then differs).
-    order: VecDeque<(Key, u64)>,
+    /// The keys of `held`, by their `arrival`.
+    order: BTreeMap<u64, Key>,
     /// Those all of which appends have named, oldest first: kept for their repeats as long as
     /// nobody needs the room.
-    used: VecDeque<(Key, u64)>,
+    used: BTreeMap<u64, Key>,
     clients: HashMap<ClientId, usize, RandomState>,
     bytes: usize,
     payloads: usize,
@@ -162,8 +165,8 @@ impl UploadBuffer {
         Self {
             limits,
             held: BTreeMap::new(),
-            order: VecDeque::new(),
-            used: VecDeque::new(),
+            order: BTreeMap::new(),
+            used: BTreeMap::new(),
             clients: HashMap::default(),
             bytes: 0,
             payloads: 0,
@@ -200,11 +203,9 @@ impl UploadBuffer {
             ));
         }
         while self.bytes + cost > self.limits.bytes_max
-            && let Some((used, arrival)) = self.used.pop_front()
+            && let Some((_, used)) = self.used.pop_first()
         {
-            if self.held.get(&used).is_some_and(|held| held.arrival == arrival) {
-                self.drop_upload(used);
-            }
+            self.drop_upload(used);
         }
         if self.bytes + cost > self.limits.bytes_max {
             return Err(Refusal::new(
@@ -215,12 +216,11 @@ impl UploadBuffer {
                 ),
             ));
         }
-        self.compact();
         self.bytes += cost;
         self.payloads += parts.len();
         *self.clients.entry(client).or_default() += cost;
         self.arrivals += 1;
-        self.order.push_back((key, self.arrivals));
+        self.order.insert(self.arrivals, key);
         let is_scarce = self.bytes > self.limits.bytes_max / 4;
         let payloads = match payloads.len() {
             0..COPY_BELOW => Bytes::copy_from_slice(&payloads),
@@ -376,18 +376,19 @@ impl UploadBuffer {
         if is_used {
             self.release_share(client, cost);
             if left > 0 {
-                self.used.push_back((first, arrival));
+                self.used.insert(arrival, first);
             }
         }
         if left == 0 {
-            self.held.remove(&first);
-            self.bytes -= cost;
+            self.drop_upload(first);
         }
     }
 
     /// Lets go of all that came in one upload.
     fn drop_upload(&mut self, first: Key) {
         if let Some(held) = self.held.remove(&first) {
+            self.order.remove(&held.arrival);
+            self.used.remove(&held.arrival);
             self.bytes -= held.cost();
             self.payloads -= held.left;
             if !held.is_used() {
@@ -405,31 +406,15 @@ impl UploadBuffer {
         }
     }
 
-    /// Lets go of what has waited too long.
+    /// Drops the oldest uploads that have waited too long. Of a crowd, later calls drop the rest.
     pub fn expire(&mut self, now_ms: u64) {
         self.expired_ms = now_ms;
-        while let Some(&(key, arrival)) = self.order.front() {
-            match self.held.get(&key) {
-                Some(held) if held.arrival == arrival => {
-                    if now_ms.saturating_sub(held.at_ms) < self.limits.expiry_ms {
-                        break;
-                    }
-                    self.drop_upload(key);
-                }
-                _ => {}
+        for _ in 0..EXPIRED_MAX {
+            let Some(&key) = self.order.values().next() else { return };
+            if now_ms.saturating_sub(self.held[&key].at_ms) < self.limits.expiry_ms {
+                return;
             }
-            self.order.pop_front();
-        }
-    }
-
-    /// Drops what `order` names in vain, before that outgrows what is held.
-    fn compact(&mut self) {
-        if self.order.len().max(self.used.len()) > 2 * self.held.len() + 64 {
-            let held = &self.held;
-            self.order
-                .retain(|(key, arrival)| held.get(key).is_some_and(|it| it.arrival == *arrival));
-            self.used
-                .retain(|(key, arrival)| held.get(key).is_some_and(|it| it.arrival == *arrival));
+            self.drop_upload(key);
         }
     }
 

@@ -63,7 +63,7 @@ fn a_refused_upload_removes_the_earlier_one_and_repeats_cost_nothing() {
     for _ in 0..1000 {
         assert_eq!(put(&mut buffer, 1, 1, 700, 0), None);
     }
-    assert!(buffer.order.len() < 100, "{}", buffer.order.len());
+    assert_eq!(buffer.order.len(), 1);
 }
 
 #[test]
@@ -245,5 +245,19 @@ fn s33_notes_of_what_appends_have_named_do_not_pile_up() {
         assert_eq!(put(&mut buffer, 1, now + 1, 10, 1000 * now), None);
         buffer.mark_used(key(now + 1));
     }
-    assert!(buffer.used.len() < 100, "{}", buffer.used.len());
+    assert_eq!(buffer.used.len(), 1);
+}
+
+/// Found by an adversary: a crowd of empty uploads stopped the node for a second.
+#[test]
+fn s33_a_crowd_of_uploads_expires_in_portions() {
+    let limits = UploadLimits { bytes_max: 32 << 20, client_bytes_max: 32 << 20, expiry_ms: 100 };
+    let mut buffer = UploadBuffer::new(limits);
+    for sequence in 1..=EXPIRED_MAX as u64 + 5 {
+        assert_eq!(put(&mut buffer, 1, sequence, 0, 0), None);
+    }
+    buffer.expire(100);
+    assert_eq!(buffer.payloads(), 5);
+    buffer.expire(101);
+    assert_eq!((buffer.bytes(), buffer.order.len()), (0, 0));
 }

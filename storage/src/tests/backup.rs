@@ -317,3 +317,15 @@ fn a_backup_that_ends_before_its_mark_is_damaged() {
     let copy = DataDir::lock(vfs, Path::new("/to")).unwrap();
     assert!(copy.open(OpenOptions::default()).is_err());
 }
+
+#[test]
+fn a_backup_has_the_receipts_and_the_outdated_addresses() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (from, to) = (Path::new("/from"), Path::new("/to"));
+    let _open = open(&vfs, from, 1 << 20);
+    let notes = [crate::Note::Receipts, crate::Note::Spent];
+    notes.iter().for_each(|note| note.write(&sim, from, b"kept").unwrap());
+    backup_on(&sim, from, to).unwrap();
+    assert!(notes.iter().all(|note| note.read(&sim, to).unwrap().unwrap() == b"kept"));
+}

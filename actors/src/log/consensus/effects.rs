@@ -180,7 +180,7 @@ impl Consensus {
                 "role" => ?status.role, "term" => status.term.round(),
                 "leader" => status.leader.map(|leader| leader.node().get()));
         }
-        self.parts.peers.pace.lift(status.is_held_up);
+        self.parts.peers.pace.lift(!status.is_paced);
         self.parts.view.publish_status(status, self.tick_interval(), self.parts.tick);
     }
 }
