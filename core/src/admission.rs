@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{PeerHello, PeerHistory};
 use loglog_proto::versions::{LEVELS, Versions};
-use loglog_proto::{ClusterId, Index, NodeId, RaftId};
+use loglog_proto::{ClusterId, Index, LogId, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
 mod evidence;
@@ -48,6 +48,9 @@ pub struct Admission {
     /// Index of the newest members that a speaker named whom nobody here knows.
     claimed: Index,
     witness: Option<evidence::Witness>,
+    /// Members of a receipt from before this directory was restored. Its holder has newer members
+    /// than this node, and a majority of them.
+    lost_by_restore: Option<LogId>,
     former: Vec<RaftId>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
@@ -112,6 +115,7 @@ impl Admission {
             was_copy: false,
             claimed: Index::ZERO,
             witness: None,
+            lost_by_restore: None,
             former: Vec::new(),
             forked: BTreeSet::new(),
             contradictions: BTreeMap::new(),
@@ -187,23 +191,14 @@ impl Admission {
     /// Checks that a leader may take this node in (S24).
     ///
     /// # Errors
-    /// This node belongs to a cluster, or is making a log. Or its configuration names one of the
-    /// `removed` nodes: it would believe whoever listens at that address.
-    pub fn check_waiting(&self, removed: &[NodeId]) -> Result<(), Refusal> {
-        let refuse = |message| Err(Refusal::new(Code::BadRequest, message));
-        if self.logged.is_none() || self.is_taken() {
-            return refuse(String::from(
-                "it belongs to a cluster or is making a log: start it in an empty directory, \
-                with cluster.join and the members in cluster.nodes",
-            ));
+    /// This node belongs to a cluster, or is making a log.
+    pub fn check_waiting(&self) -> Result<(), Refusal> {
+        if self.logged.is_some() && !self.is_taken() {
+            return Ok(());
         }
-        match self.configured.keys().find(|node| removed.contains(node)) {
-            Some(node) => refuse(format!(
-                "its cluster.nodes names node {node}, which was removed: delete that entry, and \
-                restart it"
-            )),
-            None => Ok(()),
-        }
+        let message = "it belongs to a cluster or is making a log: start it in an empty directory, \
+            with cluster.join and the members in cluster.nodes";
+        Err(Refusal::new(Code::BadRequest, message))
     }
 
     /// Whether the members say that this node is none any more. Its log may never hear of that.
@@ -286,8 +281,9 @@ impl Admission {
             return Ok(Verdict::AskMembers);
         }
         if !self.is_taken() {
-            let message = "this node waits to be taken in, and no node in its cluster.nodes names \
-                it a member yet. If that lasts, add a living member to that list and restart it";
+            let message = "this node waits to be taken in, and the nodes in its cluster.nodes do \
+                not agree yet that it is a member. If that lasts, name only living members in that \
+                list, and restart it";
             return refuse(Code::Unavailable, message);
         }
         match self.addresses_of_speaker(hello) {

@@ -208,19 +208,37 @@ fn s22_a_node_that_waits_to_be_taken_in_believes_only_what_its_configured_nodes_
 
     let [before, after] = [members(4, &[2, 3]), members(5, &[1, 2, 3])]
         .map(|members| yes("peer:3", Some(members)).unwrap());
-    assert!(!waits.is_sound(&before) && waits.is_sound(&after));
     waits.learn_from_answers(vec![before]);
     assert_eq!(code(waits.judge(&leader, true)), Code::Unavailable);
     assert!(!waits.is_taken() && !waits.is_removed());
-    assert_eq!((waits.claimed(), waits.check_waiting(&[])), (Index::ZERO, Ok(())));
-    let removed = |node| waits.check_waiting(&[NodeId::new(node).unwrap()]);
-    assert!(removed(3).unwrap_err().message.contains("names node 3, which was removed"));
-    assert_eq!(removed(4), Ok(()));
+    assert_eq!((waits.claimed(), waits.check_waiting()), (Index::ZERO, Ok(())));
 
     waits.learn_from_answers(vec![after]);
     assert_eq!(waits.judge(&leader, true), at(2));
     assert!(!waits.is_formed(), "its log knows nobody yet");
-    assert_eq!(code(waits.check_waiting(&[])), Code::BadRequest, "no other cluster may take it in");
+    assert_eq!(code(waits.check_waiting()), Code::BadRequest, "no other cluster may take it in");
+}
+
+/// Found by an adversary: a stranger at a removed node's address named the highest index.
+#[test]
+fn s22_a_node_that_waits_to_be_taken_in_goes_by_most_answers() {
+    let answer = |node: u32, index, nodes: &[u32]| {
+        yes(&format!("peer:{node}"), Some(members(index, nodes))).unwrap()
+    };
+    let (leader, lagging) = (answer(2, 5, &[1, 2, 3]), answer(3, 4, &[2, 3]));
+    let (stranger, waiting) = (answer(4, 6, &[1, 2, 3, 4]), answer(4, 0, &[]));
+    for (answers, index) in [
+        (vec![stranger.clone(), lagging.clone()], 0),
+        (vec![stranger.clone(), leader.clone(), lagging], 5),
+        (vec![waiting, leader], 5),
+    ] {
+        let mut waits = admission(0, &[]);
+        waits.configure([2, 3, 4].map(|node| (id(node).node(), format!("peer:{node}"))).into());
+        assert!(!waits.needs_no_more(std::slice::from_ref(&stranger)));
+        waits.learn_from_answers(answers);
+        assert_eq!(waits.index(), Index::new(index));
+        assert_eq!(waits.sources().contains("peer:4"), index == 0, "it is spent");
+    }
 }
 
 /// Found by an adversary: a stranger held back its answer until the member had moved.
@@ -305,7 +323,7 @@ fn s22_a_removed_node_believes_most_of_the_members() {
 #[test]
 fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
     let new = Admission::new(ClusterId::new(5).unwrap(), id(OWN));
-    assert_eq!(code(new.check_waiting(&[])), Code::BadRequest);
+    assert_eq!(code(new.check_waiting()), Code::BadRequest);
 }
 
 /// Found by an adversary: a member that was replaced on purpose stopped the others when it booted.

@@ -101,7 +101,7 @@ impl Record {
 const SWEEPS: u64 = 32;
 /// Limits the writers that one commit looks at, so that a large entry does not wait for a crowd.
 const SWEPT_PER_COMMIT: usize = 4096;
-/// Each committed entry adds so many. It adds one writer at most, so the sweep keeps ahead.
+/// Raises that limit per committed entry. An entry adds at most one writer: the sweep keeps up.
 const SWEPT_PER_ENTRY: usize = 8;
 
 /// What is to be done with an append.

@@ -205,7 +205,6 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         speaker: member.id,
         secret: 9,
         taken_in_by: "a:1 b:2".to_owned(),
-        removed: Vec::new(),
         committed: Index::new(9),
     };
     let members = encode_membership(Some(&state.membership));

@@ -243,7 +243,7 @@ fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter
 /// Found by an adversary: node 1 stopped before it had committed anything, and the others went on.
 #[test]
 fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_never_followed() {
-    for elections_since in [0, 4] {
+    for (elections_since, is_restored) in [(0, false), (4, false), (0, true)] {
         let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
         let copies = tempfile::tempdir().unwrap();
         let copied = |id: u32| copies.path().join(id.to_string());
@@ -264,11 +264,16 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_neve
         }
         append(&cluster, 1, &[1, 4, 5]);
         cluster.kill(1);
-        (1..=3).for_each(|id| revert(&cluster, id, &copied(id)));
+        let go_back = if is_restored { put_back } else { revert };
+        (1..=3).for_each(|id| go_back(&cluster, id, &copied(id)));
         [2, 3].into_iter().for_each(|id| cluster.launch(id));
         cluster.all_serve();
-        until("the reverted side is ready", DEADLINE, || is_ready(&cluster, 2));
+        until("the reverted side is ready", DEADLINE, || is_restored || is_ready(&cluster, 2));
         cluster.restart(1);
+        until("node 2 is told", DEADLINE, || {
+            let trouble = cluster.status(2).and_then(|status| status.trouble);
+            trouble.is_some_and(|it| it.contains("node 1 was put back") || it.contains("forked"))
+        });
         until("only the side with the newer members is ready", DEADLINE, || {
             [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, false, true, true]
         });
@@ -389,22 +394,4 @@ fn s39_a_copy_from_before_the_others_were_replaced_in_place_follows_them() {
     put_back(&cluster, 1, copied.path());
     cluster.restart(1);
     until("it is ready", DEADLINE, || is_ready(&cluster, 1));
-}
-
-/// Found by an adversary: the new node believed a stranger at the removed node's address.
-#[test]
-fn s22_a_node_that_is_configured_with_a_removed_one_is_not_taken_in() {
-    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
-    let _ = cluster.converge();
-    cluster.manage(&Change::Remove(NodeId::new(3).unwrap())).unwrap();
-    cluster.kill(3);
-    cluster.join(4);
-    let (peer, client) = (Some(cluster.peer(4).to_owned()), Some(cluster.client(4).to_owned()));
-    let add = Change::Add(NewMember { node: NodeId::new(4).unwrap(), peer, client });
-    let refusal = cluster.manage(&add).unwrap_err();
-    assert!(refusal.message.contains("names node 3, which was removed"), "{refusal}");
-    cluster.forget(3);
-    cluster.kill(4);
-    cluster.join(4);
-    cluster.take_in(4);
 }

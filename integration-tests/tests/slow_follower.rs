@@ -292,13 +292,14 @@ fn paced() -> Cluster {
 /// Found by an adversary: one client appended faster than the pace, and a follower that had
 /// stalled for a moment never caught up.
 #[test]
-fn a_follower_that_keeps_its_leader_is_not_paced() {
+fn a_follower_that_keeps_its_leader_fetches_large_entries_unpaced() {
     let cluster = paced();
     let (leader, late) = (cluster.leader().0, cluster.follower());
     until("it is ready", RESUME, || get(&cluster.admin(late), "/health/ready").status == 200);
     let mut appender = Appender::new(1, vec![cluster.client(leader).to_owned()]);
     cluster.freeze(late);
-    repair::fill(&mut appender, 1, 50, 20 << 20);
+    // The leader still paces the small payloads that it sends along.
+    appender.append(&vec![Bytes::from(vec![7; 1 << 20]); 20], RESUME);
     cluster.thaw(late);
     let began = Instant::now();
     let _ = cluster.converge();

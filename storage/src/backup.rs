@@ -95,11 +95,8 @@ pub fn backup_on(vfs: &dyn Vfs, from: &Path, to: &Path) -> Result<VerifyReport, 
     loop {
         let image = copier.log()?;
         // With the key, the restored node recognises members that joined after the copy (S40).
-        // Without `spent`, it would believe outdated addresses again (S22).
-        for note in [Note::Receipts, Note::Spent] {
-            if let Some(bytes) = note.read(vfs, from)? {
-                note.write(vfs, to, &bytes)?;
-            }
+        if let Some(receipts) = Note::Receipts.read(vfs, from)? {
+            Note::Receipts.write(vfs, to, &receipts)?;
         }
         Meta::form_copy(vfs, to, &image.state, image.mark)
             .map_err(|error| BackupError::of_meta(from, error))?;

@@ -59,18 +59,17 @@ impl PeerIdentity {
         let is_asked = self.admission().should_ask_witness(hello.from)
             || restored.is_some_and(|it| self.admission().has_joined_later(hello, it));
         if is_asked && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
-            self.admission_mut().note_answer_of_unknown(answer);
+            self.admission_mut().note_answer_of_unknown(answer, restored);
         }
     }
 
     /// Asks the node at `address` whether it waits to be taken in.
     ///
     /// # Errors
-    /// It has or is making a log, is configured with a removed node, or does not answer.
+    /// It has or is making a log, or does not answer.
     pub(crate) async fn check_waiting(&self, address: &str) -> Result<(), Refusal> {
         let taken_in_by = self.address.clone();
-        let removed = self.admission().removed_nodes();
-        let question = Confirm { taken_in_by, removed, ..self.question(self.raft_id(), 0) };
+        let question = Confirm { taken_in_by, ..self.question(self.raft_id(), 0) };
         match socket::question(address, self, &PeerMessage::Confirm(question)).await {
             Ok((PeerMessage::Confirmed(_), _)) => Ok(()),
             Ok((PeerMessage::Refused(refusal), _)) => Err(refusal),
@@ -188,12 +187,13 @@ impl PeerIdentity {
             addresses.iter().map(|address| self.ask(address, self.raft_id(), 0)).collect();
         let mut answers = Vec::new();
         let gathering = async {
+            let mut is_enough = false;
             while let Some(answer) = asking.next().await {
                 let Ok((answer, _)) = answer else { continue };
-                let is_enough = answer.members.as_ref().is_some_and(|it| it.index >= until)
+                is_enough |= answer.members.as_ref().is_some_and(|it| it.index >= until)
                     && self.admission().is_sound(&answer);
                 answers.push(answer);
-                if is_enough {
+                if is_enough && self.admission().needs_no_more(&answers) {
                     // The other voters were not waited for, so they must not count as absent.
                     let admission = self.admission();
                     return answers.retain(|it| {
@@ -262,7 +262,6 @@ impl PeerIdentity {
     fn question(&self, speaker: RaftId, secret: u64) -> Confirm {
         let (levels, cluster) = (self.levels(), self.cluster);
         let committed = self.admission().committed();
-        let (taken_in_by, removed) = Default::default();
-        Confirm { levels, cluster, speaker, secret, taken_in_by, committed, removed }
+        Confirm { levels, cluster, speaker, secret, taken_in_by: String::new(), committed }
     }
 }

@@ -197,7 +197,7 @@ impl PeerIdentity {
     pub fn confirm(&self, asked: &Confirm) -> Result<Confirmed, Refusal> {
         self.admission().check(asked.levels, asked.cluster)?;
         if !asked.taken_in_by.is_empty() {
-            self.admission().check_waiting(&asked.removed)?;
+            self.admission().check_waiting()?;
         }
         let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
         let admission = self.admission();

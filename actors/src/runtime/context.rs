@@ -157,7 +157,7 @@ impl<A: Actor<Context = Self>> Ctx<A> {
         self.gives_way = true;
     }
 
-    /// The actor has taken many small requests. That ends a turn which it got as a light one.
+    /// The actor has taken many requests. Its turn ends, unless it was noted as a flood lately.
     pub(crate) fn note_flood(&mut self) {
         self.gives_way |= self.share.as_mut().is_some_and(FairShare::note_flood);
     }

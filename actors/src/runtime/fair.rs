@@ -36,8 +36,8 @@ const OWNER_SLICE_US: u64 = SLICE_US * 3 / 2;
 /// would wait for several rounds of a crowd that has an address for each. A long turn counts as
 /// several.
 const OWNER_TURNS: u64 = 32;
-/// An actor counts as a flood for so many turns after it took many requests. It has some light
-/// turns between two batches, for credit and for answers.
+/// An actor counts as a flood for so many turns, including the one that took many requests. They
+/// cover its light turns between two batches, for credit and for answers.
 const FLOOD_TURNS: u8 = 8;
 
 /// The actors of one thread that wait for their turn.

@@ -2,7 +2,7 @@
 
 use loglog_storage::{Member, Membership};
 
-use super::{Admission, Confirmation, Leadership, names};
+use super::{Admission, Confirmation, Leadership, all, names};
 
 impl Admission {
     /// The members that this node names when it is asked. A member that has had a leader names only
@@ -21,6 +21,9 @@ impl Admission {
     /// former node that the configuration still names. So only members count under a leader, or if
     /// most voters have answered: these would know of newer members, unless they are copies.
     pub fn learn_from_answers(&mut self, mut answers: Vec<Confirmation>) {
+        if !self.is_taken() {
+            return self.learn_as_newcomer(&answers);
+        }
         let voters = self.members().map_or(&[][..], |it| &it.voters);
         let has_answered = |voter: &&Member| {
             voter.id == self.own || answers.iter().any(|it| it.address == voter.peer_address)
@@ -32,6 +35,37 @@ impl Admission {
         let answers: Vec<_> = answers.into_iter().map(|it| self.compare(it)).collect();
         let believed = answers.into_iter().filter(|it| !self.is_forked_address(&it.address));
         self.learn(&believed.filter_map(|it| it.members).collect::<Vec<_>>());
+    }
+
+    /// A stranger may listen at one of the configured addresses, so a node that waits to be taken
+    /// in goes by most answers. It stops asking addresses that neither agreed nor are a member's.
+    fn learn_as_newcomer(&mut self, answers: &[Confirmation]) {
+        let answered = answers.iter().filter(|it| formed(it).is_some()).count();
+        let Some(members) = self.agreed(answers, answered).cloned() else { return };
+        self.spend(|_, address| {
+            let has_agreed =
+                answers.iter().any(|it| it.address == address && formed(it) == Some(&members));
+            !has_agreed && !is_at(&members, address)
+        });
+        self.learn(&[members]);
+    }
+
+    /// The newest members that name this node, and that more than half of `count` answers support.
+    /// An answer supports another if it names the same members, or lists the other's address.
+    fn agreed<'a>(&self, answers: &'a [Confirmation], count: usize) -> Option<&'a Membership> {
+        let supported = answers.iter().filter_map(|answer| {
+            let members = formed(answer).filter(|it| names(it, self.own))?;
+            let supports = |other: &&Membership| *other == members || is_at(other, &answer.address);
+            let support = answers.iter().filter_map(formed).filter(supports).count();
+            (2 * support > count).then_some(members)
+        });
+        supported.max_by_key(|it| it.index)
+    }
+
+    /// Whether a sound answer among these is believed, whatever the other sources may answer.
+    #[must_use]
+    pub fn needs_no_more(&self, answers: &[Confirmation]) -> bool {
+        self.is_taken() || self.agreed(answers, self.sources().len()).is_some()
     }
 
     /// Takes what believed nodes have said of who the members are.
@@ -52,11 +86,11 @@ impl Admission {
     }
 
     /// Whether a member gave this answer, and nothing speaks against the members that it names. A
-    /// node that waits to be taken in knows no member, and needs an answer that names it.
+    /// node that waits to be taken in knows no member: it weighs all answers that name some.
     #[must_use]
     pub fn is_sound(&self, answer: &Confirmation) -> bool {
         if !self.is_taken() {
-            return answer.members.as_ref().is_some_and(|it| names(it, self.own));
+            return formed(answer).is_some();
         }
         self.is_member_address(&answer.address)
             && !self.is_forked_address(&answer.address)
@@ -78,4 +112,13 @@ impl Admission {
             self.change(None, self.logged.clone());
         }
     }
+}
+
+/// The members in an answer, unless its node waits to be taken in, too.
+fn formed(answer: &Confirmation) -> Option<&Membership> {
+    answer.members.as_ref().filter(|it| !it.voters.is_empty())
+}
+
+fn is_at(members: &Membership, address: &str) -> bool {
+    all(members).any(|member| member.peer_address == address)
 }

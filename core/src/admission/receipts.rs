@@ -25,13 +25,6 @@ impl Admission {
         &self.former
     }
 
-    /// The numbers of former members that no member has now.
-    #[must_use]
-    pub fn removed_nodes(&self) -> Vec<NodeId> {
-        let nodes = self.former.iter().map(|id| id.node());
-        nodes.filter(|node| self.known().all(|member| member.id.node() != *node)).collect()
-    }
-
     /// Takes what [`Admission::former`] gave before this start.
     pub fn recall_former(&mut self, former: Vec<RaftId>) {
         self.former = former;
@@ -101,7 +94,11 @@ impl Admission {
     /// Takes the answer of a witness, or of a speaker that has a receipt from before this directory
     /// was restored. The operator may have given that speaker up. So its members are believed only
     /// by a copy that waits for its first leader, and only if it is at a member's address.
-    pub fn note_answer_of_unknown(&mut self, answer: Confirmation) {
+    /// `restored` names the members of such a receipt.
+    pub fn note_answer_of_unknown(&mut self, answer: Confirmation, restored: Option<LogId>) {
+        if answer.history.is_some_and(|it| it.has_majority && it.members > self.index()) {
+            self.lost_by_restore = restored.or(self.lost_by_restore);
+        }
         if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch))
             && let Some(witness) = self.witness.as_mut().filter(|it| it.speaker == history.node)
         {
@@ -127,9 +124,11 @@ impl Admission {
         differing.or(Some(members)).filter(|it| self.contradicts(*it))
     }
 
-    /// A batch that was committed before this directory was reverted, and that it lacks now.
+    /// A batch that was committed before this directory was put back, and that it lacks now.
     pub(crate) fn lost_batch(&self) -> Option<LogId> {
-        self.overwritten().or(self.witness.map(|it| it.members))
+        let lacked = |members: Option<LogId>| members.filter(|it| self.lacks(*it));
+        let reverted = lacked(self.witness.map(|it| it.members));
+        reverted.map(|it| self.overwritten().unwrap_or(it)).or(lacked(self.lost_by_restore))
     }
 
     /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came

@@ -28,14 +28,8 @@ impl<T> Consensus<T> {
             (message.from, LogId { term: message.commit_term, index: message.commit });
         let is_reverted = messages::is_objection(message) && message.index == REVERTED;
         let lost = is_reverted.then(|| self.fork_at_or_before(from, told)).flatten();
-        if is_reverted {
-            self.promises.reverted.insert(from);
-        }
         if !self.promises.has_forked_from(from) {
-            // Other messages of a reverted node name what it has committed since.
-            if told.term > Term::ZERO && (is_reverted || !self.promises.reverted.contains(&from)) {
-                self.promises.committed.insert(from, told);
-            }
+            self.promises.note_commit(from, told, is_reverted);
             let mut named = std::iter::once(told).chain(self.committed_by_leader(message));
             let fork = lost.or_else(|| named.find_map(|theirs| self.fork_at(from, theirs)));
             drop(named);
@@ -45,7 +39,7 @@ impl<T> Consensus<T> {
             }
         }
         if is_reverted && self.role == Role::Leader && self.last_of_raft() < told {
-            // It is deposed or forked. No node that was told votes for a log without that batch.
+            // A leader that lacks a committed batch is deposed or forked (Raft §5.4).
             self.step_down();
         }
         if let Some(&fork) = self.promises.forks.get(&from) {
@@ -100,9 +94,7 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        if let Some(batch) = self.promises.forgotten.and(self.promises.lost_batch)
-            && !self.settings.accept_loss
-        {
+        if let Some(batch) = self.promises.lost_batch.filter(|_| !self.settings.accept_loss) {
             self.stop_members(batch);
         }
     }

@@ -279,7 +279,7 @@ fn s40_a_reverted_node_with_a_shorter_log_tells_its_members_a_batch_of_the_witne
     let mut admission = admission_of(&mut shell);
     admission.note_refusal(&showing(9, batch(4, 7)));
     assert!(admission.should_ask_witness(id(9)) && !admission.should_ask_witness(id(8)));
-    admission.note_answer_of_unknown(answer(&shell, 9, "named", batch(4, 2)));
+    admission.note_answer_of_unknown(answer(&shell, 9, "named", batch(4, 2)), None);
     assert!(!admission.should_ask_witness(id(9)));
     shell.consensus.correct(&mut admission);
     shell.consensus.tick();
@@ -358,12 +358,13 @@ fn s40_a_node_stops_if_an_unknown_speaker_with_a_receipt_has_another_log_and_a_m
         let mut answer = answer(&shell, 9, "named", batch(4, 2));
         answer.history.as_mut().unwrap().has_majority = has_majority;
         match is_restored {
-            true => admission.note_answer_of_unknown(answer),
+            true => admission.note_answer_of_unknown(answer, Some(batch(4, 7))),
             false => drop(admission.confirm(&showing(9, batch(1, 1)), Some(answer)).unwrap_err()),
         }
         shell.consensus.correct(&mut admission);
         assert_eq!(shell.consensus.status().fork.map(|it| it.peer), Some(id(9)));
         assert_eq!(follows(&mut shell), !has_majority);
+        assert_eq!(admission.lost_batch().is_some(), has_majority && is_restored);
     }
 }
 

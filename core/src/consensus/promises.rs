@@ -65,7 +65,7 @@ pub(super) struct Promises {
     pub(super) hearsay_ticks: usize,
     /// A member that this node has forgotten, as a receipt proves.
     pub(super) forgotten: Option<NodeId>,
-    /// A committed batch that this node lost when it forgot that member.
+    /// A committed batch that this node lost when it was put back.
     pub(super) lost_batch: Option<LogId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
@@ -110,6 +110,20 @@ impl Promises {
     /// The first node with another history.
     pub(super) fn fork(&self) -> Option<Fork> {
         self.forks.values().next().copied()
+    }
+
+    /// Notes a peer's commit. If the peer `has_lost` that batch, its lower commits are ignored.
+    pub(super) fn note_commit(&mut self, peer: RaftId, batch: LogId, has_lost: bool) {
+        let is_behind = self.reverted.contains(&peer)
+            && self.committed.get(&peer).is_some_and(|it| batch < *it);
+        if batch.term == Term::ZERO || is_behind {
+            return;
+        }
+        self.committed.insert(peer, batch);
+        match has_lost {
+            true => self.reverted.insert(peer),
+            false => self.reverted.remove(&peer),
+        };
     }
 
     /// A node that has committed a batch after `last`.

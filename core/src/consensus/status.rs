@@ -19,8 +19,8 @@ pub struct ConsensusStatus {
     pub is_current: bool,
     /// Whether it has had all that was committed, since it last found its leader.
     pub is_caught_up: bool,
-    /// Whether copies are slowed down. They are not while appends wait for them. Nor are batches
-    /// that were committed after a follower found its leader: the log may grow faster than the pace.
+    /// Whether this node limits its copy rate. It does not while appends wait for a lagging voter,
+    /// or once it has caught up as a follower: the log may grow faster than the limit.
     pub is_paced: bool,
     /// How far the log is committed.
     pub committed: Committed,

@@ -57,14 +57,13 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Confirm(confirm) => {
-                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 8);
+                let mut to = Writer::begin(out, kind::CONFIRM, NO_ID, 7);
                 to.versions(confirm.levels);
                 to.uint(confirm.cluster.get());
                 to.uint(confirm.speaker.get());
                 to.uint(confirm.secret);
                 to.text(&confirm.taken_in_by);
                 to.uint(confirm.committed.get());
-                to.payload(&encode_nodes(&confirm.removed));
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
@@ -189,7 +188,6 @@ impl PeerMessage {
                     _ => from.text("taken in by")?.to_owned(),
                 },
                 committed: Index::new(if from.left() > 0 { from.uint("committed")? } else { 0 }),
-                removed: from.bin("removed").map(decode_nodes).unwrap_or_default(),
             }),
             kind::CONFIRMED => {
                 let is_speaker = from.bool("is speaker")?;
@@ -311,14 +309,6 @@ impl Receipt {
         };
         bytes.as_chunks().0.as_chunks().0.iter().filter_map(receipt).collect()
     }
-}
-
-fn encode_nodes(nodes: &[NodeId]) -> Vec<u8> {
-    nodes.iter().flat_map(|node| node.get().to_le_bytes()).collect()
-}
-
-fn decode_nodes(bytes: &[u8]) -> Vec<NodeId> {
-    bytes.as_chunks().0.iter().filter_map(|it| NodeId::new(u32::from_le_bytes(*it))).collect()
 }
 
 fn read_history(from: &mut Reader<'_>) -> Result<PeerHistory, FrameError> {

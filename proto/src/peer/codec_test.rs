@@ -66,7 +66,6 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         secret: 9,
         taken_in_by: "a".to_owned(),
         committed: Index::new(10),
-        removed: vec![id(4).node()],
     };
     let members = Bytes::from_static(b"xy");
     let confirmed = Confirmed { is_speaker: true, members, digest: Some(7), history: None };
@@ -117,7 +116,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         ),
         (
             PeerMessage::Confirm(confirm),
-            "0000001a 9a 2c 00 01 01 ccab cf0000000700000001 09 a161 0a c404 04000000",
+            "00000014 99 2c 00 01 01 ccab cf0000000700000001 09 a161 0a",
         ),
         (PeerMessage::Confirmed(confirmed), "00000009 95 2d 00 c3 c402 7879 07"),
         (

@@ -130,8 +130,6 @@ pub struct Confirm {
     pub taken_in_by: String,
     /// The last batch that the asker has committed, or 0.
     pub committed: Index,
-    /// With `taken_in_by`: nodes that were removed. A listener that is configured with one refuses.
-    pub removed: Vec<NodeId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

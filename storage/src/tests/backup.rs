@@ -319,13 +319,12 @@ fn a_backup_that_ends_before_its_mark_is_damaged() {
 }
 
 #[test]
-fn a_backup_has_the_receipts_and_the_outdated_addresses() {
+fn a_backup_has_the_receipts() {
     let sim = SimVfs::new();
     let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
     let (from, to) = (Path::new("/from"), Path::new("/to"));
     let _open = open(&vfs, from, 1 << 20);
-    let notes = [crate::Note::Receipts, crate::Note::Spent];
-    notes.iter().for_each(|note| note.write(&sim, from, b"kept").unwrap());
+    crate::Note::Receipts.write(&sim, from, b"kept").unwrap();
     backup_on(&sim, from, to).unwrap();
-    assert!(notes.iter().all(|note| note.read(&sim, to).unwrap().unwrap() == b"kept"));
+    assert_eq!(crate::Note::Receipts.read(&sim, to).unwrap().unwrap(), b"kept");
 }
