@@ -282,7 +282,7 @@ impl Acknowledged {
         self.flush();
         if !self.bar.is_hidden() {
             self.bar.finish_and_clear();
-            eprintln!(
+            tell!(
                 "{} entries, {}, in {:.1} s",
                 grouped(self.entries),
                 about_bytes(self.payload_bytes),

@@ -112,7 +112,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
         Certs::Client { name, hosts, at, valid } => issue_client(&at.dir, name, hosts, valid.days),
         Certs::Token { name } => check_client(name).map(|()| {
             let token = draw_token(name);
-            eprintln!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
+            tell!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
             token
         }),
         Certs::List { at } => return list(&at.dir),

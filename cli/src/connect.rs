@@ -180,7 +180,7 @@ impl Endpoints {
     pub(crate) async fn connect_with(&self, builder: ClientBuilder) -> Outcome<Client> {
         // Reading continues with another node, or ends with an error. This names the node with the
         // damage.
-        let builder = builder.on_damage(|damage| eprintln!("loglog: {damage}"));
+        let builder = builder.on_damage(|damage| tell!("loglog: {damage}"));
         let client = loglog_archive::connect(builder, &self.endpoints).await;
         client.map_err(|error| match Stop::from(error) {
             Stop::Failure(Exit::Unavailable, message) if self.is_default() => Stop::new(

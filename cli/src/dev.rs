@@ -109,7 +109,7 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     if let Some(streams) = streams {
         actix_rt::spawn(async {
             if let Err(error) = streams.serve(std::future::pending()).await {
-                eprintln!("loglog: the streams have ended: {error}");
+                tell!("loglog: the streams have ended: {error}");
             }
         });
     }
@@ -157,7 +157,7 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     let endpoints: Vec<String> =
         nodes.iter().filter_map(Node::address).map(|address| address.to_string()).collect();
     let list = endpoints.join(",");
-    eprintln!(
+    tell!(
         "{} nodes in this process, data in {}; ctrl-c stops them\n",
         endpoints.len(),
         args.data.display()
@@ -166,29 +166,29 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     for (number, (endpoint, node)) in endpoints.iter().zip(nodes).enumerate() {
         let page =
             node.admin_address().map(|page| format!("  {scheme}://{page}/")).unwrap_or_default();
-        eprintln!("  node {}  {endpoint}{page}", number + 1);
+        tell!("  node {}  {endpoint}{page}", number + 1);
     }
     if let Some(streams) = streams {
-        eprintln!("\n  streams, and an example for two windows: {}/", streams.url());
+        tell!("\n  streams, and an example for two windows: {}/", streams.url());
     }
-    eprintln!("\ntry, in another terminal:\n");
-    eprintln!("  export LOGLOG_ENDPOINTS={list}");
+    tell!("\ntry, in another terminal:\n");
+    tell!("  export LOGLOG_ENDPOINTS={list}");
     let certs = args.certs().map(|dir| std::path::absolute(&dir).unwrap_or(dir));
     if let Some(dir) = &certs {
-        eprintln!("  export LOGLOG_TLS={}/admin", dir.display());
+        tell!("  export LOGLOG_TLS={}/admin", dir.display());
     }
-    eprintln!("  echo hello | loglog append");
-    eprintln!("  loglog tail -f");
-    eprintln!("  loglog status");
-    eprintln!("  loglog members list");
-    eprintln!("  loglog top");
+    tell!("  echo hello | loglog append");
+    tell!("  loglog tail -f");
+    tell!("  loglog status");
+    tell!("  loglog members list");
+    tell!("  loglog top");
     if let Some(dir) = certs.as_deref().map(Path::display) {
-        eprintln!("  loglog --tls {dir}/orders tail    # refused: it may only append");
-        eprintln!("\nrights: {dir}/{ACCESS_FILE}");
-        eprintln!("for the pages, let your browser trust {dir}/ca.crt");
-        eprintln!("and sign in with the token in {dir}/reports/token");
+        tell!("  loglog --tls {dir}/orders tail    # refused: it may only append");
+        tell!("\nrights: {dir}/{ACCESS_FILE}");
+        tell!("for the pages, let your browser trust {dir}/ca.crt");
+        tell!("and sign in with the token in {dir}/reports/token");
     }
-    eprintln!();
+    tell!("");
 }
 
 fn address(at: u16, offset: u16) -> SocketAddr {
@@ -201,7 +201,7 @@ fn admin(at: u16) -> SocketAddr {
     match TcpListener::bind(wanted) {
         Ok(_) => wanted,
         Err(error) => {
-            eprintln!("loglog: no admin endpoint on {wanted} ({error}): it gets another port");
+            tell!("loglog: no admin endpoint on {wanted} ({error}): it gets another port");
             SocketAddr::from(([127, 0, 0, 1], 0))
         }
     }

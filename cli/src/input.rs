@@ -66,7 +66,7 @@ impl Input {
             // Without the lock and the small buffer of `std::io::stdin`.
             None => {
                 if io::stdin().is_terminal() {
-                    eprintln!("loglog: each line is an entry; Ctrl-D ends");
+                    tell!("loglog: each line is an entry; Ctrl-D ends");
                 }
                 standard_input()
             }

@@ -1,5 +1,14 @@
 //! `loglog`: the command line. Data goes to standard output, and messages to standard error.
 
+#![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
+
+/// Writes a line to standard error. `eprintln!` panics if that fails, and the exit code is lost.
+macro_rules! tell {
+    ($($message:tt)*) => {
+        $crate::stdio::tell(format_args!($($message)*))
+    };
+}
+
 mod actors;
 mod admin;
 mod append;
@@ -133,7 +142,7 @@ fn main() -> ExitCode {
     match outcome {
         Ok(()) | Err(Stop::Unread) => ExitCode::SUCCESS,
         Err(Stop::Failure(exit, message)) => {
-            eprintln!("loglog: {message}");
+            tell!("loglog: {message}");
             ExitCode::from(exit.code())
         }
     }

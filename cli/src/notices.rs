@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 use std::fmt::Display;
-use std::io::{Write as _, stderr};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
@@ -27,8 +26,7 @@ impl Notices {
     }
 
     pub(crate) fn always(&self, message: impl Display) {
-        // The work matters more than its messages.
-        let _ = self.bar.suspend(|| writeln!(stderr(), "loglog: {message}"));
+        self.bar.suspend(|| tell!("loglog: {message}"));
     }
 
     pub(crate) fn trouble(&self, message: impl Display) {

@@ -82,7 +82,7 @@ impl Output {
 pub(crate) fn after_change(shown: Outcome) -> Outcome {
     match shown {
         Err(Stop::Failure(_, why)) => {
-            eprintln!("loglog: done, but {why}");
+            tell!("loglog: done, but {why}");
             Ok(())
         }
         shown => shown,

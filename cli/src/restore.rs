@@ -89,9 +89,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     })?;
     let (mut output, dir) = (Output::new(), args.dir.display());
     if start > end.saturating_back(WRITER_MEMORY) {
-        eprintln!(
-            "loglog: names from before offset {start} may be missing: check `loglog names list`"
-        );
+        tell!("loglog: names from before offset {start} may be missing: check `loglog names list`");
     }
     let shown = if args.json {
         output.json(&json!({

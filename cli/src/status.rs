@@ -46,7 +46,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         if args.check {
             return Err(Stop::new(Exit::Failed, mixed));
         }
-        eprintln!("loglog: {mixed}");
+        tell!("loglog: {mixed}");
     }
     if is_cluster {
         if args.check {

@@ -7,6 +7,11 @@ use std::os::fd::{AsFd, BorrowedFd};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{Errno, read, write};
 
+/// Writes a line to standard error, if it can: the work matters more than its messages.
+pub(crate) fn tell(line: std::fmt::Arguments<'_>) {
+    let _ = Waiting(io::stderr()).write_all(format!("{line}\n").as_bytes());
+}
+
 pub(crate) struct Waiting<T>(pub(crate) T);
 
 impl<T: AsFd> Waiting<T> {

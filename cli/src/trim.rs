@@ -60,7 +60,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
             let now = common_time(&members, SystemTime::now()).map_err(Stop::failed)?;
             if let Some(newest) = members.log_ahead_ms {
                 let newest = rfc3339(UNIX_EPOCH + Duration::from_millis(newest));
-                eprintln!(
+                tell!(
                     "loglog: the newest time in the log is {newest}, since a leader's clock was \
                      ahead: what came later stays until then. Trim it with --before"
                 );
@@ -75,7 +75,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     };
     let managed = ask(&client, Change::Trim(offset), args.how.dry_run).await?;
     for words in remarks(before, &managed, args.how.dry_run) {
-        eprintln!("loglog: {words}");
+        tell!("loglog: {words}");
     }
     if args.how.json {
         return after_change(show(&managed, true));

@@ -280,6 +280,35 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_neve
     }
 }
 
+/// Found by an adversary: node 1 had no member to tell, and both sides stayed ready.
+#[test]
+fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_alone() {
+    let copies = tempfile::tempdir().unwrap();
+    let copied = |id: u32| copies.path().join(id.to_string());
+    let mut cluster = grown(&copied(1));
+    let _ = cluster.converge();
+    for id in [2, 3] {
+        cluster.stop(id);
+        copy(&cluster.data(id), &copied(id));
+        cluster.restart(id);
+    }
+    grow(&mut cluster, [4, 5]);
+    for id in [2, 3] {
+        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
+        cluster.kill(id);
+    }
+    append(&cluster, 1, &[1, 4, 5]);
+    cluster.kill(1);
+    (1..=3).for_each(|id| revert(&cluster, id, &copied(id)));
+    [2, 3].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    until("the reverted side is ready", DEADLINE, || is_ready(&cluster, 2));
+    cluster.restart(1);
+    until("only the side with the newer members is ready", DEADLINE, || {
+        [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, false, true, true]
+    });
+}
+
 /// Found by an adversary: both sides reported the fork, and both stayed ready.
 #[test]
 fn s40_reverted_members_stop_if_only_successors_answer_at_the_addresses_that_they_know() {

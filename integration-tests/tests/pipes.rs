@@ -44,6 +44,13 @@ fn what_cannot_be_written_is_told_and_is_no_panic() {
 }
 
 #[test]
+fn an_error_that_cannot_be_written_keeps_its_exit_code() {
+    let full = File::options().write(true).open("/dev/full").unwrap();
+    let ended = Command::new(crate::LOGLOG).args(["verify", "/nonexistent"]).stderr(full).status();
+    assert_eq!(ended.unwrap().code(), Some(1));
+}
+
+#[test]
 fn an_append_whose_offsets_cannot_be_written_says_what_is_in_the_log() {
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).start();

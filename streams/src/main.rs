@@ -1,6 +1,7 @@
 //! `loglog-streams`: the gateway as a program.
 
 use std::error::Error;
+use std::io::{Write as _, stderr, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -45,7 +46,7 @@ fn main() -> ExitCode {
     match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("loglog-streams: {error}");
+            let _ = writeln!(stderr(), "loglog-streams: {error}");
             ExitCode::FAILURE
         }
     }
@@ -58,7 +59,7 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
     let log = loglog_archive::connect(builder, &cli.endpoints).await?;
     let server = Server::start(log, cli.options).await?;
     let mut terminate = signal(SignalKind::terminate())?;
-    println!("serving {}", server.url());
+    let _ = writeln!(stdout(), "serving {}", server.url());
     let stop = async {
         tokio::select! {
             _ = terminate.recv() => {}

@@ -8,8 +8,9 @@
 //! A frame moves to the next size once its bytes have filled the one before. So a client that sends
 //! a few bytes of a large frame holds little memory. A frame waits only for a larger buffer than it
 //! has, so frames cannot wait for each other in a circle. If no buffer of 16 MiB is free, a frame
-//! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. `room.rs`
-//! decides which frames give way if a room is full.
+//! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. A frame
+//! passes over a full room if a larger buffer of up to 2 MiB is free, so that smaller frames do not
+//! hold it up. `room.rs` decides which frames give way if a room is full.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -114,8 +115,13 @@ impl Buffers {
         known: Known,
     ) -> Option<Buffer> {
         let next = Self::next_size(received, frame);
-        let waits_early = received >= STREAM_BYTES && !self.0.frames[size_of(frame)].has(frame);
-        let bytes = if waits_early { frame } else { next };
+        let is_free = |bytes: &usize| self.0.frames[size_of(*bytes)].has(*bytes);
+        let bytes = if received >= STREAM_BYTES && !is_free(&frame) {
+            frame
+        } else {
+            let sizes = SIZES[size_of(next)..SIZES.len() - 1].iter();
+            sizes.map(|(most, _)| frame.min(*most)).find(is_free).unwrap_or(next)
+        };
         let size = size_of(bytes);
         let growth = held.map_or(known.growth, |held| held.arrival.growth());
         let time = growth.time_for(frame - received, Duration::ZERO);
@@ -213,6 +219,15 @@ mod tests {
         assert_eq!(sizes(FRAME), [4096, 32 << 10, 256 << 10, 2 << 20, FRAME]);
         assert_eq!(sizes(1 << 20), [4096, 32 << 10, 256 << 10, 1 << 20]);
         assert_eq!(sizes(5000), [4096, 5000]);
+    }
+
+    #[tokio::test]
+    async fn a_frame_passes_over_a_room_that_smaller_frames_have_filled() {
+        let buffers = Buffers::new(0);
+        let get = |frame| buffers.frame((40 << 10, frame), None, Known::default()).now_or_never();
+        let _smaller: Vec<_> = std::iter::from_fn(|| get(256 << 10)).collect();
+        let sizes = [1 << 20, FRAME].map(|frame| get(frame).flatten().map(|it| it.bytes()));
+        assert_eq!(sizes, [Some(1 << 20), Some(2 << 20)]);
     }
 
     #[tokio::test]

@@ -6,6 +6,9 @@
 //!
 //! An owner that holds shared credit gets more only if as much stays free as it holds. So one owner
 //! gets about half, and two leave a third (dynamic thresholds: Choudhury and Hahne, 1998).
+//!
+//! Batches that are alike share a [`Lane`] to the queue for the budget. So a batch waits for a
+//! round of those in its lane, however many owners fill the other lanes.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -36,10 +39,26 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// What a request keeps in memory of a connection that has ended.
 const CONNECTION_COST: u32 = 8 << 10;
 
+/// The batches of one lane ask for at most one in so many bytes of the budget at a time. A single
+/// batch would not do: its connection may wait for a turn before the next one can follow.
+const LANE_SHARE: usize = 32;
+/// The most bytes of a batch in each lane but the last two. They match the receive buffers.
+const LANE_BYTES: [usize; 3] = [32 << 10, 256 << 10, 2 << 20];
+
+/// What a batch is like.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// Batches of few requests are told apart by their bytes.
+    BySize,
+    /// Many small requests.
+    Flood,
+}
+
 /// The node's budget, shared by its connections.
 #[derive(Clone, Debug)]
 pub struct NodeCredits {
     all: Budget,
+    lanes: Arc<[Budget; LANE_BYTES.len() + 2]>,
     /// One for each connection, which its requests keep if they outlive it.
     permits: Budget,
     accounts: Arc<ByOwner<Account>>,
@@ -70,6 +89,7 @@ pub struct Credits {
     permit: Arc<ConnectionPermit>,
     /// What all connections share.
     shared: Budget,
+    lanes: Arc<[Budget; LANE_BYTES.len() + 2]>,
     accounts: Arc<ByOwner<Account>>,
     /// It changes at the hello, if the client has a name.
     owner: Arc<AtomicU64>,
@@ -122,8 +142,13 @@ impl NodeCredits {
     /// A budget of `bytes` for so many connections. Each may have `connection_bytes_max` at a time.
     #[must_use]
     pub fn new(bytes: usize, connection_bytes_max: u32, connections: usize) -> Self {
-        let permits = Budget::new(connections);
-        Self { all: Budget::new(bytes), permits, accounts: Arc::default(), connection_bytes_max }
+        Self {
+            all: Budget::new(bytes),
+            lanes: Arc::new(std::array::from_fn(|_| Budget::new(bytes / LANE_SHARE))),
+            permits: Budget::new(connections),
+            accounts: Arc::default(),
+            connection_bytes_max,
+        }
     }
 
     /// The budget of a new connection. `owner` hashes the client's name or address.
@@ -134,6 +159,7 @@ impl NodeCredits {
             permits: self.permits.clone(),
             permit: Arc::default(),
             shared: self.all.clone(),
+            lanes: Arc::clone(&self.lanes),
             accounts: Arc::clone(&self.accounts),
             owner: Arc::clone(owner),
             connection: Budget::new(self.connection_bytes_max as usize),
@@ -172,7 +198,11 @@ impl Credits {
     }
 
     /// Takes `bytes`, waiting for them if need be.
-    pub async fn take(&self, bytes: usize) -> Credit {
+    pub async fn take(&self, bytes: usize, lane: Lane) -> Credit {
+        let lane = &self.lanes[match lane {
+            Lane::BySize => LANE_BYTES.partition_point(|most| *most < bytes),
+            Lane::Flood => LANE_BYTES.len() + 1,
+        }];
         let bytes = self.connection.at_most(bytes);
         let connection = self.connection.take(bytes).await;
         let (account, bytes) = (self.account(), self.shared_cost(bytes));
@@ -180,8 +210,9 @@ impl Credits {
         while !self.may_have(&account, bytes) {
             let _ = timeout(LOOK_INTERVAL, account.returned.notified()).await;
         }
+        let in_lane = lane.take(bytes.min(lane.max)).await;
         let taken = self.shared.take(bytes).await;
-        drop(turn);
+        drop((in_lane, turn));
         self.credit(connection, taken, Some(account))
     }
 
@@ -231,21 +262,45 @@ mod tests {
     async fn a_greedy_connection_waits_and_others_go_on() {
         let node = NodeCredits::new(20_000, 10_000, 10);
         let (greedy, modest) = (of(&node, 1), of(&node, 2));
-        let held = greedy.take(100_000).now_or_never().expect("all that it may have");
-        assert!(greedy.try_take(1).is_none() && greedy.take(1).now_or_never().is_none());
-        assert!(modest.take(10_000).now_or_never().is_some(), "the rest is left for others");
+        let held = greedy.take(100_000, Lane::BySize).now_or_never().expect("all that it may have");
+        assert!(
+            greedy.try_take(1).is_none() && greedy.take(1, Lane::BySize).now_or_never().is_none()
+        );
+        assert!(
+            modest.take(10_000, Lane::BySize).now_or_never().is_some(),
+            "the rest is left for others"
+        );
         drop(held);
-        assert!(greedy.take(10_000).now_or_never().is_some());
+        assert!(greedy.take(10_000, Lane::BySize).now_or_never().is_some());
     }
 
     #[tokio::test]
     async fn a_little_is_there_for_each_connection_when_all_is_taken() {
         let node = NodeCredits::new(10_000, 10_000, 10);
-        let _all = of(&node, 1).take(10_000).now_or_never().expect("the budget is free");
+        let _all =
+            of(&node, 1).take(10_000, Lane::BySize).now_or_never().expect("the budget is free");
         let modest = of(&node, 1);
         let _own = modest.try_take(OWN_BYTES).expect("its own");
         assert!(modest.try_take(1).is_none());
         assert_eq!(modest.held(), OWN_BYTES);
+    }
+
+    /// Found by an adversary with 5,000 addresses: appends of 16 KiB waited for more than a second.
+    #[tokio::test]
+    async fn a_batch_waits_for_few_batches_of_another_lane() {
+        const BATCH: usize = 10_000;
+        let node = NodeCredits::new(LANE_SHARE * BATCH, u32::MAX, 1000);
+        let mut held: Vec<_> = (1000..).map_while(|it| of(&node, it).try_take(BATCH)).collect();
+        let wait = |owner, lane| {
+            let credits = of(&node, owner);
+            let mut waiting = Box::pin(async move { credits.take(BATCH, lane).await });
+            assert!(waiting.as_mut().now_or_never().is_none());
+            waiting
+        };
+        let _floods: Vec<_> = (1..20).map(|owner| wait(owner, Lane::Flood)).collect();
+        let modest = wait(20, Lane::BySize);
+        held.truncate(held.len() - 2);
+        assert!(modest.now_or_never().is_some());
     }
 
     /// Found by an adversary, whose appends waited long after their connections had ended.
@@ -262,7 +317,7 @@ mod tests {
         let node = NodeCredits::new(100_000, 100_000, 10);
         let (_slow, other) = (of(&node, 1).try_take(20_000), of(&node, 2).try_take(70_000));
         let credits = of(&node, 1);
-        let mut waiting = Box::pin(credits.take(10_000));
+        let mut waiting = Box::pin(credits.take(10_000, Lane::BySize));
         assert!((&mut waiting).now_or_never().is_none());
         drop(other);
         timeout(10 * LOOK_INTERVAL, waiting).await.unwrap();
@@ -275,7 +330,7 @@ mod tests {
         let all = of(&node, 0).try_take(10_000);
         let take = |owner| {
             let credits = of(&node, owner);
-            Box::pin(async move { credits.take(10_000).await })
+            Box::pin(async move { credits.take(10_000, Lane::BySize).await })
         };
         let mut waiting = [1, 1, 1, 2].map(take);
         assert!(waiting.iter_mut().all(|it| it.now_or_never().is_none()));
@@ -296,7 +351,7 @@ mod tests {
         let (mut first, second) = (all(1), all(2));
         assert_eq!((first.len(), second.len()), (32, 16));
         let greedy = of(&node, 1);
-        let mut large = Box::pin(greedy.take(170_000));
+        let mut large = Box::pin(greedy.take(170_000, Lane::BySize));
         assert!((&mut large).now_or_never().is_none());
         assert!(of(&node, 3).try_take(160_000).is_some());
         first.truncate(15);

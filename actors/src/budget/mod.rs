@@ -128,6 +128,7 @@ impl Budgets {
 mod tests {
     use futures_util::FutureExt as _;
 
+    use super::credits::Lane;
     use super::*;
 
     #[tokio::test]
@@ -140,7 +141,8 @@ mod tests {
             let credits = budgets.connection(&Arc::new((of_name.number as u64).into()));
             let mut answers = budgets.answers.share(0);
             answers.limit_by(&of_name.answers);
-            let credit = credits.try_take(MIB).or_else(|| credits.take(MIB).now_or_never());
+            let credit =
+                credits.try_take(MIB).or_else(|| credits.take(MIB, Lane::BySize).now_or_never());
             let is_taken = answers.resize(MIB);
             assert_eq!(credit.is_some(), is_taken);
             held.push((credit, answers));

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 /// A client that has sent a whole request of the size is served before others that came up to so
 /// much earlier. So it can work on however many connections begin large requests and never end one.
+/// The first stranger does not wait twice in a row, or busy clients would keep out every new one.
 const STRANGER_WAITS: Duration = Duration::from_secs(1);
 /// No frame counts as slower than this, since some times are too long to be added to the clock.
 const LONGEST: Duration = Duration::from_secs(600);
@@ -47,6 +48,8 @@ pub(super) struct Queue {
     origins: BTreeMap<Origin, Needs>,
     /// Each origin, by the turn of its first frame.
     order: BTreeMap<Turn, Origin>,
+    /// Whether the frame that was served last was no stranger's.
+    has_served_known: bool,
 }
 
 #[derive(Debug, Default)]
@@ -98,6 +101,7 @@ impl Queue {
 
     /// Takes the first frame of an origin.
     pub(super) fn pop(&mut self, origin: Origin) -> Option<Need> {
+        self.has_served_known = !origin.is_stranger;
         self.change(origin, |needs| {
             needs.served_at = Some(Instant::now());
             needs.frames.pop_first().map(|(_, need)| need)
@@ -107,7 +111,16 @@ impl Queue {
     /// The first frame of each origin, in their order.
     pub(super) fn firsts(&self) -> impl Iterator<Item = (Origin, &Need)> {
         let first = |origin: &Origin| Some((*origin, self.origins[origin].frames.values().next()?));
-        self.order.values().filter_map(first)
+        let stranger = self.stranger_in_turn();
+        let others = self.order.values().filter(move |it| Some(*it) != stranger);
+        stranger.into_iter().chain(others).filter_map(first)
+    }
+
+    /// The stranger that would be first without [`STRANGER_WAITS`], if it is a stranger's turn.
+    fn stranger_in_turn(&self) -> Option<&Origin> {
+        let (first, _) = self.order.first_key_value().filter(|_| self.has_served_known)?;
+        let until = Turn { whole_at: first.whole_at + STRANGER_WAITS, ..*first };
+        self.order.range(..until).map(|(_, origin)| origin).find(|it| it.is_stranger)
     }
 
     /// The first frame of each origin, then all other frames.
@@ -156,5 +169,18 @@ mod tests {
         let served = std::iter::from_fn(|| pop_first(&mut queue)).map(|need| need.bytes);
         assert_eq!(served.collect::<Vec<_>>(), [1, 2, 1, 1]);
         assert!(queue.origins.is_empty());
+    }
+
+    /// Beside 64 busy clients, a new one was evicted again and again before its turn came.
+    #[tokio::test(start_paused = true)]
+    async fn known_clients_and_strangers_that_came_before_them_take_turns() {
+        let mut queue = Queue::default();
+        for (owner, is_stranger) in [(1, true), (2, true), (3, false), (4, false), (5, false)] {
+            let (time, later) = (Duration::ZERO, Duration::ZERO);
+            let need = Need { bytes: owner, time, later, grant: oneshot::channel().0 };
+            queue.push(Origin { owner: owner as u64, is_stranger }, need, owner as u64);
+        }
+        let served = std::iter::from_fn(|| pop_first(&mut queue)).map(|need| need.bytes);
+        assert_eq!(served.collect::<Vec<_>>(), [3, 1, 4, 2, 5]);
     }
 }

@@ -10,7 +10,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Append, Request, RequestBody};
 
 use crate::budget::buffers::Paid;
-use crate::budget::credits::{APPEND_COST, Credit, Credits, PART_COST, SLOW_REQUEST_COST};
+use crate::budget::credits::{APPEND_COST, Credit, Credits, Lane, PART_COST, SLOW_REQUEST_COST};
 use crate::budget::owners::OfOwner;
 
 /// Requests that arrived together.
@@ -95,9 +95,14 @@ impl Admission {
         }
         let appends = batch.requests.extract_if(.., |request| is_append(&request.body)).collect();
         let held = Held { buffer: batch.held.buffer.as_ref().map(Arc::clone), ..Held::default() };
-        let (last, bytes_beside) = (batch.last.take(), batch.bytes_beside);
-        self.waiting =
-            Some(Batch { requests: appends, last, held, bytes_beside, ..Batch::default() });
+        self.waiting = Some(Batch {
+            requests: appends,
+            last: batch.last.take(),
+            held,
+            bytes_beside: batch.bytes_beside,
+            is_flood: batch.is_flood,
+            ..Batch::default()
+        });
         batch.bytes_beside = 0;
         batch.held.credit = self.credits.try_take(batch.cost());
         if batch.held.credit.is_none() {
@@ -115,7 +120,8 @@ impl Admission {
     /// Appends that had to wait, once there is credit for them.
     pub(super) async fn waited(&mut self) -> Option<Batch> {
         let mut batch = self.waiting.take()?;
-        batch.held.credit = Some(Box::pin(self.credits.take(batch.cost())).await);
+        let lane = if batch.is_flood { Lane::Flood } else { Lane::BySize };
+        batch.held.credit = Some(Box::pin(self.credits.take(batch.cost(), lane)).await);
         Some(batch)
     }
 }
@@ -194,7 +200,7 @@ mod tests {
         let node = NodeCredits::new(10_000, 20_000, 10);
         let all = node
             .connection(&Arc::default())
-            .take(10_000)
+            .take(10_000, Lane::BySize)
             .now_or_never()
             .expect("the budget is free");
         let mut admission = Admission::new(node.connection(&Arc::default()));

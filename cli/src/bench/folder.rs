@@ -31,7 +31,7 @@ impl Folder {
 impl Drop for Folder {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_dir_all(&self.0) {
-            eprintln!("loglog: cannot remove {}: {error}", self.0.display());
+            tell!("loglog: cannot remove {}: {error}", self.0.display());
         }
     }
 }

@@ -94,7 +94,7 @@ async fn measure(args: &Args, size: u64, target: &mut Target) -> Outcome<Report>
     let disk_before = target.disk()?;
     let client = target.client().await?;
     let (empty, ..) = rate(args, target, &client, &source).await?;
-    eprintln!("loglog: filling a log to {}", about_bytes(size));
+    tell!("loglog: filling a log to {}", about_bytes(size));
     check_room(&args.data, size)?;
     fill(&client, &large, size).await?;
     let ends = client.ends().await.map_err(|error| stop(&error))?;

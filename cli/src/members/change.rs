@@ -48,7 +48,7 @@ pub(crate) async fn ask(client: &Client, what: Change, dry_run: bool) -> Outcome
         let answer = if dry_run { client.dry_run(what).await } else { client.manage(what).await };
         match answer {
             Err(Error::Refused(refusal)) if refusal.code == Code::Busy => {
-                eprintln!("loglog: waiting: {}", refusal.message);
+                tell!("loglog: waiting: {}", refusal.message);
             }
             answer => return answer.map_err(|error| stop_change(&error)),
         }
@@ -59,7 +59,7 @@ pub(crate) async fn ask(client: &Client, what: Change, dry_run: bool) -> Outcome
 pub(crate) fn tell(managed: &Managed, how: &How) {
     let would = if how.dry_run { "dry run: " } else { "" };
     if !managed.message.is_empty() {
-        eprintln!("loglog: {would}{}", managed.message);
+        tell!("loglog: {would}{}", managed.message);
     }
 }
 

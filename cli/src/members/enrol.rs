@@ -75,11 +75,11 @@ pub(super) async fn run(
     let before = process(&members);
     let managed = match begin {
         Begin::Voter => {
-            eprintln!("loglog: node {node} is a voter already");
+            tell!("loglog: node {node} is a voter already");
             return show(&members, how.json);
         }
         Begin::Learner => {
-            eprintln!("loglog: node {node} is a learner already: continuing");
+            tell!("loglog: node {node} is a learner already: continuing");
             members
         }
         Begin::Change => {
@@ -92,7 +92,7 @@ pub(super) async fn run(
     // If nothing has changed, this command continues one that was interrupted.
     let was_learner = was_learner && process(&managed) != before;
     if was_learner && !until.learner {
-        eprintln!(
+        tell!(
             "loglog: node {node} was a learner and stays one: `loglog members promote {node}` \
              makes it a voter"
         );
@@ -276,7 +276,7 @@ impl Progress {
         match &self.bar {
             Some(bar) => bar.set_message(text),
             None if self.told.elapsed() >= LINE_EVERY => {
-                eprintln!("loglog: {text}");
+                tell!("loglog: {text}");
                 self.told = Instant::now();
             }
             None => {}

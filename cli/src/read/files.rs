@@ -89,7 +89,7 @@ impl Found {
             Item::Segment { header, path, .. } => {
                 (self.is_segment, self.is_skipped) = (true, false);
                 if let Err(error) = header {
-                    eprintln!("loglog: {} has no valid header: {error}", path.display());
+                    tell!("loglog: {} has no valid header: {error}", path.display());
                 }
             }
             Item::Entry(entry) => self.pass(entry),

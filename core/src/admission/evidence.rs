@@ -10,6 +10,8 @@ pub(crate) struct OwnHistory {
     pub(crate) life: u64,
     pub(crate) committed: Index,
     pub(crate) terms: TrimmedTerms,
+    /// Whether the operator has given up what this node lacks (`data.accept_loss`).
+    pub(crate) accepts_loss: bool,
 }
 
 /// Whether this node knows a leader.

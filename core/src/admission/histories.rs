@@ -28,6 +28,7 @@ impl Admission {
             batch: self.batch(committed.min(self.history.committed)),
             members: self.saved_members().index,
             has_majority: self.leadership == Leadership::Lasting && self.forgotten().is_none(),
+            forgotten: self.forgotten_members(),
         }
     }
 
@@ -57,9 +58,11 @@ impl Admission {
         self.contradicts(history.batch) || is_passed_on && self.leadership >= Leadership::Known
     }
 
-    /// Notes an answer that contradicts our log. Returns it without members that are in doubt.
+    /// Notes an answer that contradicts our log, or whose node was put back. Returns it without
+    /// members that are in doubt.
     pub(super) fn compare(&mut self, answer: Confirmation) -> Confirmation {
-        if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch)) {
+        let is_evidence = |it: &PeerHistory| self.contradicts(it.batch) || it.forgotten.is_some();
+        if let Some(history) = answer.history.filter(is_evidence) {
             // A node of another cluster with the same id may be at a member's former address.
             let is_related = self.addresses(history.node).contains(&answer.address)
                 || answer.members.as_ref().is_some_and(|it| self.has_place_in(it));

@@ -74,11 +74,12 @@ impl Admission {
         addresses
     }
 
-    /// A hello was refused. One in a member's name stops nobody: it may come from a copy.
+    /// A hello was refused. One in a member's name stops nobody: it may come from a copy. The
+    /// witness with the newest members counts, since others may have been put back, too.
     pub fn note_refusal(&mut self, hello: &PeerHello) {
         if let Some(members) = self.receipted(hello).filter(|it| self.lacks(*it))
             && self.has_joined_later(hello, members)
-            && self.forgotten().is_none()
+            && self.witness.is_none_or(|it| !self.lacks(it.members) || it.members < members)
         {
             self.witness = Some(Witness { speaker: hello.from, members, differing: None });
         }
@@ -124,11 +125,15 @@ impl Admission {
         differing.or(Some(members)).filter(|it| self.contradicts(*it))
     }
 
+    /// The batch that made the newest members that this directory lost when it was put back.
+    pub(super) fn forgotten_members(&self) -> Option<LogId> {
+        let known = self.witness.map(|it| it.members).into_iter().chain(self.lost_by_restore);
+        known.filter(|it| self.lacks(*it) && !self.history.accepts_loss).max()
+    }
+
     /// A batch that was committed before this directory was put back, and that it lacks now.
     pub(crate) fn lost_batch(&self) -> Option<LogId> {
-        let lacked = |members: Option<LogId>| members.filter(|it| self.lacks(*it));
-        let reverted = lacked(self.witness.map(|it| it.members));
-        reverted.map(|it| self.overwritten().unwrap_or(it)).or(lacked(self.lost_by_restore))
+        self.forgotten_members().map(|members| self.overwritten().unwrap_or(members))
     }
 
     /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came

@@ -7,7 +7,7 @@
 use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
 use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 
-use super::promises::{REVERTED, Rival};
+use super::promises::{PUT_BACK, Rival};
 use super::standing::ids;
 use super::{Consensus, Fork, Role, messages, own_id};
 use crate::admission::{Admission, Leadership, OwnHistory};
@@ -22,14 +22,17 @@ const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
 impl<T> Consensus<T> {
     /// Notes what a message says about the log of its sender. False: that log has forked from ours
-    /// or was reverted, and nothing of the message is to be heard.
+    /// or was put back, and nothing of the message is to be heard.
     pub(super) fn agrees(&mut self, message: &RaftMessage) -> bool {
         let (from, told) =
             (message.from, LogId { term: message.commit_term, index: message.commit });
-        let is_reverted = messages::is_objection(message) && message.index == REVERTED;
-        let lost = is_reverted.then(|| self.fork_at_or_before(from, told)).flatten();
+        let is_put_back = messages::is_objection(message) && message.index == PUT_BACK;
+        let lost = is_put_back.then(|| self.fork_at_or_before(from, told)).flatten();
+        // A lost batch is from before its node forked.
+        if is_put_back || !self.promises.has_forked_from(from) {
+            self.promises.note_commit(from, told, is_put_back);
+        }
         if !self.promises.has_forked_from(from) {
-            self.promises.note_commit(from, told, is_reverted);
             let mut named = std::iter::once(told).chain(self.committed_by_leader(message));
             let fork = lost.or_else(|| named.find_map(|theirs| self.fork_at(from, theirs)));
             drop(named);
@@ -38,13 +41,13 @@ impl<T> Consensus<T> {
                 self.object(from, fork.ours);
             }
         }
-        if is_reverted && self.role == Role::Leader && self.last_of_raft() < told {
+        if is_put_back && self.role == Role::Leader && self.last_of_raft() < told {
             // A leader that lacks a committed batch is deposed or forked (Raft §5.4).
             self.step_down();
         }
         if let Some(&fork) = self.promises.forks.get(&from) {
-            // A reverted node also calls on old members that are on the right side.
-            let is_meant = !is_reverted || lost.is_some();
+            // A node that was put back also calls on old members that are on the right side.
+            let is_meant = !is_put_back || lost.is_some();
             if messages::is_objection(message)
                 && is_meant
                 && message.index > self.meta.membership.index
@@ -60,7 +63,7 @@ impl<T> Consensus<T> {
             let term = self.raw.store().term_of(index).unwrap_or_default();
             self.object(from, LogId { term, index });
         }
-        !is_reverted
+        !is_put_back
     }
 
     /// The batches that a leader's message names at indexes that are committed here. A leader holds
@@ -94,21 +97,19 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        if let Some(batch) = self.promises.lost_batch.filter(|_| !self.settings.accept_loss) {
-            self.stop_members(batch);
+        if let Some(batch) = self.promises.lost_batch {
+            // The other members may have been put back, too, and may be a majority without it.
+            let own = own_id(&self.meta);
+            for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
+                self.objections.push(self.loss(own, peer, batch));
+            }
         }
     }
 
-    /// The other members may have been reverted, too, and may be a majority without it. So it
-    /// objects with the `batch` that it had committed before it was reverted.
-    fn stop_members(&mut self, batch: LogId) {
-        let (own, term) = (own_id(&self.meta), Term::new(self.raw.raft.term));
-        for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
-            self.objections.push(RaftMessage {
-                index: REVERTED,
-                ..messages::objection(own, peer, term, batch)
-            });
-        }
+    /// The objection of a node that had committed `batch` before it was put back.
+    fn loss(&self, from: RaftId, to: RaftId, batch: LogId) -> RaftMessage {
+        let term = Term::new(self.raw.raft.term);
+        RaftMessage { index: PUT_BACK, ..messages::objection(from, to, term, batch) }
     }
 
     /// Tells `admission` what the log proves, and takes the forks that it has found. To be called
@@ -117,7 +118,7 @@ impl<T> Consensus<T> {
     /// is told again.
     pub fn correct(&mut self, admission: &mut Admission) -> bool {
         self.update_history(admission.history_mut());
-        admission.take_contradictions().into_values().for_each(|it| self.note_contradiction(it));
+        admission.take_contradictions().into_values().for_each(|it| self.note_answer(it));
         admission.set_leadership(match self.raw.raft.leader_id {
             raft::INVALID_ID => Leadership::Lost,
             _ if self.has_majority() => Leadership::Lasting,
@@ -147,9 +148,21 @@ impl<T> Consensus<T> {
             _ => history.terms = log.terms_before(committed.next()),
         }
         (history.life, history.committed) = (self.life(), committed);
+        history.accepts_loss = self.settings.accept_loss;
     }
 
-    /// An answer at the peer port counts like an objection.
+    /// An answer at the peer port counts like an objection. A node that was put back to before this
+    /// one joined has no other way to tell it.
+    fn note_answer(&mut self, theirs: PeerHistory) {
+        self.note_contradiction(theirs);
+        if let Some(batch) = theirs.forgotten
+            && ids(&self.meta.membership).contains(&theirs.node)
+        {
+            self.promises.note_life(theirs.node, theirs.life);
+            self.agrees(&self.loss(theirs.node, own_id(&self.meta), batch));
+        }
+    }
+
     fn note_contradiction(&mut self, theirs: PeerHistory) {
         let Some(fork) = self.fork_at(theirs.node, theirs.batch) else { return };
         if self.promises.forks.len() < FORKS_MAX {

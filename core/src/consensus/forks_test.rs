@@ -10,6 +10,7 @@ use super::super::tests::Shell;
 use super::*;
 use crate::admission::{Confirmation, Verdict};
 use crate::batch::Content;
+use crate::consensus::ConsensusStatus;
 
 /// Node 1 of three, which follows node 2 and has committed its batch 2 of term 5.
 fn led() -> Shell {
@@ -205,6 +206,7 @@ fn answer(shell: &Shell, node: u32, address: &str, last: LogId) -> Confirmation 
         batch: last,
         members: members.index,
         has_majority: false,
+        forgotten: None,
     };
     Confirmation { address, is_speaker: true, members: Some(members), history: Some(history) }
 }
@@ -283,7 +285,7 @@ fn s40_a_reverted_node_with_a_shorter_log_tells_its_members_a_batch_of_the_witne
     assert!(!admission.should_ask_witness(id(9)));
     shell.consensus.correct(&mut admission);
     shell.consensus.tick();
-    let calls = shell.consensus.messages().into_iter().filter(|it| it.index == REVERTED);
+    let calls = shell.consensus.messages().into_iter().filter(|it| it.index == PUT_BACK);
     let calls = calls.map(|it| (it.to, LogId { term: it.commit_term, index: it.commit }));
     assert!(calls.eq([2, 3].map(|node| (id(node), batch(4, 2)))));
 }
@@ -303,7 +305,7 @@ fn s40_a_reverted_node_stops_the_members_that_share_its_log_until_it_restarts() 
         shell.consensus.accepted(id(3), accepted(1));
         told(&mut shell, objection(0));
         let call = messages::objection(id(3), id(1), Term::new(9), lost);
-        told(&mut shell, RaftMessage { index: REVERTED, ..call });
+        told(&mut shell, RaftMessage { index: PUT_BACK, ..call });
         assert_eq!(follows(&mut shell), !stops);
         shell.consensus.accepted(id(3), accepted(2));
         assert!(follows(&mut shell));
@@ -318,13 +320,50 @@ fn s40_a_reverted_node_that_has_overwritten_nothing_tells_the_batch_of_its_recei
     admission.note_refusal(&showing(9, batch(6, 7)));
     shell.consensus.correct(&mut admission);
     shell.consensus.tick();
-    let call = shell.consensus.messages().into_iter().find(|it| it.index == REVERTED).unwrap();
+    let call = shell.consensus.messages().into_iter().find(|it| it.index == PUT_BACK).unwrap();
     assert_eq!(LogId { term: call.commit_term, index: call.commit }, batch(6, 7));
     let mut member = led();
     told(&mut member, RaftMessage { from: id(3), to: id(1), ..call });
     assert!(follows(&mut member), "it may only lag");
     assert!(!campaigns(&mut member));
-    assert!(member.consensus.status().trouble().unwrap().contains("node 3 was put back"));
+    for is_in_doubt in [false, true] {
+        let status = ConsensusStatus { is_in_doubt, ..member.consensus.status() };
+        assert!(status.trouble().unwrap().contains("node 3 was put back"));
+    }
+}
+
+/// Found by an adversary: it was reverted to when it was alone, so it had no member to tell.
+#[test]
+fn s40_a_reverted_node_answers_with_the_newest_members_that_it_has_forgotten() {
+    let mut shell = led();
+    let mut admission = admission_of(&mut shell);
+    for (from, index) in [(8, 4), (9, 7), (8, 4)] {
+        admission.note_refusal(&showing(from, batch(6, index)));
+    }
+    assert_eq!(admission.history_for(Index::ZERO).forgotten, Some(batch(6, 7)));
+    shell.consensus.settings.accept_loss = true;
+    shell.consensus.correct(&mut admission);
+    assert_eq!(admission.history_for(Index::ZERO).forgotten, None);
+}
+
+#[test]
+fn s40_a_node_that_lacks_what_a_member_has_forgotten_stays_out_of_elections() {
+    for (last, forgotten, goes_on) in [
+        (batch(1, 1), batch(6, 7), false),
+        // That member has forked since.
+        (batch(4, 2), batch(6, 7), false),
+        (batch(4, 2), batch(5, 2), true),
+    ] {
+        let mut shell = led();
+        let mut admission = admission_of(&mut shell);
+        let mut answer = answer(&shell, 3, "p3", last);
+        (answer.members, answer.history.as_mut().unwrap().forgotten) = (None, Some(forgotten));
+        admission.learn_from_answers(vec![answer]);
+        shell.consensus.correct(&mut admission);
+        // Its lower commits do not replace what it has lost.
+        told(&mut shell, message(RaftKind::HeartbeatResponse, 3, 5, batch(0, 0), batch(1, 1)));
+        assert_eq!(campaigns(&mut shell), goes_on, "{last}, {forgotten}");
+    }
 }
 
 #[test]

@@ -35,9 +35,9 @@ impl fmt::Display for Fork {
     }
 }
 
-/// A reverted node names this index of members in its objections, so that its own side stops until
-/// the reverted node restarts. No log gets so far.
-pub(super) const REVERTED: Index = Index::new(1 << 62);
+/// A node that was reverted or restored names this index of members in its objections, so that its
+/// own side stops until this node restarts. No log gets so far.
+pub(super) const PUT_BACK: Index = Index::new(1 << 62);
 
 /// The other side of a fork, which has a majority of its own members.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +53,7 @@ pub(super) struct Promises {
     /// The last batch that each other node has told to be committed.
     pub(super) committed: BTreeMap<RaftId, LogId>,
     /// Nodes that have lost what they told to be committed.
-    pub(super) reverted: BTreeSet<RaftId>,
+    pub(super) put_back: BTreeSet<RaftId>,
     /// Nodes with another history.
     pub(super) forks: BTreeMap<RaftId, Fork>,
     pub(super) rival: Option<Rival>,
@@ -114,15 +114,15 @@ impl Promises {
 
     /// Notes a peer's commit. If the peer `has_lost` that batch, its lower commits are ignored.
     pub(super) fn note_commit(&mut self, peer: RaftId, batch: LogId, has_lost: bool) {
-        let is_behind = self.reverted.contains(&peer)
+        let is_behind = self.put_back.contains(&peer)
             && self.committed.get(&peer).is_some_and(|it| batch < *it);
         if batch.term == Term::ZERO || is_behind {
             return;
         }
         self.committed.insert(peer, batch);
         match has_lost {
-            true => self.reverted.insert(peer),
-            false => self.reverted.remove(&peer),
+            true => self.put_back.insert(peer),
+            false => self.put_back.remove(&peer),
         };
     }
 
@@ -151,8 +151,8 @@ impl Promises {
         if self.lives.insert(peer, life).is_some_and(|before| before != life) {
             self.forks.remove(&peer);
             self.committed.remove(&peer);
-            self.reverted.remove(&peer);
-            self.rival.take_if(|it| (it.fork.peer, it.members) == (peer, REVERTED));
+            self.put_back.remove(&peer);
+            self.rival.take_if(|it| (it.fork.peer, it.members) == (peer, PUT_BACK));
         }
     }
 
@@ -161,7 +161,7 @@ impl Promises {
         let told = self.told.iter().flat_map(|told| told.voters.iter().chain(&told.learners));
         let told: Vec<RaftId> = told.map(|member| member.id).collect();
         self.committed.retain(|id, _| members.contains(id));
-        self.reverted.retain(|id| members.contains(id));
+        self.put_back.retain(|id| members.contains(id));
         self.forks.retain(|id, _| members.contains(id));
         self.held.retain(|id, _| members.contains(id) || told.contains(id));
         self.lives.retain(|id, _| members.contains(id) || told.contains(id));

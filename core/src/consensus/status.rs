@@ -49,8 +49,8 @@ pub struct ConsensusStatus {
     pub forgotten: Option<NodeId>,
     /// While there is no leader: a node that has committed batches that this one lacks (S39).
     pub awaited: Option<NodeId>,
-    /// Whether that node was reverted, and has lost these batches itself (S40).
-    pub is_awaited_reverted: bool,
+    /// Whether that node was put back, and has lost these batches itself (S40).
+    pub is_awaited_put_back: bool,
     /// Whether this node doubts its own promises, and so does not vote as it likes (S39).
     pub is_in_doubt: bool,
     /// Whether this node has had a leader since its start. Else it may run on a copy, and the
@@ -97,8 +97,9 @@ impl ConsensusStatus {
             (None, Some(reverted)) => Some(format!("the log may have forked: this {reverted}")),
             (fork, None) => fork.map(|it| it.to_string()),
         };
-        let copied =
-            if self.is_outdated { Some(outdated) } else { self.is_in_doubt.then_some(doubt) };
+        // Waiting does not end the doubt of a copy that lacks what a member has lost.
+        let waits = self.is_in_doubt && !self.is_awaited_put_back;
+        let copied = if self.is_outdated { Some(outdated) } else { waits.then_some(doubt) };
         let no_space = self.lacking.map(|bytes| {
             format!(
                 "the other nodes have trimmed the log beyond the end of this one, and this disk \
@@ -138,7 +139,7 @@ impl ConsensusStatus {
         });
         let known = removed.or(copied).or(full).map(str::to_owned);
         let awaited = || {
-            self.awaited.map(|node| match self.is_awaited_reverted {
+            self.awaited.map(|node| match self.is_awaited_put_back {
                 true => format!(
                     "no leader is known: node {node} was put back to an older copy, and this node \
                      lacks what it had committed. Start a member that holds it. If none does, this \
@@ -243,7 +244,7 @@ impl<T> Consensus<T> {
             fork: self.rival().or_else(|| self.promises.fork()),
             forgotten: self.promises.forgotten,
             awaited: awaited.map(RaftId::node),
-            is_awaited_reverted: awaited.is_some_and(|it| self.promises.reverted.contains(&it)),
+            is_awaited_put_back: awaited.is_some_and(|it| self.promises.put_back.contains(&it)),
             is_in_doubt: self.promises.is_in_doubt(),
             has_been_led: self.has_been_led,
             learner_ahead: self.learner_ahead(),

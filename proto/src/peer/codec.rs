@@ -67,7 +67,10 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
-                let fields = 3 + confirmed.history.map_or(0, |_| HISTORY_FIELDS);
+                let forgotten = confirmed.history.and_then(|it| it.forgotten);
+                let fields = 3
+                    + confirmed.history.map_or(0, |_| HISTORY_FIELDS)
+                    + forgotten.map_or(0, |_| 2);
                 let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, fields);
                 to.bool(confirmed.is_speaker);
                 to.payload(&confirmed.members);
@@ -79,6 +82,10 @@ impl PeerMessage {
                     to.uint(history.batch.index.get());
                     to.uint(history.members.get());
                     to.bool(history.has_majority);
+                }
+                if let Some(batch) = forgotten {
+                    to.uint(batch.term.get());
+                    to.uint(batch.index.get());
                 }
                 to.finish();
             }
@@ -312,12 +319,16 @@ impl Receipt {
 }
 
 fn read_history(from: &mut Reader<'_>) -> Result<PeerHistory, FrameError> {
+    let batch = |from: &mut Reader<'_>| {
+        Ok(LogId { term: term(from, "term")?, index: Index::new(from.uint("index")?) })
+    };
     Ok(PeerHistory {
         node: raft_id(from, "node")?,
         life: from.uint("life")?,
-        batch: LogId { term: term(from, "term")?, index: Index::new(from.uint("index")?) },
+        batch: batch(from)?,
         members: Index::new(from.uint("index of the members")?),
         has_majority: from.bool("has majority")?,
+        forgotten: (from.left() > 0).then(|| batch(from)).transpose()?,
     })
 }
 

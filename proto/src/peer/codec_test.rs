@@ -75,7 +75,10 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         batch: last,
         members: Index::new(1),
         has_majority: true,
+        forgotten: None,
     };
+    let put_back = PeerHistory { forgotten: Some(last), ..history };
+    let with_loss = Confirmed { history: Some(put_back), ..confirmed.clone() };
     let with_history = Confirmed { history: Some(history), ..confirmed.clone() };
     let (content, inline) = (Bytes::from_static(b"xy"), Bytes::from_static(b"z"));
     let entry = RaftEntry { log_id: last, content, inline };
@@ -122,6 +125,10 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         (
             PeerMessage::Confirmed(with_history),
             "00000017 9b 2d 00 c3 c402 7879 07 cf0000000700000002 06 03 09 01 c3",
+        ),
+        (
+            PeerMessage::Confirmed(with_loss),
+            "00000019 9d 2d 00 c3 c402 7879 07 cf0000000700000002 06 03 09 01 c3 03 09",
         ),
         (
             PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),

@@ -157,6 +157,8 @@ pub struct PeerHistory {
     pub members: Index,
     /// Whether a majority of these members has a leader.
     pub has_majority: bool,
+    /// The batch that made the newest members that it has forgotten, if it was put back.
+    pub forgotten: Option<LogId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
