@@ -5,7 +5,7 @@
 /// Writes a line to standard error. `eprintln!` panics if that fails, and the exit code is lost.
 macro_rules! tell {
     ($($message:tt)*) => {
-        $crate::stdio::tell(format_args!($($message)*))
+        $crate::stdio::write_stderr(format_args!($($message)*))
     };
 }
 

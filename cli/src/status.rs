@@ -28,7 +28,7 @@ pub(crate) struct Args {
     check: bool,
 }
 
-/// After this time a node counts as silent.
+/// A node counts as silent if it takes so long to connect, or to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
@@ -78,12 +78,10 @@ pub(crate) async fn every(members: &[MemberAddress]) -> Vec<Option<Status>> {
 
 async fn ask(addresses: &[String]) -> Vec<Option<Status>> {
     let ask = async |address: &String| {
-        let answer = async {
-            let builder = builder().ok()?.endpoints(address.as_str());
-            let builder = builder.connect_timeout(PATIENCE).request_timeout(PATIENCE);
-            builder.connect().await.ok()?.status().await.ok()
-        };
-        tokio::time::timeout(PATIENCE, answer).await.ok().flatten()
+        let builder = builder().ok()?.endpoints(address.as_str());
+        // The time to look up a name does not count for `connect_timeout`.
+        let client = builder.connect_timeout(PATIENCE).request_timeout(PATIENCE).connect().await;
+        tokio::time::timeout(PATIENCE, client.ok()?.status()).await.ok()?.ok()
     };
     futures_util::future::join_all(addresses.iter().map(ask)).await
 }

@@ -8,7 +8,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{Errno, read, write};
 
 /// Writes a line to standard error, if it can: the work matters more than its messages.
-pub(crate) fn tell(line: std::fmt::Arguments<'_>) {
+pub(crate) fn write_stderr(line: std::fmt::Arguments<'_>) {
     let _ = Waiting(io::stderr()).write_all(format!("{line}\n").as_bytes());
 }
 

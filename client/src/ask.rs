@@ -122,7 +122,9 @@ fn go_elsewhere(hub: &Hub, route: Route, connection: &Connection, error: &Error)
     };
     match route {
         Route::Any => hub.pass_over(connection),
-        Route::Leader if leader.is_some() || hub.has_choice() => hub.leave(connection, leader),
+        Route::Leader if leader.is_some() || hub.has_other_than(connection) => {
+            hub.leave(connection, leader)
+        }
         Route::Leader => {}
     }
 }

@@ -80,6 +80,12 @@ impl Endpoint {
         }
     }
 
+    /// Whether it is a name with several addresses, each of which may be another node.
+    pub(crate) fn may_be_several(&self) -> bool {
+        !self.means_own_machine()
+            && matches!(self, Self::Tcp(address) if loglog_platform::has_several(address))
+    }
+
     pub(crate) fn means_own_machine(&self) -> bool {
         let Self::Tcp(address) = self else { return true };
         let host = address.rsplit_once(':').map_or("", |(host, _)| host);

@@ -54,8 +54,8 @@ pub struct Admission {
     former: Vec<RaftId>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
-    /// Answers that contradict our log, until consensus takes them.
-    contradictions: BTreeMap<RaftId, PeerHistory>,
+    /// Answers that contradict our log or name a loss, until consensus takes them.
+    evidence: BTreeMap<RaftId, PeerHistory>,
     history: OwnHistory,
     leadership: Leadership,
     /// Where this node's own configuration says that others are. A cluster that was moved as a
@@ -118,7 +118,7 @@ impl Admission {
             lost_by_restore: None,
             former: Vec::new(),
             forked: BTreeSet::new(),
-            contradictions: BTreeMap::new(),
+            evidence: BTreeMap::new(),
             history: OwnHistory::default(),
             leadership: Leadership::Never,
             configured: BTreeMap::new(),

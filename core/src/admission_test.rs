@@ -241,6 +241,33 @@ fn s22_a_node_that_waits_to_be_taken_in_goes_by_most_answers() {
     }
 }
 
+/// Found by an adversary: it gave up the address of the leader, whose answer came last.
+#[test]
+fn s22_a_node_that_waits_to_be_taken_in_keeps_the_addresses_of_members_that_have_moved() {
+    let answer = |node: u32, index, nodes: &[u32]| {
+        yes(&format!("moved:{node}"), Some(members(index, nodes))).unwrap()
+    };
+    let mut waits = admission(0, &[]);
+    waits.configure([2, 3, 4].map(|node| (id(node).node(), format!("moved:{node}"))).into());
+    let mut answers = vec![answer(2, 5, &[1, 2, 3, 4]), answer(3, 5, &[1, 2, 3, 4])];
+    assert!(!waits.needs_no_more(&answers));
+    answers.push(answer(4, 4, &[2, 3, 4]));
+    assert!(waits.needs_no_more(&answers));
+    waits.learn_from_answers(answers);
+    assert_eq!(waits.addresses(id(4)), ["peer:4", "moved:4"]);
+}
+
+/// Found by an adversary, who answered with a removed node's certificate for a dead member.
+#[test]
+fn s22_a_removed_node_is_an_impostor_at_the_address_of_a_member() {
+    let mut three = admission(1, &[1, 2, 3, 4]);
+    three.follow(members(5, &[1, 2, 3]));
+    let at_third = |three: &Admission, node| three.is_impostor(id(node).node(), "peer:3");
+    assert_eq!([3, 4, 5].map(|node| at_third(&three, node)), [false, true, false]);
+    three.follow(members(6, &[1, 2, 3, 4]));
+    assert!(!at_third(&three, 4), "it was added again");
+}
+
 /// Found by an adversary: a stranger held back its answer until the member had moved.
 #[test]
 fn s22_an_answer_counts_only_if_its_address_still_does() {

@@ -2,8 +2,8 @@
 //!
 //! Any number of clients may share an address: many live behind one address translation. What
 //! counts is who has more than others once there is no place left. Then a connection of the address
-//! with the most connections goes, the one that was silent for the longest. So a newcomer finds a
-//! place however many others hold one and do nothing with it.
+//! with the most connections goes, if it has many: the one that was silent for the longest. So a
+//! newcomer finds a place however many others hold one and do nothing with it.
 //!
 //! Never:  closes a connection, or reads a clock: the caller does, and says how long each was
 //!         silent.
@@ -20,6 +20,10 @@ const IDLE_MS: u64 = 100;
 /// [`STRANGERS_MIN`]: so that sockets that say nothing take no places from clients that are idle.
 const STRANGERS_SHARE: usize = 4;
 const STRANGERS_MIN: usize = 32;
+
+/// If no address has more than one in so many places, the idlest connection of any address goes.
+/// Else a client with two would always lose one, beside thousands of idle addresses with one each.
+const FEW_SHARE: usize = 512;
 
 /// So many that give way are chosen at a time, since each choice looks at all connections.
 const CHOSEN_AT_ONCE: usize = 64;
@@ -110,10 +114,12 @@ impl<A: Copy + Eq + Hash> Places<A> {
         }
         let most = self.counts.values().copied().max().unwrap_or(0);
         let has_fewer = self.counts.get(&address).copied().unwrap_or(0) + 1 < most;
-        let of_those =
-            self.taken.iter().filter(|(_, address)| self.counts.get(address) == Some(&most));
+        let are_alike = most <= self.max / FEW_SHARE;
+        let may_go = |(connection, address): &(&Connection, &A)| {
+            are_alike && is_idle(connection) || self.counts.get(address) == Some(&most)
+        };
         let mut silent: Vec<(u64, Connection)> =
-            of_those.map(|(it, _)| (silence(*it), *it)).collect();
+            self.taken.iter().filter(may_go).map(|(it, _)| (silence(*it), *it)).collect();
         silent.sort_unstable();
         let (longest, first) = silent.pop().ok_or(AllInUse)?;
         if longest < IDLE_MS && !has_fewer {
@@ -197,6 +203,19 @@ mod tests {
         assert_eq!(places.make_room(2, |it| it), Ok(Some(2)));
         let mut places = full(&[1, 2, 3]);
         assert_eq!(places.make_room(4, |_| 99), Err(AllInUse), "nobody has more than one");
+    }
+
+    /// Found by an adversary: beside 10,000 idle addresses, a busy client was evicted all the time.
+    #[test]
+    fn the_idlest_of_all_gives_way_if_no_address_has_many() {
+        for (own, goes) in [(2, 1023), (3, 2)] {
+            let mut places = Places::new(2 * FEW_SHARE);
+            for connection in 0..1024 {
+                places.enter(connection, if connection < own { 0 } else { connection });
+                places.greet(connection);
+            }
+            assert_eq!(places.make_room(2000, |it| IDLE_MS + it), Ok(Some(goes)));
+        }
     }
 
     #[test]

@@ -280,6 +280,39 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_neve
     }
 }
 
+/// Found by an adversary: the restored nodes took appends until the others had a leader.
+#[test]
+fn s40_restored_members_wait_once_one_is_called_by_a_later_member_without_a_leader() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let copies = tempfile::tempdir().unwrap();
+    let copied = |id: u32| copies.path().join(id.to_string());
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
+    (1..=3).for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    grow(&mut cluster, [4, 5]);
+    for id in [2, 3] {
+        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
+        cluster.kill(id);
+    }
+    append(&cluster, 1, &[1, 4, 5]);
+    [1, 5].into_iter().for_each(|id| cluster.kill(id));
+    until("node 4 has no leader", DEADLINE, || !is_ready(&cluster, 4));
+    (1..=3).for_each(|id| put_back(&cluster, id, &copied(id)));
+    cluster.restart(1);
+    until("node 4 has called", DEADLINE, || {
+        let trouble = cluster.status(1).and_then(|status| status.trouble);
+        trouble.is_some_and(|it| it.contains("members came since"))
+    });
+    [2, 3].into_iter().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    until("the others are told", DEADLINE, || {
+        let troubles = [2, 3].map(|id| cluster.status(id).and_then(|status| status.trouble));
+        troubles.iter().all(|it| it.as_ref().is_some_and(|it| it.contains("node 1 was put back")))
+    });
+}
+
 /// Found by an adversary: node 1 had no member to tell, and both sides stayed ready.
 #[test]
 fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_alone() {

@@ -6,6 +6,8 @@
 //! well (RFC 8305). Callers limit the time.
 
 use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::future::ready;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -29,19 +31,37 @@ const HEAD_START: Duration = Duration::from_millis(250);
 /// # Errors
 /// That of the last address tried, or of the look-up.
 pub async fn connect(address: &str) -> io::Result<Socket> {
+    let Ok(socket) = connect_and(address, |it| ready(Ok::<_, Infallible>(it))).await?;
+    Ok(socket)
+}
+
+/// As [`connect`], but an address counts as answering only once `greet` has ended there: the
+/// kernel also accepts connections for a process that hangs.
+///
+/// # Errors
+/// The outer error says that no address accepted. The inner one is that of `greet`, and the next
+/// call then begins at another address.
+pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
+    address: &str,
+    greet: impl Fn(Socket) -> G,
+) -> io::Result<Result<T, E>> {
     if let Some(machine) = machine::here() {
-        return machine.connect(address).await.map(Socket::from);
+        return Ok(greet(machine.connect(address).await?.into()).await);
     }
     if let Ok(address) = address.parse::<SocketAddr>() {
-        return TcpStream::connect(address).await.map(Socket::from);
+        return Ok(greet(TcpStream::connect(address).await?.into()).await);
     }
+    let greet = &greet;
+    let attempt =
+        |peer| async move { Ok((peer, greet(TcpStream::connect(peer).await?.into()).await)) };
     // If the look-up cannot begin, the known addresses are tried.
     let look_up = async { names::look_up(address)?.await };
-    let socket = race(names::known(address), look_up, TcpStream::connect).await?;
-    if let Ok(peer) = socket.peer_addr() {
-        names::answered(address, peer);
+    let (peer, greeted) = race(names::known(address), look_up, attempt).await?;
+    names::answered(address, peer);
+    if greeted.is_err() {
+        names::pass_over(address);
     }
-    Ok(socket.into())
+    Ok(greeted)
 }
 
 /// Waits until possible addresses of `address` are known, so that a slow look-up does not count as
@@ -176,6 +196,27 @@ mod tests {
         assert_eq!(names::known(&address)[0], socket.peer_addr().unwrap());
         assert!(super::connect("no-such-name.invalid:1").await.is_err());
         assert!(super::connect("no port").await.is_err());
+    }
+
+    /// Found by an adversary: a client never got past a stopped node at the first address.
+    #[tokio::test]
+    async fn an_address_that_accepts_and_says_nothing_holds_up_no_other() {
+        let bind = || tokio::net::TcpListener::bind("127.0.0.1:0");
+        let listeners = [bind().await.unwrap(), bind().await.unwrap()];
+        let [hung, alive] = listeners.each_ref().map(|it| it.local_addr().unwrap());
+        let name = "hung.invalid:1";
+        names::remember(name, vec![hung, alive]);
+        let greet =
+            |mut socket: Socket| async move { tokio::io::AsyncReadExt::read_u8(&mut socket).await };
+        let answering = async {
+            let (mut socket, _) = listeners[1].accept().await.unwrap();
+            tokio::io::AsyncWriteExt::write_u8(&mut socket, 7).await.unwrap();
+        };
+        let both = async { tokio::join!(connect_and(name, greet), answering).0 };
+        let greeted = tokio::time::timeout(100 * HEAD_START, both).await.unwrap();
+        assert_eq!((greeted.unwrap().unwrap(), names::known(name)[0]), (7, alive));
+        let refused = connect_and(name, |_| ready(Err::<(), _>("no"))).await;
+        assert_eq!((refused.unwrap(), names::known(name)[0]), (Err("no"), hung));
     }
 
     #[tokio::test]

@@ -15,11 +15,11 @@ mod socket;
 pub mod tls;
 mod watched;
 
-pub use dial::{connect, find};
+pub use dial::{connect, connect_and, find};
 #[cfg(target_os = "linux")]
 use linux as system;
 pub use listener::{Acceptor, Listener};
-pub use names::pass_over;
+pub use names::{has_several, pass_over};
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};

@@ -45,6 +45,17 @@ pub(crate) fn known(address: &str) -> Vec<SocketAddr> {
     names().get(address).map_or_else(Vec::new, |name| name.in_order(name.known.clone()))
 }
 
+/// Whether `address` is a name that had several addresses at its last look-up.
+#[must_use]
+pub fn has_several(address: &str) -> bool {
+    names().get(address).is_some_and(|name| name.known.len() > 1)
+}
+
+#[cfg(test)]
+pub(crate) fn remember(address: &str, known: Vec<SocketAddr>) {
+    names().insert(address.to_owned(), Name { known, ..Name::default() });
+}
+
 /// A connection to `address` has succeeded at `peer`.
 pub(crate) fn answered(address: &str, peer: SocketAddr) {
     if let Some(name) = names().get_mut(address) {
@@ -180,8 +191,7 @@ mod tests {
         let name = "several.invalid:1";
         let all: Vec<SocketAddr> =
             ["1.1.1.3:1", "1.1.1.1:1", "1.1.1.2:1"].map(|it| it.parse().unwrap()).into();
-        let known = all.clone();
-        names().insert(name.to_owned(), Name { known, ..Name::default() });
+        remember(name, all.clone());
         assert_eq!(super::known(name), all, "as the system gives them");
         for dead in [None, Some(all[2])] {
             answered(name, all[1]);

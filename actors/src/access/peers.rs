@@ -91,6 +91,10 @@ impl Proven {
         Ok(Self(Some(node)))
     }
 
+    pub(crate) const fn node(self) -> Option<NodeId> {
+        self.0
+    }
+
     pub(crate) const fn is_plain(self) -> bool {
         self.0.is_none()
     }

@@ -6,11 +6,11 @@
 //! ```
 //!
 //! A frame moves to the next size once its bytes have filled the one before. So a client that sends
-//! a few bytes of a large frame holds little memory. A frame waits only for a larger buffer than it
+//! a few bytes of a large frame gets a small buffer. A frame waits only for a larger buffer than it
 //! has, so frames cannot wait for each other in a circle. If no buffer of 16 MiB is free, a frame
-//! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. A frame
-//! passes over a full room if a larger buffer of up to 2 MiB is free, so that smaller frames do not
-//! hold it up. `room.rs` decides which frames give way if a room is full.
+//! waits for one while it still has 256 KiB: there are many of these, but few of 2 MiB. If no
+//! buffer of the next size is free, a frame takes a free larger one, up to 2 MiB, so that smaller
+//! frames do not hold it up. `room.rs` decides which frames give way if a room is full.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +27,8 @@ pub const STREAM_BYTES: usize = 256 << 10;
 /// Their share of the budget, in eighths.
 const STREAM_SHARE: usize = 2;
 const SHARES: usize = 8;
+/// A quarter of them is reserved, so that one owner cannot take all, and eight get four each.
+const STREAM_RESERVE_SHARE: usize = 4;
 
 /// Sizes of buffers for one frame, and the share of the budget of each, in eighths.
 const SIZES: [(usize, usize); 4] =
@@ -90,7 +92,8 @@ impl Buffers {
             let (most, eighths) = SIZES[size];
             Room::new(share(eighths).max(LEAST * most), RESERVES[size])
         });
-        let streams = Room::new(share(STREAM_SHARE).max(STREAM_BYTES), 0);
+        let reserve = share(STREAM_SHARE) / STREAM_RESERVE_SHARE;
+        let streams = Room::new((share(STREAM_SHARE) - reserve).max(STREAM_BYTES), reserve);
         Self(Arc::new(Rooms { frames, streams }))
     }
 
@@ -137,12 +140,12 @@ impl Buffers {
         Some(Buffer { bytes, is_stream: false, paid: Arc::new(paid), arrival })
     }
 
-    /// A buffer for many small frames, if there is one.
+    /// A buffer for many small frames, if there is one for `owner`.
     #[must_use]
-    pub fn stream(&self) -> Option<Buffer> {
+    pub fn stream(&self, owner: u64) -> Option<Buffer> {
         let room = &self.0.streams;
-        let paid = Arc::new(room.try_pay(STREAM_BYTES)?);
-        let arrival = room.arrive(STREAM_BYTES, Growth::default(), 0);
+        let paid = Arc::new(room.try_pay(STREAM_BYTES, owner)?);
+        let arrival = room.arrive(STREAM_BYTES, Growth::default(), owner);
         Some(Buffer { bytes: STREAM_BYTES, is_stream: true, paid, arrival })
     }
 }
@@ -230,6 +233,14 @@ mod tests {
         assert_eq!(sizes, [Some(1 << 20), Some(2 << 20)]);
     }
 
+    /// Found by an adversary: one address held them all, and others sent 4 KiB in a turn.
+    #[tokio::test]
+    async fn one_owner_leaves_buffers_for_streams_to_others() {
+        let buffers = Buffers::new(128 << 20);
+        let take = |owner| std::iter::from_fn(|| buffers.stream(owner)).collect::<Vec<_>>();
+        assert_eq!([take(1), take(2), take(3)].map(|it| it.len()), [96, 4, 4]);
+    }
+
     #[tokio::test]
     async fn room_returns_with_the_last_request_in_the_buffer() {
         let (buffers, stranger) = (Buffers::new(0), Known::default());
@@ -239,8 +250,8 @@ mod tests {
         assert!(get(&buffers, stranger).is_none());
         drop(request);
         assert!(get(&buffers, stranger).is_some());
-        let _stream = buffers.stream().expect("the same for streams");
-        assert!(buffers.stream().is_none());
+        let _stream = buffers.stream(0).expect("the same for streams");
+        assert!(buffers.stream(0).is_none());
     }
 
     /// Found by an adversary, whose appends waited in the queue with a whole room.

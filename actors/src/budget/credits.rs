@@ -7,8 +7,7 @@
 //! An owner that holds shared credit gets more only if as much stays free as it holds. So one owner
 //! gets about half, and two leave a third (dynamic thresholds: Choudhury and Hahne, 1998).
 //!
-//! Batches that are alike share a [`Lane`] to the queue for the budget. So a batch waits for a
-//! round of those in its lane, however many owners fill the other lanes.
+//! Similar batches wait in one [`Lane`], so full lanes do not delay the others.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -39,13 +38,13 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// What a request keeps in memory of a connection that has ended.
 const CONNECTION_COST: u32 = 8 << 10;
 
-/// The batches of one lane ask for at most one in so many bytes of the budget at a time. A single
+/// A lane asks for one in so many bytes of the budget at a time, or for one larger batch. One small
 /// batch would not do: its connection may wait for a turn before the next one can follow.
 const LANE_SHARE: usize = 32;
 /// The most bytes of a batch in each lane but the last two. They match the receive buffers.
 const LANE_BYTES: [usize; 3] = [32 << 10, 256 << 10, 2 << 20];
 
-/// What a batch is like.
+/// Selects the queue in which a batch waits for credit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
     /// Batches of few requests are told apart by their bytes.

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 /// A client that has sent a whole request of the size is served before others that came up to so
 /// much earlier. So it can work on however many connections begin large requests and never end one.
-/// The first stranger does not wait twice in a row, or busy clients would keep out every new one.
+/// After a known client, the first stranger has no such delay: else new clients would starve.
 const STRANGER_WAITS: Duration = Duration::from_secs(1);
 /// No frame counts as slower than this, since some times are too long to be added to the clock.
 const LONGEST: Duration = Duration::from_secs(600);

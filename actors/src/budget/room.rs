@@ -132,15 +132,16 @@ impl Room {
         Payment { room: Arc::clone(self), bytes, owner }
     }
 
-    /// Takes `bytes` if they are free. If not, tells frames that have stopped to give way: a later
-    /// call may succeed.
-    pub(super) fn try_pay(self: &Arc<Self>, bytes: usize) -> Option<Payment> {
+    /// Takes `bytes` if they are free for `owner`. If not, tells frames that have stopped to give
+    /// way: a later call may succeed.
+    pub(super) fn try_pay(self: &Arc<Self>, bytes: usize, owner: u64) -> Option<Payment> {
         let mut state = self.lock();
-        if !state.take(bytes, 0) {
-            state.make_way(std::iter::once((bytes, Duration::ZERO)), Instant::now());
-            return None;
+        if bytes <= state.unreserved() || bytes <= state.free && state.has_little(owner, bytes) {
+            state.charge(bytes, owner);
+            return Some(self.payment(bytes, owner));
         }
-        Some(self.payment(bytes, 0))
+        state.make_way(std::iter::once((bytes, Duration::ZERO)), Instant::now());
+        None
     }
 
     /// Takes `bytes` for a frame that needs `time` until it is whole. Waits for them if need be:
@@ -300,6 +301,7 @@ impl State {
         let (mut coming, mut slow, mut slower) = (self.unreserved(), 0, Vec::new());
         // Whether all owners that wait hold much already.
         let are_all_large = self.reserve > 0
+            && !self.waiting.is_empty()
             && !self.waiting.firsts().any(|(it, need)| self.has_little(it.owner, need.bytes));
         // Evicting an owner's only frame, or a frame of an owner that holds little, might only
         // refill the reserve, which large owners cannot use. But if the frame's own owner waits,

@@ -130,7 +130,7 @@ async fn two_owners_give_way_to_a_third_and_not_to_each_other() {
     let all = [1, 1, 2, 2].map(|owner| {
         let arrival = room.arrive(10, Growth::default(), owner);
         wait(&arrival, For::Client(1), Instant::now() + 10 * SECOND);
-        (room.try_pay(10).unwrap(), arrival)
+        (room.try_pay(10, 0).unwrap(), arrival)
     });
     let pay = |owner| room.pay(10, Duration::ZERO, Duration::ZERO, Origin { owner, ..KNOWN });
     for (owner, expected) in [(1, &[][..]), (2, &[]), (3, &[3])] {
@@ -143,7 +143,7 @@ async fn two_owners_give_way_to_a_third_and_not_to_each_other() {
 #[tokio::test(start_paused = true)]
 async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
     let room = Room::new(30, 0);
-    let _other = room.try_pay(10);
+    let _other = room.try_pay(10, 0);
     let oldest = arrival(&room, 1, Instant::now());
     tokio::time::advance(2 * EVICTION_GRACE).await;
     wait(&oldest.1, For::Client(100), Instant::now());

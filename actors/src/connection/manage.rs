@@ -190,7 +190,7 @@ async fn find(
         return Err(Refusal::new(Code::Forbidden, message));
     }
     let _looking = look_alone(identity)?;
-    let deadline = Instant::now() + socket::HANDSHAKE;
+    let deadline = Instant::now() + identity.question_wait();
     match socket::announce(&peer_address, identity).await {
         Ok(PeerMessage::Announced(theirs)) => {
             let id = RaftId::new(theirs.node, theirs.incarnation);

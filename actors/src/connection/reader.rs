@@ -249,13 +249,13 @@ impl RequestReader {
         if is_enough {
             return true;
         }
-        let stream =
-            if self.is_stream && frame <= STREAM_BYTES { self.buffers.stream() } else { None };
+        self.known.owner = self.owner.load(Ordering::Relaxed);
+        let wants_stream = self.is_stream && frame <= STREAM_BYTES;
+        let stream = wants_stream.then(|| self.buffers.stream(self.known.owner)).flatten();
         let buffer = match stream {
             None if frame <= OWN_BYTES && self.buffer.is_none() => return true,
             None if frame <= OWN_BYTES => None,
             None => {
-                self.known.owner = self.owner.load(Ordering::Relaxed);
                 let held = self.buffer.as_ref();
                 let larger = Box::pin(self.buffers.frame((has, frame), held, self.known));
                 let Some(larger) = larger.await else { return false };

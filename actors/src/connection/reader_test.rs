@@ -140,7 +140,7 @@ async fn a_pause_within_the_first_bytes_of_a_request_costs_no_request_its_answer
         let wanting = async {
             loop {
                 tokio::time::sleep(Duration::from_millis(50)).await;
-                let _ = buffers.stream();
+                let _ = buffers.stream(0);
             }
         };
         let mut wanting = pin!(wanting);
@@ -154,7 +154,7 @@ async fn a_pause_within_the_first_bytes_of_a_request_costs_no_request_its_answer
         }
     }
     assert_eq!(ids, (1..=2000).collect::<Vec<_>>());
-    assert!(buffers.stream().is_some(), "it holds none");
+    assert!(buffers.stream(0).is_some(), "it holds none");
 }
 
 /// Found by an adversary: 9,000 connections held 400 MiB of appends that waited for credit.

@@ -25,9 +25,6 @@ use crate::runtime::stats::lock;
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long members may take to answer, while the speaker waits. A node that waits to be taken in
-/// allows [`socket::HANDSHAKE`]: it can do nothing without an answer.
-const ASK_WAIT: Duration = Duration::from_secs(1);
 
 impl PeerIdentity {
     /// Finds out whether the speaker of a hello is to be heard; true if this process was
@@ -202,8 +199,9 @@ impl PeerIdentity {
                 }
             }
         };
-        // Later answers are ignored.
-        let wait = if self.admission().is_taken() { ASK_WAIT } else { socket::HANDSHAKE };
+        // Later answers are ignored, since a speaker may wait. But a node that waits to be taken in
+        // can do nothing without an answer.
+        let wait = self.question_wait() / if self.admission().is_taken() { 2 } else { 1 };
         let _ = tokio::time::timeout(wait, gathering).await;
         *asked = Some(Instant::now());
         self.admission_mut().learn_from_answers(answers);
@@ -245,6 +243,9 @@ impl PeerIdentity {
     ) -> io::Result<(Confirmation, Option<u64>)> {
         let question = PeerMessage::Confirm(self.question(speaker, secret));
         let (answer, proven) = socket::question(address, self, &question).await?;
+        if proven.node().is_some_and(|it| self.admission().is_impostor(it, address)) {
+            return Err(io::Error::other("a removed node answers there"));
+        }
         match answer {
             PeerMessage::Confirmed(confirmed) => {
                 let is_speaker = confirmed.is_speaker && proven.check(speaker.node()).is_ok();

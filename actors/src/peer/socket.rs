@@ -21,10 +21,6 @@ use tokio_util::codec::{Decoder as _, Framed};
 use super::PeerIdentity;
 use crate::access::Proven;
 
-/// How long it may take to connect, or to ask one question of whoever is at an address. A look-up
-/// that takes longer goes on, and the next try finds what it found.
-pub(crate) const HANDSHAKE: Duration = Duration::from_secs(2);
-
 /// How long a member has to answer at one address before the next one is tried beside it.
 const NEXT_ADDRESS: Duration = Duration::from_millis(250);
 
@@ -43,6 +39,15 @@ const FIRST_READ_BYTES: usize = 64 << 10;
 pub(crate) fn patience(tick: Duration, election_ticks: usize) -> Duration {
     let elections = tick * u32::try_from(5 * election_ticks).unwrap_or(u32::MAX);
     elections.max(Duration::from_secs(5))
+}
+
+impl PeerIdentity {
+    /// How long it may take to connect, or to ask one question of the process at an address: two
+    /// election timeouts, and at least 2 s. With TLS a question takes three round trips. A look-up
+    /// that takes longer goes on, and the next try finds what it found.
+    pub(crate) fn question_wait(&self) -> Duration {
+        self.patience * 2 / 5
+    }
 }
 
 /// Connects to a member and says hello to it.
@@ -92,7 +97,7 @@ async fn open_at(
     peer: RaftId,
 ) -> io::Result<(Socket, PeerAccepted)> {
     let connecting = identity.access.connect(address, identity.cluster);
-    let (mut socket, proven) = within(HANDSHAKE, connecting).await?;
+    let (mut socket, proven) = within(identity.question_wait(), connecting).await?;
     proven.check(peer.node()).map_err(io::Error::other)?;
     socket.give_up_after(identity.patience)?;
     // Whoever is at that address may have delayed the handshake until the member had left it.
@@ -128,7 +133,7 @@ pub(crate) async fn question(
         let (mut socket, proven) = identity.access.connect(address, identity.cluster).await?;
         Ok((ask(&mut socket, question, PEER_ANSWER_BYTES_MAX).await?, proven))
     };
-    within(HANDSHAKE, until_served(exchange)).await
+    within(identity.question_wait(), until_served(exchange)).await
 }
 
 /// Tries again at once if the other side closes the connection without an answer. A port under a
@@ -225,6 +230,8 @@ pub(crate) async fn within<T>(
 mod tests {
     use super::*;
 
+    const WAIT: Duration = Duration::from_secs(2);
+
     /// Found by an adversary: followers of a restored leader held no election.
     #[tokio::test]
     async fn a_peer_that_lacks_what_is_asked_for_gives_no_sign_of_life() {
@@ -238,7 +245,7 @@ mod tests {
             refusal.encode(&mut out);
             theirs.write_all(&out).await.unwrap();
             let mut was_heard = false;
-            ask_for_much(&mut ours, &refusal, HANDSHAKE, || was_heard = true).await.unwrap();
+            ask_for_much(&mut ours, &refusal, WAIT, || was_heard = true).await.unwrap();
             assert_eq!(was_heard, is_heard, "{code:?}");
         }
     }
@@ -259,10 +266,10 @@ mod tests {
         }
         let began = tokio::time::Instant::now();
         let slowly = || async {
-            tokio::time::sleep(HANDSHAKE).await;
+            tokio::time::sleep(WAIT).await;
             io::Result::<()>::Err(ConnectionReset.into())
         };
-        assert!(until_served(slowly).await.is_err() && began.elapsed() < 2 * HANDSHAKE);
+        assert!(until_served(slowly).await.is_err() && began.elapsed() < 2 * WAIT);
     }
 
     #[test]

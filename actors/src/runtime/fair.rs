@@ -33,9 +33,9 @@ const LIGHT_TURN_US: u64 = 20;
 /// 4 ms. An owner whose turns have taken so long gets no more in this slice.
 const OWNER_SLICE_US: u64 = SLICE_US * 3 / 2;
 /// So many actors of one owner are served in a row. With one, a machine with a few connections
-/// would wait for several rounds of a crowd that has an address for each. A long turn counts as
-/// several.
-const OWNER_TURNS: u64 = 32;
+/// would wait for several rounds of a crowd that has an address for each. With 32, a round of 64
+/// addresses took seconds when their flood began. A long turn counts as several.
+const OWNER_TURNS: u64 = 8;
 /// An actor counts as a flood for so many turns, including the one that took many requests. They
 /// cover its light turns between two batches, for credit and for answers.
 const FLOOD_TURNS: u8 = 8;

@@ -57,10 +57,7 @@ pub(crate) async fn greet(endpoint: &Endpoint, greeting: &Greeting) -> Result<Gr
     if let Endpoint::Tcp(address) = endpoint {
         let found = patience::timeout(LOOK_UP_TIMEOUT, loglog_platform::find(address)).await;
         let found = found.map_err(|_| too_late(endpoint, LOOK_UP_TIMEOUT))?;
-        found.map_err(|error| Error::Lost {
-            address: endpoint.to_string(),
-            why: error.to_string(),
-        })?;
+        found.map_err(|error| lost(endpoint, error))?;
     }
     let exchange = patience::timeout(greeting.timeout, exchange(endpoint, greeting));
     exchange.await.unwrap_or_else(|_| Err(too_late(endpoint, greeting.timeout)))
@@ -71,41 +68,63 @@ pub(super) fn too_late(endpoint: &Endpoint, after: Duration) -> Error {
 }
 
 async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, Error> {
-    let cluster = greeting.cluster;
     let credentials = greeting.credentials.token_for(endpoint)?;
-    let address = || endpoint.to_string();
-    let lost = |error: std::io::Error| Error::Lost { address: address(), why: error.to_string() };
-    let protocol = |what: String| Error::Protocol { address: address(), what };
-    let lost_or_refused = |error: std::io::Error| match error.kind() {
+    let cluster = greeting.cluster;
+    let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
+    match endpoint {
+        Endpoint::Tcp(address) => {
+            let greet = |socket| async move {
+                let protected = greeting.credentials.protect(socket).await;
+                let socket = protected.map_err(|error| lost_or_refused(endpoint, &error))?;
+                say_hello(socket, hello.clone(), endpoint, cluster).await
+            };
+            let greeted = loglog_platform::connect_and(address, greet).await;
+            greeted.map_err(|error| lost(endpoint, error))?
+        }
+        Endpoint::Unix(path) => {
+            let socket = Socket::connect_unix(path).await.map_err(|error| lost(endpoint, error))?;
+            say_hello(socket, hello.clone(), endpoint, cluster).await
+        }
+        // Uploads to a node in this program go through its address.
+        Endpoint::Local(_) => {
+            let what = "a node in this program has no socket".to_owned();
+            Err(Error::Protocol { address: endpoint.to_string(), what })
+        }
+    }
+}
+
+fn lost(endpoint: &Endpoint, why: impl ToString) -> Error {
+    Error::Lost { address: endpoint.to_string(), why: why.to_string() }
+}
+
+/// TLS reports a refused certificate as a denial that does not come from the system.
+fn lost_or_refused(endpoint: &Endpoint, error: &std::io::Error) -> Error {
+    match error.kind() {
         ErrorKind::PermissionDenied if error.raw_os_error().is_none() => {
             Error::Refused(Refusal::new(Code::Unknown, format!("{endpoint}: {error}")))
         }
-        _ => lost(error),
-    };
-    let socket = match endpoint {
-        Endpoint::Tcp(address) => {
-            let socket = loglog_platform::connect(address).await.map_err(lost)?;
-            greeting.credentials.protect(socket).await.map_err(lost_or_refused)?
-        }
-        Endpoint::Unix(path) => Socket::connect_unix(path).await.map_err(lost)?,
-        // Uploads to a node in this program go through its address.
-        Endpoint::Local(_) => {
-            return Err(protocol("a node in this program has no socket".to_owned()));
-        }
-    };
+        _ => lost(endpoint, error),
+    }
+}
+
+async fn say_hello(
+    socket: Socket,
+    body: RequestBody,
+    endpoint: &Endpoint,
+    cluster: Option<ClusterId>,
+) -> Result<Greeted, Error> {
     let mut socket =
         Framed::with_capacity(socket, Codec::<Response>::new(FRAME_BYTES_MAX), RECEIVE_BYTES);
     let asked = Instant::now();
-    let body = RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
     // If the node has closed the connection, what it said before tells why.
     let _ = socket.send(&Request { id: RequestId::new(HELLO_ID), body }).await;
     let reply = match socket.next().await {
         Some(Ok(reply)) => reply,
         Some(Err(error)) if error.kind() == ErrorKind::InvalidData => {
-            return Err(protocol(error.to_string()));
+            return Err(Error::Protocol { address: endpoint.to_string(), what: error.to_string() });
         }
-        Some(Err(error)) => return Err(lost_or_refused(error)),
-        None => return Err(lost(std::io::Error::other("closed during the hello"))),
+        Some(Err(error)) => return Err(lost_or_refused(endpoint, &error)),
+        None => return Err(lost(endpoint, "closed during the hello")),
     };
     let round_trip = asked.elapsed();
     let welcome = welcome(reply, endpoint, cluster)?;

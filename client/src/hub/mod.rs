@@ -181,6 +181,11 @@ impl Hub {
         !self.members().is_one()
     }
 
+    /// Whether a new connection may lead to another node than this one.
+    pub(crate) fn has_other_than(&self, connection: &Connection) -> bool {
+        self.has_choice() || connection.endpoint().may_be_several()
+    }
+
     #[cfg(test)]
     pub(crate) fn is_lost(&self) -> bool {
         self.leader.open(&self.runtime).or_else(|| self.reader.open(&self.runtime)).is_none()
@@ -203,7 +208,7 @@ impl Hub {
                 let reader = self
                     .reader
                     .open(&self.runtime)
-                    .filter(|reader| leads(reader.welcome()) || !self.has_choice())?;
+                    .filter(|reader| leads(reader.welcome()) || !self.has_other_than(reader))?;
                 self.leader.set(&reader);
                 Some(reader)
             }),
@@ -228,7 +233,7 @@ impl Hub {
 
     /// Sends the next read to another node than this one.
     pub(crate) fn pass_over(&self, connection: &Connection) {
-        if self.has_choice() {
+        if self.has_other_than(connection) {
             self.members().pass_over(connection.endpoint());
             connection.endpoint().pass_over_node();
             self.reader.clear(connection);

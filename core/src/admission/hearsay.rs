@@ -38,14 +38,15 @@ impl Admission {
     }
 
     /// A stranger may listen at one of the configured addresses, so a node that waits to be taken
-    /// in goes by most answers. It stops asking addresses that neither agreed nor are a member's.
+    /// in goes by most answers. It stops asking addresses that are no member's. It keeps the
+    /// address of a moved member that answers, even with other members.
     fn learn_as_newcomer(&mut self, answers: &[Confirmation]) {
         let answered = answers.iter().filter(|it| formed(it).is_some()).count();
         let Some(members) = self.agreed(answers, answered).cloned() else { return };
-        self.spend(|_, address| {
-            let has_agreed =
-                answers.iter().any(|it| it.address == address && formed(it) == Some(&members));
-            !has_agreed && !is_at(&members, address)
+        self.spend(|node, address| {
+            let answer = answers.iter().find(|it| it.address == address).and_then(formed);
+            let is_member = all(&members).any(|it| it.id.node() == node);
+            !is_at(&members, address) && !answer.is_some_and(|it| *it == members || is_member)
         });
         self.learn(&[members]);
     }
@@ -62,10 +63,14 @@ impl Admission {
         supported.max_by_key(|it| it.index)
     }
 
-    /// Whether a sound answer among these is believed, whatever the other sources may answer.
+    /// Whether a sound answer among these is believed, whatever the other sources may answer. A
+    /// node that waits to be taken in also waits for the addresses that it would stop asking.
     #[must_use]
     pub fn needs_no_more(&self, answers: &[Confirmation]) -> bool {
-        self.is_taken() || self.agreed(answers, self.sources().len()).is_some()
+        let sources = self.sources();
+        let has_answered = |address: &String| answers.iter().any(|it| it.address == *address);
+        let are_settled = |members| sources.iter().all(|it| is_at(members, it) || has_answered(it));
+        self.is_taken() || self.agreed(answers, sources.len()).is_some_and(are_settled)
     }
 
     /// Takes what believed nodes have said of who the members are.

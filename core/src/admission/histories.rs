@@ -28,7 +28,7 @@ impl Admission {
             batch: self.batch(committed.min(self.history.committed)),
             members: self.saved_members().index,
             has_majority: self.leadership == Leadership::Lasting && self.forgotten().is_none(),
-            forgotten: self.forgotten_members(),
+            lost: self.lost_members(),
         }
     }
 
@@ -61,13 +61,13 @@ impl Admission {
     /// Notes an answer that contradicts our log, or whose node was put back. Returns it without
     /// members that are in doubt.
     pub(super) fn compare(&mut self, answer: Confirmation) -> Confirmation {
-        let is_evidence = |it: &PeerHistory| self.contradicts(it.batch) || it.forgotten.is_some();
+        let is_evidence = |it: &PeerHistory| self.contradicts(it.batch) || it.lost.is_some();
         if let Some(history) = answer.history.filter(is_evidence) {
             // A node of another cluster with the same id may be at a member's former address.
             let is_related = self.addresses(history.node).contains(&answer.address)
                 || answer.members.as_ref().is_some_and(|it| self.has_place_in(it));
             if is_related && history.node != self.own {
-                self.contradictions.insert(history.node, history);
+                self.evidence.insert(history.node, history);
             }
         }
         let is_in_doubt = self.doubts(&answer);
@@ -82,8 +82,8 @@ impl Admission {
         })
     }
 
-    pub(crate) fn take_contradictions(&mut self) -> BTreeMap<RaftId, PeerHistory> {
-        std::mem::take(&mut self.contradictions)
+    pub(crate) fn take_evidence(&mut self) -> BTreeMap<RaftId, PeerHistory> {
+        std::mem::take(&mut self.evidence)
     }
 
     pub(crate) const fn history_mut(&mut self) -> &mut OwnHistory {

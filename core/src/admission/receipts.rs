@@ -30,6 +30,16 @@ impl Admission {
         self.former = former;
     }
 
+    /// Whether `node`, which a certificate proves to answer at `address`, was removed and has taken
+    /// the address of another node.
+    #[must_use]
+    pub fn is_impostor(&self, node: NodeId, address: &str) -> bool {
+        self.former.iter().any(|id| id.node() == node)
+            && self.known().all(|member| member.id.node() != node)
+            && self.configured.get(&node).is_none_or(|it| it != address)
+            && self.sources().contains(address)
+    }
+
     /// The log is about to name these `members`.
     pub(super) fn note_former(&mut self, members: &Membership) {
         self.former.extend(self.logged.iter().flat_map(all).map(|member| member.id));
@@ -95,10 +105,13 @@ impl Admission {
     /// Takes the answer of a witness, or of a speaker that has a receipt from before this directory
     /// was restored. The operator may have given that speaker up. So its members are believed only
     /// by a copy that waits for its first leader, and only if it is at a member's address.
-    /// `restored` names the members of such a receipt.
+    /// `restored` names the members of such a receipt. Such a copy tells its members of the loss at
+    /// once; any other node does so only if the speaker has a majority.
     pub fn note_answer_of_unknown(&mut self, answer: Confirmation, restored: Option<LogId>) {
-        if answer.history.is_some_and(|it| it.has_majority && it.members > self.index()) {
-            self.lost_by_restore = restored.or(self.lost_by_restore);
+        let waits = self.was_copy && !self.has_been_led();
+        if answer.history.is_some_and(|it| (waits || it.has_majority) && it.members > self.index())
+        {
+            self.lost_by_restore = restored.max(self.lost_by_restore);
         }
         if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch))
             && let Some(witness) = self.witness.as_mut().filter(|it| it.speaker == history.node)
@@ -106,7 +119,6 @@ impl Admission {
             witness.differing = Some(history.batch);
         }
         let Confirmation { members, address, .. } = self.compare(answer);
-        let waits = self.was_copy && !self.has_been_led();
         if waits && self.is_member_address(&address) {
             self.learn(members.as_slice());
         }
@@ -126,14 +138,14 @@ impl Admission {
     }
 
     /// The batch that made the newest members that this directory lost when it was put back.
-    pub(super) fn forgotten_members(&self) -> Option<LogId> {
+    pub(super) fn lost_members(&self) -> Option<LogId> {
         let known = self.witness.map(|it| it.members).into_iter().chain(self.lost_by_restore);
         known.filter(|it| self.lacks(*it) && !self.history.accepts_loss).max()
     }
 
     /// A batch that was committed before this directory was put back, and that it lacks now.
     pub(crate) fn lost_batch(&self) -> Option<LogId> {
-        self.forgotten_members().map(|members| self.overwritten().unwrap_or(members))
+        self.lost_members().map(|members| self.overwritten().unwrap_or(members))
     }
 
     /// Whether a receipt goes into a hello to `listener`. No node gets one for members that came

@@ -28,7 +28,7 @@ impl<T> Consensus<T> {
             (message.from, LogId { term: message.commit_term, index: message.commit });
         let is_put_back = messages::is_objection(message) && message.index == PUT_BACK;
         let lost = is_put_back.then(|| self.fork_at_or_before(from, told)).flatten();
-        // A lost batch is from before its node forked.
+        // The sender committed a lost batch before it forked, so that batch still counts.
         if is_put_back || !self.promises.has_forked_from(from) {
             self.promises.note_commit(from, told, is_put_back);
         }
@@ -118,7 +118,7 @@ impl<T> Consensus<T> {
     /// is told again.
     pub fn correct(&mut self, admission: &mut Admission) -> bool {
         self.update_history(admission.history_mut());
-        admission.take_contradictions().into_values().for_each(|it| self.note_answer(it));
+        admission.take_evidence().into_values().for_each(|it| self.note_answer(it));
         admission.set_leadership(match self.raw.raft.leader_id {
             raft::INVALID_ID => Leadership::Lost,
             _ if self.has_majority() => Leadership::Lasting,
@@ -151,11 +151,11 @@ impl<T> Consensus<T> {
         history.accepts_loss = self.settings.accept_loss;
     }
 
-    /// An answer at the peer port counts like an objection. A node that was put back to before this
-    /// one joined has no other way to tell it.
+    /// An answer at the peer port counts like an objection. A node whose copy is older than our
+    /// membership does not know us, and sends us no objections.
     fn note_answer(&mut self, theirs: PeerHistory) {
         self.note_contradiction(theirs);
-        if let Some(batch) = theirs.forgotten
+        if let Some(batch) = theirs.lost
             && ids(&self.meta.membership).contains(&theirs.node)
         {
             self.promises.note_life(theirs.node, theirs.life);

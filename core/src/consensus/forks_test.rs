@@ -206,7 +206,7 @@ fn answer(shell: &Shell, node: u32, address: &str, last: LogId) -> Confirmation 
         batch: last,
         members: members.index,
         has_majority: false,
-        forgotten: None,
+        lost: None,
     };
     Confirmation { address, is_speaker: true, members: Some(members), history: Some(history) }
 }
@@ -340,10 +340,10 @@ fn s40_a_reverted_node_answers_with_the_newest_members_that_it_has_forgotten() {
     for (from, index) in [(8, 4), (9, 7), (8, 4)] {
         admission.note_refusal(&showing(from, batch(6, index)));
     }
-    assert_eq!(admission.history_for(Index::ZERO).forgotten, Some(batch(6, 7)));
+    assert_eq!(admission.history_for(Index::ZERO).lost, Some(batch(6, 7)));
     shell.consensus.settings.accept_loss = true;
     shell.consensus.correct(&mut admission);
-    assert_eq!(admission.history_for(Index::ZERO).forgotten, None);
+    assert_eq!(admission.history_for(Index::ZERO).lost, None);
 }
 
 #[test]
@@ -357,7 +357,7 @@ fn s40_a_node_that_lacks_what_a_member_has_forgotten_stays_out_of_elections() {
         let mut shell = led();
         let mut admission = admission_of(&mut shell);
         let mut answer = answer(&shell, 3, "p3", last);
-        (answer.members, answer.history.as_mut().unwrap().forgotten) = (None, Some(forgotten));
+        (answer.members, answer.history.as_mut().unwrap().lost) = (None, Some(forgotten));
         admission.learn_from_answers(vec![answer]);
         shell.consensus.correct(&mut admission);
         // Its lower commits do not replace what it has lost.

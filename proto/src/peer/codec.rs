@@ -67,10 +67,9 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Confirmed(confirmed) => {
-                let forgotten = confirmed.history.and_then(|it| it.forgotten);
-                let fields = 3
-                    + confirmed.history.map_or(0, |_| HISTORY_FIELDS)
-                    + forgotten.map_or(0, |_| 2);
+                let lost = confirmed.history.and_then(|it| it.lost);
+                let fields =
+                    3 + confirmed.history.map_or(0, |_| HISTORY_FIELDS) + lost.map_or(0, |_| 2);
                 let mut to = Writer::begin(out, kind::CONFIRMED, NO_ID, fields);
                 to.bool(confirmed.is_speaker);
                 to.payload(&confirmed.members);
@@ -83,7 +82,7 @@ impl PeerMessage {
                     to.uint(history.members.get());
                     to.bool(history.has_majority);
                 }
-                if let Some(batch) = forgotten {
+                if let Some(batch) = lost {
                     to.uint(batch.term.get());
                     to.uint(batch.index.get());
                 }
@@ -328,7 +327,7 @@ fn read_history(from: &mut Reader<'_>) -> Result<PeerHistory, FrameError> {
         batch: batch(from)?,
         members: Index::new(from.uint("index of the members")?),
         has_majority: from.bool("has majority")?,
-        forgotten: (from.left() > 0).then(|| batch(from)).transpose()?,
+        lost: (from.left() > 0).then(|| batch(from)).transpose()?,
     })
 }
 

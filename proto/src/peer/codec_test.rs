@@ -75,9 +75,9 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         batch: last,
         members: Index::new(1),
         has_majority: true,
-        forgotten: None,
+        lost: None,
     };
-    let put_back = PeerHistory { forgotten: Some(last), ..history };
+    let put_back = PeerHistory { lost: Some(last), ..history };
     let with_loss = Confirmed { history: Some(put_back), ..confirmed.clone() };
     let with_history = Confirmed { history: Some(history), ..confirmed.clone() };
     let (content, inline) = (Bytes::from_static(b"xy"), Bytes::from_static(b"z"));

@@ -158,7 +158,7 @@ pub struct PeerHistory {
     /// Whether a majority of these members has a leader.
     pub has_majority: bool,
     /// The batch that made the newest members that it has forgotten, if it was put back.
-    pub forgotten: Option<LogId>,
+    pub lost: Option<LogId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
