@@ -51,6 +51,8 @@ pub struct Admission {
     /// Members of a receipt from before this directory was restored. Its holder has newer members
     /// than this node, and a majority of them.
     lost_by_restore: Option<LogId>,
+    /// The same from a speaker without a majority, which the operator may have given up.
+    unconfirmed_loss: Option<LogId>,
     former: Vec<RaftId>,
     /// Members whose logs have forked from ours. The members that they name are of another history.
     forked: BTreeSet<RaftId>,
@@ -116,6 +118,7 @@ impl Admission {
             claimed: Index::ZERO,
             witness: None,
             lost_by_restore: None,
+            unconfirmed_loss: None,
             former: Vec::new(),
             forked: BTreeSet::new(),
             evidence: BTreeMap::new(),

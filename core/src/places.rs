@@ -21,9 +21,11 @@ const IDLE_MS: u64 = 100;
 const STRANGERS_SHARE: usize = 4;
 const STRANGERS_MIN: usize = 32;
 
-/// If no address has more than one in so many places, the idlest connection of any address goes.
-/// Else a client with two would always lose one, beside thousands of idle addresses with one each.
+/// An address with up to one in so many places has few. If none has more, the greatest holder is
+/// not singled out: beside thousands of idle addresses with one each, that would be a busy client.
 const FEW_SHARE: usize = 512;
+/// Instead, the idlest connection goes among the greatest holders of one in so many places.
+const HOLDERS_SHARE: usize = 8;
 
 /// So many that give way are chosen at a time, since each choice looks at all connections.
 const CHOSEN_AT_ONCE: usize = 64;
@@ -114,9 +116,10 @@ impl<A: Copy + Eq + Hash> Places<A> {
         }
         let most = self.counts.values().copied().max().unwrap_or(0);
         let has_fewer = self.counts.get(&address).copied().unwrap_or(0) + 1 < most;
-        let are_alike = most <= self.max / FEW_SHARE;
+        let least = if most > self.max / FEW_SHARE { most } else { self.least_of_greatest() };
         let may_go = |(connection, address): &(&Connection, &A)| {
-            are_alike && is_idle(connection) || self.counts.get(address) == Some(&most)
+            let count = self.counts.get(address).copied().unwrap_or(0);
+            count == most || count >= least && is_idle(connection)
         };
         let mut silent: Vec<(u64, Connection)> =
             self.taken.iter().filter(may_go).map(|(it, _)| (silence(*it), *it)).collect();
@@ -128,6 +131,18 @@ impl<A: Copy + Eq + Hash> Places<A> {
         let others = silent.len().saturating_sub(CHOSEN_AT_ONCE - 1);
         self.chosen.extend(silent.drain(others..).map(|(_, connection)| connection));
         Ok(Some(first))
+    }
+
+    /// The fewest places of an address among those that [`HOLDERS_SHARE`] means.
+    fn least_of_greatest(&self) -> usize {
+        let mut counts: Vec<usize> = self.counts.values().copied().collect();
+        counts.sort_unstable_by_key(|count| Reverse(*count));
+        let mut held = 0;
+        let is_enough = |count: &usize| {
+            held += count;
+            held >= self.max / HOLDERS_SHARE
+        };
+        counts.into_iter().find(is_enough).unwrap_or(0)
     }
 
     /// A connection takes a place.
@@ -216,6 +231,17 @@ mod tests {
             }
             assert_eq!(places.make_room(2000, |it| IDLE_MS + it), Ok(Some(goes)));
         }
+    }
+
+    /// Found by an adversary with 600 addresses: a client lost its only connection.
+    #[test]
+    fn a_single_connection_stays_beside_many_addresses_that_have_a_few() {
+        let mut places = Places::new(2 * FEW_SHARE);
+        for connection in 0..1024 {
+            places.enter(connection, if connection < 1022 { connection / 2 } else { connection });
+            places.greet(connection);
+        }
+        assert_eq!(places.make_room(2000, |it| IDLE_MS + it), Ok(Some(1021)));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! Each test has its own mishap; afterwards that node acknowledges nothing into a log of its own.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use loglog_integration_tests::appender::{Appender, payload};
@@ -34,6 +34,25 @@ fn grow(cluster: &mut Cluster, newcomers: [u32; 2]) {
         cluster.join(newcomer);
         cluster.take_in(newcomer);
     }
+}
+
+/// Stops the three nodes for a copy of each directory, and starts them again.
+fn copy_all(cluster: &mut Cluster, copied: impl Fn(u32) -> PathBuf) {
+    let _ = cluster.converge();
+    cluster.ids().for_each(|id| cluster.kill(id));
+    (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
+    (1..=3).for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+}
+
+/// Nodes 1, 2 and 3 become 1, 4 and 5, which then take an append.
+fn retire_second_and_third(cluster: &mut Cluster) {
+    grow(cluster, [4, 5]);
+    for id in [2, 3] {
+        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
+        cluster.kill(id);
+    }
+    append(cluster, 1, &[1, 4, 5]);
 }
 
 /// The old directory is moved to the one with its number in `aside`.
@@ -247,22 +266,13 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_neve
         let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
         let copies = tempfile::tempdir().unwrap();
         let copied = |id: u32| copies.path().join(id.to_string());
-        let _ = cluster.converge();
-        cluster.ids().for_each(|id| cluster.kill(id));
-        (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
-        (1..=3).for_each(|id| cluster.launch(id));
-        cluster.all_serve();
+        copy_all(&mut cluster, copied);
         for _ in 0..elections_since {
             let leader = cluster.leader().0;
             cluster.stop(leader);
             cluster.restart(leader);
         }
-        grow(&mut cluster, [4, 5]);
-        for id in [2, 3] {
-            cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
-            cluster.kill(id);
-        }
-        append(&cluster, 1, &[1, 4, 5]);
+        retire_second_and_third(&mut cluster);
         cluster.kill(1);
         let go_back = if is_restored { put_back } else { revert };
         (1..=3).for_each(|id| go_back(&cluster, id, &copied(id)));
@@ -286,17 +296,8 @@ fn s40_restored_members_wait_once_one_is_called_by_a_later_member_without_a_lead
     let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
     let copies = tempfile::tempdir().unwrap();
     let copied = |id: u32| copies.path().join(id.to_string());
-    let _ = cluster.converge();
-    cluster.ids().for_each(|id| cluster.kill(id));
-    (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
-    (1..=3).for_each(|id| cluster.launch(id));
-    cluster.all_serve();
-    grow(&mut cluster, [4, 5]);
-    for id in [2, 3] {
-        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
-        cluster.kill(id);
-    }
-    append(&cluster, 1, &[1, 4, 5]);
+    copy_all(&mut cluster, copied);
+    retire_second_and_third(&mut cluster);
     [1, 5].into_iter().for_each(|id| cluster.kill(id));
     until("node 4 has no leader", DEADLINE, || !is_ready(&cluster, 4));
     (1..=3).for_each(|id| put_back(&cluster, id, &copied(id)));
@@ -325,12 +326,7 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_a
         copy(&cluster.data(id), &copied(id));
         cluster.restart(id);
     }
-    grow(&mut cluster, [4, 5]);
-    for id in [2, 3] {
-        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
-        cluster.kill(id);
-    }
-    append(&cluster, 1, &[1, 4, 5]);
+    retire_second_and_third(&mut cluster);
     cluster.kill(1);
     (1..=3).for_each(|id| revert(&cluster, id, &copied(id)));
     [2, 3].into_iter().for_each(|id| cluster.launch(id));

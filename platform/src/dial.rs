@@ -13,8 +13,8 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _, TryFutureExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep_until};
 
@@ -24,6 +24,12 @@ use crate::{machine, names};
 /// After this time without an answer, the next address is tried as well ("Connection Attempt Delay"
 /// of RFC 8305).
 const HEAD_START: Duration = Duration::from_millis(250);
+/// The same once an address has accepted. A far node needs up to two more round trips for its
+/// greeting, and a near one must not overtake it: the far one may be the leader.
+const GREETING_HEAD_START: Duration = Duration::from_secs(1);
+/// How long other addresses are waited for after a failed greeting. Its error says more than the
+/// caller's timeout would.
+const AFTER_FAILURE_WAIT: Duration = Duration::from_millis(1500);
 
 /// Connects to `host:port`. The host is a name, an IPv4 address, or an IPv6 address in brackets,
 /// with a zone if needed.
@@ -35,12 +41,12 @@ pub async fn connect(address: &str) -> io::Result<Socket> {
     Ok(socket)
 }
 
-/// As [`connect`], but an address counts as answering only once `greet` has ended there: the
+/// As [`connect`], but an address counts as answering only once `greet` has succeeded there: the
 /// kernel also accepts connections for a process that hangs.
 ///
 /// # Errors
-/// The outer error says that no address accepted. The inner one is that of `greet`, and the next
-/// call then begins at another address.
+/// The outer error says that no address accepted. The inner one is the first of `greet`, and the
+/// next call then begins at another address.
 pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
     address: &str,
     greet: impl Fn(Socket) -> G,
@@ -51,12 +57,10 @@ pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
     if let Ok(address) = address.parse::<SocketAddr>() {
         return Ok(greet(TcpStream::connect(address).await?.into()).await);
     }
-    let greet = &greet;
-    let attempt =
-        |peer| async move { Ok((peer, greet(TcpStream::connect(peer).await?.into()).await)) };
+    let connect = |peer| TcpStream::connect(peer).map_ok(Socket::from);
     // If the look-up cannot begin, the known addresses are tried.
     let look_up = async { names::look_up(address)?.await };
-    let (peer, greeted) = race(names::known(address), look_up, attempt).await?;
+    let (peer, greeted) = race(names::known(address), look_up, connect, greet).await?;
     names::answered(address, peer);
     if greeted.is_err() {
         names::pass_over(address);
@@ -77,43 +81,61 @@ pub async fn find(address: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The first connection that succeeds: to a looked-up address, or to one of the `known` ones while
-/// there is no answer, or none with addresses.
-async fn race<S, C: Future<Output = io::Result<S>>>(
+/// The first greeting that succeeds, or else the first that fails: at a looked-up address, or at
+/// one of the `known` ones while there is no answer, or none with addresses.
+async fn race<S, T, E, C: Future<Output = io::Result<S>>, G: Future<Output = Result<T, E>>>(
     known: Vec<SocketAddr>,
     look_up: impl Future<Output = io::Result<Vec<SocketAddr>>>,
     connect: impl Fn(SocketAddr) -> C,
-) -> io::Result<S> {
+    greet: impl Fn(S) -> G,
+) -> io::Result<(SocketAddr, Result<T, E>)> {
     let (mut waiting, mut tried) = (VecDeque::from(known), Vec::new());
     let (mut look_up, mut is_looking) = (pin!(look_up), true);
-    let mut tries = FuturesUnordered::new();
+    let (mut tries, mut greetings) = (FuturesUnordered::new(), FuturesUnordered::new());
+    let (mut failure, mut give_up_at) = (None, Instant::now());
     let mut error: io::Error = io::ErrorKind::AddrNotAvailable.into();
     let mut next_at = Instant::now() + HEAD_START;
-    while is_looking || !tries.is_empty() || !waiting.is_empty() {
+    while is_looking || !tries.is_empty() || !greetings.is_empty() || !waiting.is_empty() {
         tokio::select! {
             biased;
             found = &mut look_up, if is_looking => {
                 is_looking = false;
-                next_at = Instant::now();
+                if greetings.is_empty() {
+                    next_at = Instant::now();
+                }
                 match found {
                     Ok(found) => waiting = found.into_iter().filter(|it| !tried.contains(it)).collect(),
                     Err(failed) => error = failed,
                 }
             }
             Some(result) = tries.next() => match result {
-                Ok(socket) => return Ok(socket),
-                Err(failed) => (error, next_at) = (failed, Instant::now()),
+                Ok((peer, socket)) => {
+                    next_at = Instant::now() + GREETING_HEAD_START;
+                    greetings.push(greet(socket).map(move |greeted| (peer, greeted)));
+                }
+                Err(failed) if greetings.is_empty() => (error, next_at) = (failed, Instant::now()),
+                Err(failed) => error = failed,
             },
+            Some((peer, greeted)) = greetings.next() => {
+                if greeted.is_ok() {
+                    return Ok((peer, greeted));
+                }
+                next_at = Instant::now();
+                if failure.is_none() {
+                    (failure, give_up_at) = (Some((peer, greeted)), next_at + AFTER_FAILURE_WAIT);
+                }
+            }
+            () = sleep_until(give_up_at), if failure.is_some() => break,
             () = sleep_until(next_at), if !waiting.is_empty() => {
                 next_at = Instant::now() + HEAD_START;
                 if let Some(address) = waiting.pop_front() {
                     tried.push(address);
-                    tries.push(connect(address));
+                    tries.push(connect(address).map_ok(move |socket| (address, socket)));
                 }
             }
         }
     }
-    Err(error)
+    failure.ok_or(error)
 }
 
 #[cfg(test)]
@@ -147,8 +169,8 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(looking_ms)).await;
             found
         };
-        let reached = race(addresses(known), look_up, connect).await;
-        (reached, began.elapsed().as_millis())
+        let reached = race(addresses(known), look_up, connect, |_| ready(Ok::<_, ()>(()))).await;
+        (reached.map(|(peer, _)| peer), began.elapsed().as_millis())
     }
 
     #[tokio::test(start_paused = true)]
@@ -176,6 +198,27 @@ mod tests {
             (ALIVE.to_owned(), 100),
             "nobody knows better"
         );
+    }
+
+    /// Found by an adversary: an address that closed at once won, and so did a near follower.
+    #[tokio::test(start_paused = true)]
+    async fn neither_a_failed_greeting_nor_a_near_node_beats_a_far_one() {
+        let (failing, far, near) = ("192.0.2.3:1", "192.0.2.4:1", ALIVE);
+        let greet = |peer: SocketAddr| async move {
+            if peer.to_string() == far {
+                tokio::time::sleep(Duration::from_millis(600)).await;
+            }
+            if peer.to_string() == failing { Err(()) } else { Ok(()) }
+        };
+        for (all, winner) in [
+            ([failing, far], far),
+            ([far, failing], far),
+            ([far, near], far),
+            ([failing, DEAD], failing),
+        ] {
+            let won = race(Vec::new(), ready(Ok(addresses(&all))), connect, greet).await;
+            assert_eq!(won.unwrap().0.to_string(), winner, "{all:?}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -105,13 +105,12 @@ impl Admission {
     /// Takes the answer of a witness, or of a speaker that has a receipt from before this directory
     /// was restored. The operator may have given that speaker up. So its members are believed only
     /// by a copy that waits for its first leader, and only if it is at a member's address.
-    /// `restored` names the members of such a receipt. Such a copy tells its members of the loss at
-    /// once; any other node does so only if the speaker has a majority.
+    /// `restored` names the members of such a receipt.
     pub fn note_answer_of_unknown(&mut self, answer: Confirmation, restored: Option<LogId>) {
-        let waits = self.was_copy && !self.has_been_led();
-        if answer.history.is_some_and(|it| (waits || it.has_majority) && it.members > self.index())
-        {
-            self.lost_by_restore = restored.max(self.lost_by_restore);
+        match answer.history.filter(|it| it.members > self.index()).map(|it| it.has_majority) {
+            Some(true) => self.lost_by_restore = restored.max(self.lost_by_restore),
+            Some(false) => self.unconfirmed_loss = restored.max(self.unconfirmed_loss),
+            None => {}
         }
         if let Some(history) = answer.history.filter(|it| self.contradicts(it.batch))
             && let Some(witness) = self.witness.as_mut().filter(|it| it.speaker == history.node)
@@ -119,9 +118,20 @@ impl Admission {
             witness.differing = Some(history.batch);
         }
         let Confirmation { members, address, .. } = self.compare(answer);
-        if waits && self.is_member_address(&address) {
+        if self.is_waiting_copy() && self.is_member_address(&address) {
             self.learn(members.as_slice());
         }
+    }
+
+    fn is_waiting_copy(&self) -> bool {
+        self.was_copy && !self.has_been_led()
+    }
+
+    /// A batch that this copy lacks, as a speaker without a majority has shown. It counts only
+    /// until this node has a leader.
+    pub(crate) fn unconfirmed_loss(&self) -> Option<LogId> {
+        let counts = self.is_waiting_copy() && !self.history.accepts_loss;
+        self.unconfirmed_loss.filter(|it| counts && self.lacks(*it))
     }
 
     /// A member that this node has forgotten, because this node's directory was reverted.

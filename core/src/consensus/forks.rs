@@ -20,6 +20,10 @@ const MAJORITY_TIMEOUTS: usize = 5;
 /// Limits the forks noted from answers, which may name any node. It covers both sides' members.
 const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
+/// The `reject_hint` of a loss that only a node without a majority has shown. The operator may have
+/// given that node up, so such a loss holds back restored nodes, and stops none that serves.
+const UNCONFIRMED: Index = Index::new(1);
+
 impl<T> Consensus<T> {
     /// Notes what a message says about the log of its sender. False: that log has forked from ours
     /// or was put back, and nothing of the message is to be heard.
@@ -27,6 +31,9 @@ impl<T> Consensus<T> {
         let (from, told) =
             (message.from, LogId { term: message.commit_term, index: message.commit });
         let is_put_back = messages::is_objection(message) && message.index == PUT_BACK;
+        if is_put_back && message.reject_hint == UNCONFIRMED && !self.promises.is_in_doubt() {
+            return false;
+        }
         let lost = is_put_back.then(|| self.fork_at_or_before(from, told)).flatten();
         // The sender committed a lost batch before it forked, so that batch still counts.
         if is_put_back || !self.promises.has_forked_from(from) {
@@ -97,11 +104,13 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        if let Some(batch) = self.promises.lost_batch {
+        let confirmed = self.promises.lost_batch.map(|batch| (batch, Index::ZERO));
+        let unconfirmed = self.promises.unconfirmed_loss.map(|batch| (batch, UNCONFIRMED));
+        if let Some((batch, reject_hint)) = confirmed.or(unconfirmed) {
             // The other members may have been put back, too, and may be a majority without it.
             let own = own_id(&self.meta);
             for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
-                self.objections.push(self.loss(own, peer, batch));
+                self.objections.push(RaftMessage { reject_hint, ..self.loss(own, peer, batch) });
             }
         }
     }

@@ -366,6 +366,17 @@ fn s40_a_node_that_lacks_what_a_member_has_forgotten_stays_out_of_elections() {
     }
 }
 
+/// Found by an adversary: a given-up node called a copied member, and the whole cluster stopped.
+#[test]
+fn s40_a_loss_that_no_majority_confirms_stops_no_node_that_serves() {
+    for (reject_hint, goes_on) in [(UNCONFIRMED, true), (Index::ZERO, false)] {
+        let mut shell = led();
+        let call = shell.consensus.loss(id(3), id(1), batch(4, 7));
+        told(&mut shell, RaftMessage { reject_hint, ..call });
+        assert_eq!([follows(&mut shell), campaigns(&mut shell)], [goes_on; 2]);
+    }
+}
+
 #[test]
 fn s40_members_that_a_node_only_passes_on_count_only_without_a_leader() {
     for (mut shell, index) in [(led(), 1), (follower(), 7)] {

@@ -67,6 +67,8 @@ pub(super) struct Promises {
     pub(super) forgotten: Option<NodeId>,
     /// A committed batch that this node lost when it was put back.
     pub(super) lost_batch: Option<LogId>,
+    /// The same, where only a node without a majority has shown it.
+    pub(super) unconfirmed_loss: Option<LogId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
