@@ -131,6 +131,11 @@ impl Payer for Ticket {
         let credit = route.held.credits.as_ref().and_then(|it| it.try_take_more(bytes));
         credit.map(|credit| lock(&route.paid).push(credit)).is_some()
     }
+
+    fn held(&self) -> usize {
+        let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
+        credits.map_or(0, |it| it.held())
+    }
 }
 
 impl Drop for Ticket {

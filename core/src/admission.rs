@@ -38,6 +38,8 @@ pub struct Admission {
     /// As the log has them: none before the cluster is formed, of index 0 on a node that waits to
     /// be taken in.
     logged: Option<Membership>,
+    /// Index since which the log has named the same nodes, as far as this process has seen.
+    last_change: Index,
     /// Newer ones than the log's, as a member told them that was asked.
     told: Option<Membership>,
     /// The secret of the process that was confirmed last for each member.
@@ -45,7 +47,7 @@ pub struct Admission {
     is_removed: bool,
     /// Whether the node started from a copied directory. Its members may be out of date.
     was_copy: bool,
-    /// Index of the newest members that a speaker named whom nobody here knows.
+    /// See [`Admission::claimed`].
     claimed: Index,
     witness: Option<evidence::Witness>,
     /// Members of a receipt from before this directory was restored. Its holder has newer members
@@ -111,6 +113,7 @@ impl Admission {
             cluster,
             own,
             logged: None,
+            last_change: Index::ZERO,
             told: None,
             confirmed: BTreeMap::new(),
             is_removed: false,
@@ -210,8 +213,8 @@ impl Admission {
         self.is_removed
     }
 
-    /// Index of the newest members that a speaker claimed to go by, though no node that this one
-    /// knows has heard of it: a reason to doubt, and no more (S39).
+    /// Index of the newest members that a refused speaker has claimed, or that a member has named
+    /// to a copy. They may lack this node. It is a reason to doubt, and no more (S39).
     #[must_use]
     pub const fn claimed(&self) -> Index {
         self.claimed
@@ -344,7 +347,11 @@ impl Admission {
         // The speaker may know newer members than this node.
         let known = self.index();
         let Confirmation { members, address, .. } = self.compare(answer);
-        let members = members.filter(|_| !self.forked.contains(&hello.from));
+        let has_forked = self.forked.contains(&hello.from);
+        let members = members.filter(|_| !has_forked);
+        if !has_forked {
+            self.note_members_claim(hello.membership);
+        }
         let newer =
             members.filter(|it| it.index > known && names(it, self.own) && names(it, hello.from));
         if newer.is_some() {
@@ -365,9 +372,23 @@ impl Admission {
         Ok(())
     }
 
+    /// A member reports a membership of this index. A waiting copy must not vote by an older one:
+    /// it could form a majority with copies of removed nodes.
+    fn note_members_claim(&mut self, index: Index) {
+        if self.is_waiting_copy() {
+            self.claimed = self.claimed.max(index);
+        }
+    }
+
     /// The log names these members.
     pub fn follow(&mut self, members: Membership) {
         self.note_former(&members);
+        let ids = |members| all(members).map(|it| it.id).collect::<BTreeSet<_>>();
+        if self.logged.as_ref().map(ids) != Some(ids(&members)) {
+            self.last_change = members.index;
+            // Members that have taken this node in no longer call its predecessor.
+            self.predecessor.take_if(|it| it.cluster == self.cluster && ids(&members).len() > 1);
+        }
         if names(&members, self.own) {
             self.is_removed = false;
         }

@@ -63,6 +63,16 @@ fn a_call_for_another_directory_of_this_node_tells_whose_place_it_has() {
 }
 
 #[test]
+fn a_node_that_is_taken_in_forgets_the_calls_for_its_predecessor() {
+    let mut newcomer = admission(0, &[]);
+    let other = RaftId::new(id(OWN).node(), Incarnation::new(8).unwrap());
+    newcomer.judge(&PeerHello { to: other, ..hello(2, 9, 9) }, false).unwrap_err();
+    assert!(newcomer.predecessor().is_some());
+    newcomer.follow(members(9, &[OWN, 2]));
+    assert_eq!(newcomer.predecessor(), None);
+}
+
+#[test]
 fn s22_a_hello_is_checked_against_version_cluster_node_and_incarnation() {
     let mut three = admission(1, &[1, 2, 3]);
     let mut changed = |change: fn(&mut PeerHello)| {
@@ -367,5 +377,20 @@ fn s40_a_member_that_the_log_has_removed_stops_nobody_also_after_a_restart() {
             node.note_refusal(&PeerHello { receipts, ..hello(from, 9, 9) });
             assert_eq!(node.forgotten(), forgotten, "node {from}");
         }
+    }
+}
+
+#[test]
+fn s39_a_copy_doubts_its_members_once_a_member_names_newer_ones_without_it() {
+    let newer = members(9, &[2, 4, 5]);
+    for (is_copy, claimed) in [(true, Index::new(9)), (false, Index::ZERO)] {
+        let mut greeted = admission(1, &[1, 2, 3]);
+        if is_copy {
+            greeted.note_copy();
+        }
+        let mut asking = greeted.clone();
+        greeted.confirm(&hello(2, 9, 9), yes("peer:2", Some(newer.clone()))).unwrap();
+        asking.learn(&[newer.clone(), members(1, &[1, 2, 3])]);
+        assert_eq!([greeted.claimed(), asking.claimed()], [claimed; 2]);
     }
 }

@@ -21,10 +21,11 @@ const IDLE_MS: u64 = 100;
 const STRANGERS_SHARE: usize = 4;
 const STRANGERS_MIN: usize = 32;
 
-/// An address with up to one in so many places has few. If none has more, the greatest holder is
-/// not singled out: beside thousands of idle addresses with one each, that would be a busy client.
+/// Up to 1/512 of the places, the address with most is not singled out for eviction: it may be a
+/// busy client among thousands of idle ones.
 const FEW_SHARE: usize = 512;
-/// Instead, the idlest connection goes among the greatest holders of one in so many places.
+/// If no address exceeds [`FEW_SHARE`], the idlest connection is evicted among the largest
+/// addresses that together hold 1/8 of the places.
 const HOLDERS_SHARE: usize = 8;
 
 /// So many that give way are chosen at a time, since each choice looks at all connections.
@@ -116,7 +117,7 @@ impl<A: Copy + Eq + Hash> Places<A> {
         }
         let most = self.counts.values().copied().max().unwrap_or(0);
         let has_fewer = self.counts.get(&address).copied().unwrap_or(0) + 1 < most;
-        let least = if most > self.max / FEW_SHARE { most } else { self.least_of_greatest() };
+        let least = if most > self.max / FEW_SHARE { most } else { self.evictable_count_min() };
         let may_go = |(connection, address): &(&Connection, &A)| {
             let count = self.counts.get(address).copied().unwrap_or(0);
             count == most || count >= least && is_idle(connection)
@@ -134,7 +135,7 @@ impl<A: Copy + Eq + Hash> Places<A> {
     }
 
     /// The fewest places of an address among those that [`HOLDERS_SHARE`] means.
-    fn least_of_greatest(&self) -> usize {
+    fn evictable_count_min(&self) -> usize {
         let mut counts: Vec<usize> = self.counts.values().copied().collect();
         counts.sort_unstable_by_key(|count| Reverse(*count));
         let mut held = 0;

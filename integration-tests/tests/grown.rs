@@ -20,7 +20,7 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Three nodes; the configuration of the first one still says that it is alone. `before` is where a
 /// copy of its directory goes, from when it was.
-fn grown(before: &Path) -> Cluster {
+pub(crate) fn grown(before: &Path) -> Cluster {
     let mut cluster = Cluster::alone(env!("CARGO_BIN_EXE_loglogd"));
     cluster.stop(1);
     copy(&cluster.data(1), before);
@@ -29,7 +29,7 @@ fn grown(before: &Path) -> Cluster {
     cluster
 }
 
-fn grow(cluster: &mut Cluster, newcomers: [u32; 2]) {
+pub(crate) fn grow(cluster: &mut Cluster, newcomers: [u32; 2]) {
     for newcomer in newcomers {
         cluster.join(newcomer);
         cluster.take_in(newcomer);
@@ -37,22 +37,12 @@ fn grow(cluster: &mut Cluster, newcomers: [u32; 2]) {
 }
 
 /// Stops the three nodes for a copy of each directory, and starts them again.
-fn copy_all(cluster: &mut Cluster, copied: impl Fn(u32) -> PathBuf) {
+pub(crate) fn copy_all(cluster: &mut Cluster, copied: impl Fn(u32) -> PathBuf) {
     let _ = cluster.converge();
     cluster.ids().for_each(|id| cluster.kill(id));
     (1..=3).for_each(|id| copy(&cluster.data(id), &copied(id)));
     (1..=3).for_each(|id| cluster.launch(id));
     cluster.all_serve();
-}
-
-/// Nodes 1, 2 and 3 become 1, 4 and 5, which then take an append.
-fn retire_second_and_third(cluster: &mut Cluster) {
-    grow(cluster, [4, 5]);
-    for id in [2, 3] {
-        cluster.manage(&Change::Remove(NodeId::new(id).unwrap())).unwrap();
-        cluster.kill(id);
-    }
-    append(cluster, 1, &[1, 4, 5]);
 }
 
 /// The old directory is moved to the one with its number in `aside`.
@@ -67,7 +57,7 @@ fn replace_in_place(cluster: &mut Cluster, id: u32, aside: &Path) {
     cluster.manage(&Change::Promote(node)).unwrap();
 }
 
-fn append(cluster: &Cluster, writer: u64, nodes: &[u32]) {
+pub(crate) fn append(cluster: &Cluster, writer: u64, nodes: &[u32]) {
     let clients = nodes.iter().map(|id| cluster.client(*id).to_owned()).collect();
     Appender::new(writer, clients).append(&[payload(writer, 1)], DEADLINE);
 }
@@ -208,7 +198,7 @@ fn s40_a_node_that_is_reverted_to_when_it_was_alone_stops() {
     append(&cluster, 2, &[1, 2, 3]);
 }
 
-fn is_ready(cluster: &Cluster, id: u32) -> bool {
+pub(crate) fn is_ready(cluster: &Cluster, id: u32) -> bool {
     get(&cluster.admin(id), "/health/ready").status == 200
 }
 
@@ -257,85 +247,6 @@ fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter
         [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, true, true, false, false]
     });
     append(&cluster, 60, &[2, 3]);
-}
-
-/// Found by an adversary: node 1 stopped before it had committed anything, and the others went on.
-#[test]
-fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_never_followed() {
-    for (elections_since, is_restored) in [(0, false), (4, false), (0, true)] {
-        let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
-        let copies = tempfile::tempdir().unwrap();
-        let copied = |id: u32| copies.path().join(id.to_string());
-        copy_all(&mut cluster, copied);
-        for _ in 0..elections_since {
-            let leader = cluster.leader().0;
-            cluster.stop(leader);
-            cluster.restart(leader);
-        }
-        retire_second_and_third(&mut cluster);
-        cluster.kill(1);
-        let go_back = if is_restored { put_back } else { revert };
-        (1..=3).for_each(|id| go_back(&cluster, id, &copied(id)));
-        [2, 3].into_iter().for_each(|id| cluster.launch(id));
-        cluster.all_serve();
-        until("the reverted side is ready", DEADLINE, || is_restored || is_ready(&cluster, 2));
-        cluster.restart(1);
-        until("node 2 is told", DEADLINE, || {
-            let trouble = cluster.status(2).and_then(|status| status.trouble);
-            trouble.is_some_and(|it| it.contains("node 1 was put back") || it.contains("forked"))
-        });
-        until("only the side with the newer members is ready", DEADLINE, || {
-            [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, false, true, true]
-        });
-    }
-}
-
-/// Found by an adversary: the restored nodes took appends until the others had a leader.
-#[test]
-fn s40_restored_members_wait_once_one_is_called_by_a_later_member_without_a_leader() {
-    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
-    let copies = tempfile::tempdir().unwrap();
-    let copied = |id: u32| copies.path().join(id.to_string());
-    copy_all(&mut cluster, copied);
-    retire_second_and_third(&mut cluster);
-    [1, 5].into_iter().for_each(|id| cluster.kill(id));
-    until("node 4 has no leader", DEADLINE, || !is_ready(&cluster, 4));
-    (1..=3).for_each(|id| put_back(&cluster, id, &copied(id)));
-    cluster.restart(1);
-    until("node 4 has called", DEADLINE, || {
-        let trouble = cluster.status(1).and_then(|status| status.trouble);
-        trouble.is_some_and(|it| it.contains("members came since"))
-    });
-    [2, 3].into_iter().for_each(|id| cluster.launch(id));
-    cluster.all_serve();
-    until("the others are told", DEADLINE, || {
-        let troubles = [2, 3].map(|id| cluster.status(id).and_then(|status| status.trouble));
-        troubles.iter().all(|it| it.as_ref().is_some_and(|it| it.contains("node 1 was put back")))
-    });
-}
-
-/// Found by an adversary: node 1 had no member to tell, and both sides stayed ready.
-#[test]
-fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_alone() {
-    let copies = tempfile::tempdir().unwrap();
-    let copied = |id: u32| copies.path().join(id.to_string());
-    let mut cluster = grown(&copied(1));
-    let _ = cluster.converge();
-    for id in [2, 3] {
-        cluster.stop(id);
-        copy(&cluster.data(id), &copied(id));
-        cluster.restart(id);
-    }
-    retire_second_and_third(&mut cluster);
-    cluster.kill(1);
-    (1..=3).for_each(|id| revert(&cluster, id, &copied(id)));
-    [2, 3].into_iter().for_each(|id| cluster.launch(id));
-    cluster.all_serve();
-    until("the reverted side is ready", DEADLINE, || is_ready(&cluster, 2));
-    cluster.restart(1);
-    until("only the side with the newer members is ready", DEADLINE, || {
-        [1, 2, 3, 4, 5].map(|id| is_ready(&cluster, id)) == [false, false, false, true, true]
-    });
 }
 
 /// Found by an adversary: both sides reported the fork, and both stayed ready.

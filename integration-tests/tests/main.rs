@@ -48,6 +48,7 @@ mod python;
 mod read_only;
 mod recover;
 mod repair;
+mod retired;
 mod rounds;
 mod simulator;
 mod slow_follower;

@@ -23,6 +23,8 @@ use rand::{RngCore, SeedableRng};
 const RESET_EVERY: Duration = Duration::from_secs(3);
 /// What a start, an election or a new connection may take beside the bytes.
 const SLACK: Duration = Duration::from_secs(2);
+/// The refusals of a node that has stopped leading.
+const LEAD_LOST: [Code; 3] = [Code::Interrupted, Code::NotLeader, Code::Unavailable];
 
 /// How long a line is busy with so many bytes.
 fn line_time(bytes: usize, kbit_per_second: u32) -> Duration {
@@ -69,7 +71,12 @@ fn a_large_append_over_a_thin_line_takes_what_its_bytes_take_and_stops_nobody_fo
         }
         _ => &[(2000, 1_000_000), (100_000, PAYLOAD_BYTES_MAX)],
     };
-    let cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let mut layout = Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns);
+    for place in layout.places.values_mut() {
+        // An election must take longer than the second that a dropped SYN costs a new link.
+        place.environment.insert("LOGLOGD_RAFT__TICK".to_owned(), "200 ms".to_owned());
+    }
+    let cluster = Cluster::form(layout);
     let (leader, _) = cluster.leader();
     let term = cluster.status(leader).unwrap().term;
     let mut client = RawClient::connect(cluster.client(leader));
@@ -236,19 +243,26 @@ fn many_small_entries_get_through_a_line_that_breaks_all_the_time() {
     let Some(netns) = Netns::new(3) else { return };
     let mut cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
     cluster.kill(cluster.follower());
-    let mut client = RawClient::connect(cluster.client(cluster.leader().0));
     let (count, kbit_per_second) = (1500, 1000);
     netns.narrow(kbit_per_second);
-    let needed = line_time(count * 524, kbit_per_second);
-    client.socket().set_read_timeout(Some(10 * needed)).unwrap();
-    let appends = (1..=count as u64).map(|it| raw::append(it, Some(payload(500))));
+    let needed = line_time(count as usize * 524, kbit_per_second);
     let took = while_reset(&netns, || {
-        let began = Instant::now();
-        client.send_together(appends.map(RequestBody::Append)).unwrap();
-        for _ in 0..count {
-            let answer = client.receive().unwrap().body;
-            assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
-        }
+        let (began, mut next) = (Instant::now(), 1);
+        // If the full line drops a SYN, the new link takes a second and the leader steps down.
+        until("all are acknowledged", 10 * needed, || {
+            let mut client = RawClient::connect(cluster.client(cluster.leader().0));
+            client.socket().set_read_timeout(Some(10 * needed)).unwrap();
+            let appends = (next..=count).map(|it| raw::append(it, Some(payload(500))));
+            client.send_together(appends.map(RequestBody::Append)).unwrap();
+            while next <= count {
+                match client.receive().unwrap().body {
+                    ResponseBody::Appended(_) => next += 1,
+                    ResponseBody::Refused(it) if LEAD_LOST.contains(&it.code) => return false,
+                    other => panic!("{other:?}"),
+                }
+            }
+            true
+        });
         began.elapsed()
     });
     println!("{count} entries at {kbit_per_second} kbit/s: {took:?}, {needed:?} for one copy");

@@ -1,7 +1,11 @@
 //! A node as a process on this machine: clients come through a Unix socket, and its file's
 //! permissions say who may.
 
+use std::io::IoSlice;
+use std::mem::MaybeUninit;
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,6 +13,8 @@ use std::time::Duration;
 
 use loglog_integration_tests::{DaemonOptions, RawClient};
 use loglog_proto::request::RequestBody;
+use rustix::io::Errno;
+use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg};
 use tempfile::TempDir;
 
 use crate::daemon;
@@ -145,4 +151,22 @@ fn it_has_places_of_its_own() {
         stop.store(true, Ordering::Relaxed);
         assert!(turned_away && ended, "{turned_away}, {ended}");
     });
+}
+
+/// Found by an adversary: the node had to close a lingering socket, and stood still meanwhile.
+#[test]
+fn a_client_cannot_send_file_descriptors() {
+    if let Err(error) = loglog_platform::refuse_descriptors(UnixStream::pair().unwrap().0) {
+        return println!("skipped: this kernel cannot refuse them ({error})");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let (options, socket) = with_socket(&dir);
+    let _node = options.start();
+    let client = UnixStream::connect(socket).unwrap();
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut beside = SendAncillaryBuffer::new(&mut space);
+    let descriptors = [client.as_fd()];
+    assert!(beside.push(SendAncillaryMessage::ScmRights(&descriptors)));
+    let sent = sendmsg(&client, &[IoSlice::new(&[0])], &mut beside, SendFlags::empty());
+    assert_eq!(sent, Err(Errno::PERM));
 }

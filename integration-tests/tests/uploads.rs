@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use loglog_integration_tests::appender::{Appender, payload};
-use loglog_integration_tests::{Cluster, RawClient, raw, until};
+use loglog_integration_tests::http::get_json;
+use loglog_integration_tests::{Cluster, Layout, Netns, RawClient, raw, until};
 use loglog_proto::error::Code;
 use loglog_proto::request::{Append, Part, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
@@ -294,4 +295,46 @@ fn s33_appends_of_uploads_hold_no_more_than_their_connection_may() {
     until("the memory is free again", RESUME, || {
         matches!(client.ask(RequestBody::Append(append.clone())), ResponseBody::Appended(_))
     });
+}
+
+/// Found by an adversary: they queued up for a far node, and later searches waited for minutes.
+#[test]
+fn searches_that_one_node_has_answered_do_not_wait_for_another() {
+    let cluster = start();
+    let (leader, frozen) = (cluster.leader().0, cluster.follower());
+    let near = cluster.ids().find(|id| ![leader, frozen].contains(id)).unwrap();
+    let mut clients = connect(&cluster);
+    let payloads = vec![Bytes::from_static(b"found"); 200];
+    upload_all(clients.get_mut(&near).unwrap(), 7, Sequence::new(1), &payloads);
+    cluster.freeze(frozen);
+    for sequence in 1..=payloads.len() as u64 {
+        let append = RequestBody::Append(raw::append(sequence, None));
+        let answer = clients.get_mut(&leader).unwrap().ask(append);
+        assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
+        let fetcher = get_json(&cluster.admin(leader), "/api/actors/fetcher");
+        let searches = fetcher["observed"]["searches"].as_u64().unwrap();
+        assert!(searches <= 20, "{searches}: only 16 can have asked the frozen node");
+    }
+}
+
+/// Found by an adversary: appends behind a slow search held all shared memory.
+#[test]
+fn a_slow_search_is_given_up_if_much_memory_waits_for_it() {
+    let Some(netns) = Netns::new(3) else { return };
+    let cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let (leader, follower) = (cluster.leader().0, cluster.follower());
+    let mut clients = connect(&cluster);
+    let large = Bytes::from(vec![1; 8 << 20]);
+    upload(clients.get_mut(&follower).unwrap(), 7, Sequence::new(1), large.clone());
+    // The upload would need a minute.
+    netns.narrow(1000);
+    let client = clients.get_mut(&leader).unwrap();
+    client.socket().set_read_timeout(Some(RESUME)).unwrap();
+    let appends = [raw::append(1, None), raw::append(2, Some(large))];
+    client.send_together(appends.map(RequestBody::Append)).unwrap();
+    let answers = [(); 2].map(|()| match client.receive().unwrap().body {
+        ResponseBody::Refused(refusal) => refusal.code,
+        other => panic!("{other:?}"),
+    });
+    assert!(answers.contains(&Code::NotUploaded), "{answers:?}");
 }

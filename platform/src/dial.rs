@@ -1,5 +1,5 @@
 //! Connects to `host:port` over TCP, even if names are slow to look up or some of their
-//! addresses are dead.
+//! addresses are dead. Also connects to Unix sockets, even if they are busy.
 //!
 //! A name is looked up for each connection, since machines move. If the answer is late, the last
 //! known addresses are tried meanwhile. If an address does not answer, the next one is tried as
@@ -10,12 +10,16 @@ use std::convert::Infallible;
 use std::future::ready;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
+use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _, TryFutureExt as _};
-use tokio::net::TcpStream;
+use socket2::{Domain, SockAddr, Type};
+use tokio::net::{TcpStream, UnixStream};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until};
 
 use crate::socket::Socket;
@@ -27,9 +31,11 @@ const HEAD_START: Duration = Duration::from_millis(250);
 /// The same once an address has accepted. A far node needs up to two more round trips for its
 /// greeting, and a near one must not overtake it: the far one may be the leader.
 const GREETING_HEAD_START: Duration = Duration::from_secs(1);
-/// How long other addresses are waited for after a failed greeting. Its error says more than the
-/// caller's timeout would.
+/// Limits the wait for other addresses after a failed greeting. It allows a far node's greeting,
+/// and ends before the caller's timeout, which would hide the error.
 const AFTER_FAILURE_WAIT: Duration = Duration::from_millis(1500);
+/// How often a thread that waits at a Unix socket checks whether its caller has given up.
+const QUEUE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Connects to `host:port`. The host is a name, an IPv4 address, or an IPv6 address in brackets,
 /// with a zone if needed.
@@ -57,15 +63,54 @@ pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
     if let Ok(address) = address.parse::<SocketAddr>() {
         return Ok(greet(TcpStream::connect(address).await?.into()).await);
     }
-    let connect = |peer| TcpStream::connect(peer).map_ok(Socket::from);
+    let connect = |peer| {
+        // If the caller gives up, its next call goes on at the last address that was tried.
+        names::prefer(address, peer);
+        TcpStream::connect(peer).map_ok(Socket::from)
+    };
     // If the look-up cannot begin, the known addresses are tried.
     let look_up = async { names::look_up(address)?.await };
     let (peer, greeted) = race(names::known(address), look_up, connect, greet).await?;
-    names::answered(address, peer);
+    names::prefer(address, peer);
     if greeted.is_err() {
         names::pass_over(address);
     }
     Ok(greeted)
+}
+
+/// Connects to a Unix socket on this machine, and waits if its queue is full.
+///
+/// # Errors
+/// Those of the connection, or there is no thread to wait on.
+pub async fn connect_unix(path: &Path) -> io::Result<Socket> {
+    match UnixStream::connect(path).await {
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+        connected => return connected.map(Socket::from),
+    }
+    // Only a blocking call gets a turn. Repeated tries would lose each place to those that block.
+    let (address, (tell, told)) = (SockAddr::unix(path)?, oneshot::channel());
+    std::thread::Builder::new().name("loglog-connect".to_owned()).spawn(move || {
+        let connected = wait_in_queue(&address, || tell.is_closed());
+        drop(tell.send(connected));
+    })?;
+    let socket = told.await.map_err(io::Error::other)??;
+    socket.set_nonblocking(true)?;
+    UnixStream::from_std(OwnedFd::from(socket).into()).map(Socket::from)
+}
+
+fn wait_in_queue(
+    address: &SockAddr,
+    is_given_up: impl Fn() -> bool,
+) -> io::Result<socket2::Socket> {
+    use io::ErrorKind::{Interrupted, WouldBlock};
+    let socket = socket2::Socket::new(Domain::UNIX, Type::STREAM, None)?;
+    socket.set_write_timeout(Some(QUEUE_CHECK_INTERVAL))?;
+    loop {
+        match socket.connect(address) {
+            Err(error) if matches!(error.kind(), WouldBlock | Interrupted) && !is_given_up() => {}
+            connected => return connected.map(|()| socket),
+        }
+    }
 }
 
 /// Waits until possible addresses of `address` are known, so that a slow look-up does not count as
@@ -92,7 +137,7 @@ async fn race<S, T, E, C: Future<Output = io::Result<S>>, G: Future<Output = Res
     let (mut waiting, mut tried) = (VecDeque::from(known), Vec::new());
     let (mut look_up, mut is_looking) = (pin!(look_up), true);
     let (mut tries, mut greetings) = (FuturesUnordered::new(), FuturesUnordered::new());
-    let (mut failure, mut give_up_at) = (None, Instant::now());
+    let (mut failed_greeting, mut give_up_at) = (None, Instant::now());
     let mut error: io::Error = io::ErrorKind::AddrNotAvailable.into();
     let mut next_at = Instant::now() + HEAD_START;
     while is_looking || !tries.is_empty() || !greetings.is_empty() || !waiting.is_empty() {
@@ -121,11 +166,12 @@ async fn race<S, T, E, C: Future<Output = io::Result<S>>, G: Future<Output = Res
                     return Ok((peer, greeted));
                 }
                 next_at = Instant::now();
-                if failure.is_none() {
-                    (failure, give_up_at) = (Some((peer, greeted)), next_at + AFTER_FAILURE_WAIT);
+                if failed_greeting.is_none() {
+                    failed_greeting = Some((peer, greeted));
+                    give_up_at = next_at + AFTER_FAILURE_WAIT;
                 }
             }
-            () = sleep_until(give_up_at), if failure.is_some() => break,
+            () = sleep_until(give_up_at), if failed_greeting.is_some() => break,
             () = sleep_until(next_at), if !waiting.is_empty() => {
                 next_at = Instant::now() + HEAD_START;
                 if let Some(address) = waiting.pop_front() {
@@ -135,7 +181,7 @@ async fn race<S, T, E, C: Future<Output = io::Result<S>>, G: Future<Output = Res
             }
         }
     }
-    failure.ok_or(error)
+    failed_greeting.ok_or(error)
 }
 
 #[cfg(test)]
@@ -147,6 +193,22 @@ mod tests {
 
     fn addresses(all: &[&str]) -> Vec<SocketAddr> {
         all.iter().map(|address| address.parse().unwrap()).collect()
+    }
+
+    /// Found by an adversary: beside a flood of connections, half of all commands failed at once.
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_full_queue_at_a_unix_socket_is_waited_for() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("socket");
+        let listener = socket2::Socket::new(Domain::UNIX, Type::STREAM, None).unwrap();
+        listener.bind(&SockAddr::unix(&path).unwrap()).unwrap();
+        listener.listen(0).unwrap();
+        let _first = connect_unix(&path).await.unwrap();
+        let mut second = pin!(connect_unix(&path));
+        assert!(second.as_mut().now_or_never().is_none());
+        listener.accept().unwrap();
+        second.await.unwrap();
     }
 
     async fn connect(address: SocketAddr) -> io::Result<SocketAddr> {

@@ -15,7 +15,7 @@ mod socket;
 pub mod tls;
 mod watched;
 
-pub use dial::{connect, connect_and, find};
+pub use dial::{connect, connect_and, connect_unix, find};
 #[cfg(target_os = "linux")]
 use linux as system;
 pub use listener::{Acceptor, Listener};
@@ -23,5 +23,5 @@ pub use names::{has_several, pass_over};
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};
-pub use system::unix_socket;
+pub use system::{refuse_descriptors, unix_socket};
 pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private};

@@ -5,6 +5,7 @@ use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, OwnedFd};
 use std::time::Duration;
 
+use nix::{libc, setsockopt_impl, sockopt_impl};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::net::{
     AddressFamily, SendAncillaryBuffer, SendFlags, SocketFlags, SocketType, sendmsg, socket_with,
@@ -48,4 +49,18 @@ pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
     Ok(socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?)
+}
+
+/// The number of this option in the kernel's `asm-generic/socket.h`. `libc` lacks it.
+const SO_PASSRIGHTS: libc::c_int = 83;
+
+sockopt_impl!(PassRights, SetOnly, libc::SOL_SOCKET, SO_PASSRIGHTS, bool);
+
+/// Lets no client of this listening Unix socket send file descriptors. The thread that reads or
+/// closes the connection would have to close them, and a lingering socket blocks it for minutes.
+///
+/// # Errors
+/// Linux is older than 6.16.
+pub fn refuse_descriptors(listener: impl AsFd) -> io::Result<()> {
+    Ok(nix::sys::socket::setsockopt(&listener, PassRights, &false)?)
 }

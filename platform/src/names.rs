@@ -22,7 +22,7 @@ static NAMES: Mutex<BTreeMap<String, Name>> = Mutex::new(BTreeMap::new());
 struct Name {
     /// Its addresses at the last look-up.
     known: Vec<SocketAddr>,
-    /// The address that answered last.
+    /// The address that is tried first.
     good: Option<SocketAddr>,
     looking: Option<watch::Receiver<Option<Found>>>,
 }
@@ -40,7 +40,7 @@ fn names() -> MutexGuard<'static, BTreeMap<String, Name>> {
     names
 }
 
-/// The last known addresses of `address`. The one that answered last comes first.
+/// The last known addresses of `address`. The preferred one comes first.
 pub(crate) fn known(address: &str) -> Vec<SocketAddr> {
     names().get(address).map_or_else(Vec::new, |name| name.in_order(name.known.clone()))
 }
@@ -56,8 +56,8 @@ pub(crate) fn remember(address: &str, known: Vec<SocketAddr>) {
     names().insert(address.to_owned(), Name { known, ..Name::default() });
 }
 
-/// A connection to `address` has succeeded at `peer`.
-pub(crate) fn answered(address: &str, peer: SocketAddr) {
+/// The next connection to `address` tries `peer` first.
+pub(crate) fn prefer(address: &str, peer: SocketAddr) {
     if let Some(name) = names().get_mut(address) {
         name.good = Some(peer);
     }
@@ -133,7 +133,7 @@ fn take(address: &str, answer: io::Result<Vec<SocketAddr>>) -> Found {
 }
 
 impl Name {
-    /// The one that answered last, and then the others in a circle: if each is another node, and
+    /// The preferred one, and then the others in a circle: if each is another node, and
     /// the next one is dead, the one behind it must have its turn, too.
     fn in_order(&self, mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
         if let Some(good) = self.good.filter(|good| addresses.contains(good)) {
@@ -194,12 +194,12 @@ mod tests {
         remember(name, all.clone());
         assert_eq!(super::known(name), all, "as the system gives them");
         for dead in [None, Some(all[2])] {
-            answered(name, all[1]);
+            prefer(name, all[1]);
             let mut reached = Vec::new();
             for _ in 0..3 {
                 pass_over(name);
                 let next = super::known(name).into_iter().find(|it| Some(*it) != dead).unwrap();
-                answered(name, next);
+                prefer(name, next);
                 reached.push(next);
             }
             assert!(reached.contains(&all[0]), "{reached:?}");

@@ -57,3 +57,8 @@ pub fn unix_socket() -> io::Result<OwnedFd> {
     ioctl_fionbio(&socket, true)?;
     Ok(socket)
 }
+
+/// Always fails: only Linux can refuse file descriptors from clients.
+pub fn refuse_descriptors(_: impl AsFd) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}

@@ -5,7 +5,6 @@ use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -52,11 +51,6 @@ pub struct DetachedSocket {
 }
 
 impl Socket {
-    /// Connects to a Unix socket on this machine.
-    pub async fn connect_unix(path: &Path) -> io::Result<Self> {
-        UnixStream::connect(path).await.map(Self::from)
-    }
-
     /// The other side's address. A Unix socket has none, and neither has a lost connection.
     #[must_use]
     pub fn peer_addr(&self) -> Option<SocketAddr> {

@@ -161,7 +161,7 @@ impl Routes {
         place.limit_kernel_memory(&socket)?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
             let accepting =
-                tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes());
+                tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes(), drop);
             socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);

@@ -1,9 +1,7 @@
 //! The door: accepts connections and finds out who is there, before the node hears of them.
 
-use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io;
-use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,12 +19,13 @@ use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::AsyncWriteExt as _;
-use tokio::sync::{Semaphore, mpsc};
-use tokio::task::{AbortHandle, yield_now};
+use tokio::sync::mpsc;
+use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
 use super::clients::why_unknown;
-use super::lobby::{FEW, Lobby};
+use super::handshakes::{Handshake, Handshakes};
+use super::lobby::Lobby;
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
@@ -118,13 +117,13 @@ impl Access {
     }
 
     /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
-    async fn admit(&self, socket: Socket, port: Port, turn: &Semaphore) -> Option<Socket> {
+    async fn admit(&self, socket: Socket, port: Port, handshake: &Handshake) -> Option<Socket> {
         let mut caller = Caller { who: Who::Unknown, from: socket.peer_addr()?.to_string() };
         let what = match port {
             Port::Clients | Port::Admin => "to connect",
             Port::Peers => "to connect as a node",
         };
-        let socket = match self.shake_hands(socket, port, turn).await {
+        let socket = match self.shake_hands(socket, port, handshake).await {
             Ok(socket) => socket,
             Err(error) => {
                 // Errors of the socket itself have no text: a health check connects and hangs up.
@@ -150,7 +149,7 @@ impl Access {
         &self,
         socket: Socket,
         port: Port,
-        turn: &Semaphore,
+        handshake: &Handshake,
     ) -> io::Result<Socket> {
         let (protocol, callers) = match port {
             Port::Clients => (CLIENT_PROTOCOL, ClientAuth::Optional),
@@ -159,7 +158,8 @@ impl Access {
         };
         match &self.tls {
             Some(tls) if tls::begins(&socket).await? => {
-                tls.current().accept(socket, protocol, callers, turn).await
+                let on_answer = |answer| handshake.note_answer(answer);
+                tls.current().accept(socket, protocol, callers, handshake.turn(), on_answer).await
             }
             _ => Ok(socket),
         }
@@ -253,75 +253,17 @@ async fn admit_all(
                 continue;
             }
         };
-        let (access, to, from) = (Arc::clone(&access), to.clone(), socket.source());
-        let turn = handshakes.turn(from);
-        let own_turn = Arc::clone(&turn);
+        let (access, to) = (Arc::clone(&access), to.clone());
+        let handshake = Arc::new(handshakes.begin(socket.source()));
+        let own = Arc::clone(&handshake);
         let task = actix_rt::spawn(async move {
-            let admitting = with_pauses(access.admit(socket, port, &own_turn));
+            let admitting = with_pauses(access.admit(socket, port, &own));
             let admitted = timeout(HANDSHAKE_TIMEOUT, admitting).await;
             if let Ok(Some(socket)) = admitted {
                 // The node may have ended meanwhile.
                 let _ = to.send(socket.detach()).await;
             }
         });
-        handshakes.add(Handshake { from, turn, task: task.abort_handle() }, max);
-    }
-}
-
-/// Handshakes that are under way, the oldest first.
-#[derive(Debug, Default)]
-struct Handshakes(VecDeque<Handshake>);
-
-#[derive(Debug)]
-struct Handshake {
-    from: IpAddr,
-    /// Shared by all from one address: whoever comes from another one waits for one of them, and
-    /// not for a thousand.
-    turn: Arc<Semaphore>,
-    task: AbortHandle,
-}
-
-impl Handshakes {
-    /// What a handshake from this address has to wait for.
-    fn turn(&self, from: IpAddr) -> Arc<Semaphore> {
-        let other = self.0.iter().rev().find(|other| other.from == from);
-        other.map_or_else(|| Arc::new(Semaphore::new(1)), |other| Arc::clone(&other.turn))
-    }
-
-    /// Beyond `max`, the oldest handshake goes: that of the address with most, if above [`FEW`].
-    fn add(&mut self, new: Handshake, max: usize) {
-        self.0.push_back(new);
-        if self.0.len() <= max {
-            return;
-        }
-        self.0.retain(|handshake| !handshake.task.is_finished());
-        if self.0.len() <= max {
-            return;
-        }
-        // All handshakes of an address hold its turn twice. On a tie, the oldest handshake goes.
-        let most = self.0.iter().rev().max_by_key(|it| Arc::strong_count(&it.turn).max(2 * FEW));
-        let most = most.map(|it| it.from);
-        if let Some(at) = self.0.iter().position(|it| Some(it.from) == most)
-            && let Some(oldest) = self.0.remove(at)
-        {
-            oldest.task.abort();
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn among_addresses_with_one_handshake_each_the_newcomer_stays() {
-        let mut all = Handshakes::default();
-        for number in 1..=4 {
-            let from = IpAddr::from([127, 0, 0, number]);
-            let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
-            all.add(Handshake { from, turn: all.turn(from), task }, 3);
-        }
-        let left = all.0.iter().map(|it| it.from);
-        assert!(left.eq([2, 3, 4].map(|number| IpAddr::from([127, 0, 0, number]))));
+        handshakes.add(handshake, task.abort_handle(), max);
     }
 }

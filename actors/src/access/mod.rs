@@ -7,6 +7,7 @@ mod audit;
 mod clients;
 mod door;
 mod files;
+mod handshakes;
 mod lobby;
 mod peers;
 mod rights;

@@ -38,18 +38,30 @@ impl Access {
         Err(AccessError(message))
     }
 
-    /// Connects to the peer port at `address`, and finds out which node of `cluster` is there.
+    /// Connects to the peer port at `address`, and calls `greet` with the node of `cluster` that is
+    /// there. If that fails or is slow, the other addresses of the name are tried.
     ///
     /// # Errors
-    /// Those of the connection, or why one side refuses the other.
-    pub(crate) async fn connect(
+    /// Those of the connection or of `greet`, or why one side refuses the other.
+    pub(crate) async fn connect<T, G: Future<Output = io::Result<T>>>(
         &self,
         address: &str,
         cluster: ClusterId,
-    ) -> io::Result<(Socket, Proven)> {
-        let socket = match self.encrypt(loglog_platform::connect(address).await?).await {
+        greet: impl Fn(Socket, Proven) -> G,
+    ) -> io::Result<T> {
+        let greet = &greet;
+        let prove_and_greet = |socket| async move {
+            let (socket, proven) = self.prove(socket, cluster).await?;
+            greet(socket, proven).await
+        };
+        loglog_platform::connect_and(address, prove_and_greet).await?
+    }
+
+    async fn prove(&self, socket: Socket, cluster: ClusterId) -> io::Result<(Socket, Proven)> {
+        let address = socket.peer_addr().ok_or(io::ErrorKind::ConnectionReset)?;
+        let socket = match self.encrypt(socket).await {
             // That node may not speak TLS yet.
-            Err(_) if self.is_open() => loglog_platform::connect(address).await?,
+            Err(_) if self.is_open() => loglog_platform::connect(&address.to_string()).await?,
             encrypted => encrypted?,
         };
         let proven = Proven::by(&socket, cluster).map_err(io::Error::other)?;

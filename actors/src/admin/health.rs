@@ -130,14 +130,14 @@ fn leaderless(state: &NodeState) -> String {
     if voters.len() - away.len() > voters.len() / 2 {
         return "no leader is known: an election goes on".to_owned();
     }
-    let unknown = match identity.is_some_and(|it| it.has_unknown_caller()) {
+    let advice = match identity.is_some_and(|it| it.has_newer_members_claim()) {
         true => {
-            ". An unknown node says that it has become a member: if it has, name its peer \
-            address in cluster.nodes here, and restart"
+            ". Another node says that members have joined: if so, name their peer \
+            addresses in cluster.nodes here, and restart"
         }
         false => "",
     };
     let who = if away.len() == 1 { "node" } else { "nodes" };
     let verb = if away.len() == 1 { "does" } else { "do" };
-    format!("{who} {} {verb} not answer: appends wait for a majority{unknown}", away.join(", "))
+    format!("{who} {} {verb} not answer: appends wait for a majority{advice}", away.join(", "))
 }

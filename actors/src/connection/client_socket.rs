@@ -107,6 +107,8 @@ impl UnixSocket {
     fn bind_in(hidden: &Path, path: &Path, mode: u32) -> io::Result<Self> {
         let first = hidden.join("s");
         let made = UnixListener::bind(&first).and_then(|listener| {
+            // Older kernels cannot: `listen.unix_mode` in configs/default.toml warns of that.
+            let _ = loglog_platform::refuse_descriptors(&listener);
             fs::set_permissions(&first, Permissions::from_mode(mode))?;
             let found = fs::symlink_metadata(&first)?;
             fs::rename(&first, path)?;

@@ -17,6 +17,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{peer, request};
 use serde_json::json;
 use tokio::sync::oneshot;
+use tokio::time::timeout;
 
 use crate::messages::{
     Appends, ConsensusSlot, FetchPayloads, FetcherSlot, Payloads, Refusals, SeekUpload,
@@ -31,6 +32,9 @@ pub const NAME: &str = "upload-buffer";
 
 /// How often expired uploads are looked for.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often a search is checked against [`Join::may_wait`]. A near node has answered by then.
+const SEARCH_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct UploadBuffer {
     payloads: Join<Ticket>,
@@ -121,9 +125,23 @@ impl UploadBuffer {
             // A fetcher that is down finds nothing.
             let _ = fetcher.tell(SeekUpload { seek, found });
         }
-        ctx.spawn(wrap_future::<_, Self>(finding).map(move |found, buffer, ctx| {
+        Self::await_search(appender, finding, ctx);
+    }
+
+    /// Dropping `finding` ends the search.
+    fn await_search(
+        appender: Appender,
+        mut finding: oneshot::Receiver<(Bytes, u32)>,
+        ctx: &mut Ctx<Self>,
+    ) {
+        let waiting = async move { (timeout(SEARCH_CHECK_INTERVAL, &mut finding).await, finding) };
+        ctx.spawn(wrap_future::<_, Self>(waiting).map(move |(ended, finding), buffer, ctx| {
+            if ended.is_err() && buffer.payloads.may_wait(appender) {
+                return Self::await_search(appender, finding, ctx);
+            }
+            let found = ended.ok().and_then(Result::ok);
             let (may_seek, now_ms) = (buffer.may_seek(), buffer.now_ms());
-            let joined = buffer.payloads.sought(appender, found.ok(), may_seek, now_ms);
+            let joined = buffer.payloads.sought(appender, found, may_seek, now_ms);
             buffer.pass_on(joined, ctx);
             buffer.expire_later(ctx);
             buffer.show_bytes();

@@ -30,9 +30,11 @@ use serde_json::json;
 use slog::debug;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use super::parts::PeerParts;
 use super::pool::{Heard, Pool};
+use super::traffic::PeerTraffic;
 use super::{pool, socket};
 use crate::messages::{FetchPayloads, Payloads, SeekUpload, ToFetcher};
 use crate::runtime::context::Ctx;
@@ -71,6 +73,8 @@ const ROUNDS: u32 = 20;
 pub struct Fetcher {
     parts: PeerParts,
     running: HashMap<LogId, SpawnHandle>,
+    /// Searches for uploads that have not ended.
+    searches: usize,
     /// From whom, first of all.
     leader: Option<RaftId>,
     slots: Arc<Semaphore>,
@@ -96,6 +100,7 @@ impl Fetcher {
             pool: Rc::new(Pool::new(Arc::clone(&parts.identity), parts.consensus.clone())),
             parts,
             running: HashMap::new(),
+            searches: 0,
             leader: None,
             slots: Arc::new(Semaphore::new(FETCHES_MAX as usize)),
             transfers: Rc::default(),
@@ -240,9 +245,48 @@ impl Fetch {
     }
 }
 
+/// Asks all `peers` for an upload, until one has it or nobody waits for `found`.
+async fn search(pool: &Pool, peers: &[Member], wanted: SeekUpload, traffic: &PeerTraffic) {
+    let SeekUpload { seek, mut found } = wanted;
+    let (began, ended) = (Instant::now(), CancellationToken::new());
+    let mut answers = FuturesUnordered::new();
+    let asking = async {
+        for at in SEEK_AT {
+            tokio::time::sleep_until(began + at).await;
+            // Appends of that writer wait: for a silent peer no more than once.
+            let asked = peers.iter().filter(|peer| at.is_zero() || !pool.is_slow(peer.id));
+            answers.extend(asked.map(|peer| Box::pin(ask_for(pool, peer, seek, &ended))));
+            while let Some(answer) = answers.next().await {
+                if answer.is_some() {
+                    return answer;
+                }
+            }
+        }
+        None
+    };
+    let upload = tokio::select! {
+        biased;
+        () = found.closed() => None,
+        upload = asking => upload,
+    };
+    ended.cancel();
+    if let Some((payload, crc)) = upload {
+        traffic.fetched(payload.len());
+        let _ = found.send((payload, crc));
+    }
+    // Answers that are on their way are taken, so that their connections can be used again.
+    answers.for_each(|_| std::future::ready(())).await;
+}
+
 /// Asks a peer for an upload; `None` if it has none that will do, or is silent.
-async fn ask_for(pool: &Pool, peer: &Member, seek: Seek) -> Option<(Bytes, u32)> {
-    let _turn = pool.turn(peer.id).await?;
+async fn ask_for(
+    pool: &Pool,
+    peer: &Member,
+    seek: Seek,
+    ended: &CancellationToken,
+) -> Option<(Bytes, u32)> {
+    // Ended searches leave the queue. It would grow without bound at the slowest peer.
+    let _turn = ended.run_until_cancelled(pool.turn(peer.id)).await??;
     let (heard, question) = (Heard::new(), PeerMessage::Seek(seek));
     let answer =
         heard.while_heard((SEEK_SILENCE_MAX, SEEK_SILENCE_MAX), pool.ask(peer, &question, &heard));
@@ -280,6 +324,7 @@ impl Actor for Fetcher {
         ctx.show(|fetcher| {
             json!({
                 "in_flight": fetcher.running.len(),
+                "searches": fetcher.searches,
                 "fetches": fetcher.parts.traffic.fetches(),
                 "bytes": fetcher.parts.traffic.fetched_bytes(),
             })
@@ -309,29 +354,12 @@ impl Handler<FetchPayloads> for Fetcher {
 impl Handler<SeekUpload> for Fetcher {
     type Result = ();
 
-    fn handle(&mut self, SeekUpload { seek, found }: SeekUpload, ctx: &mut Self::Context) {
+    fn handle(&mut self, wanted: SeekUpload, ctx: &mut Self::Context) {
         let (pool, peers) = (Rc::clone(&self.pool), self.parts.identity.others());
         let traffic = Arc::clone(&self.parts.traffic);
-        let seeking = async move {
-            let began = Instant::now();
-            for at in SEEK_AT {
-                tokio::time::sleep_until(began + at).await;
-                // Appends of that writer wait: for a silent peer no more than once.
-                let asked = peers.iter().filter(|peer| at.is_zero() || !pool.is_slow(peer.id));
-                let asked = asked.map(|peer| Box::pin(ask_for(&pool, peer, seek)));
-                let mut answers: FuturesUnordered<_> = asked.collect();
-                while let Some(answer) = answers.next().await {
-                    if let Some((payload, crc)) = answer {
-                        traffic.fetched(payload.len());
-                        let _ = found.send((payload, crc));
-                        // The others' answers are taken still: else their connections could not be
-                        // used again.
-                        return answers.for_each(|_| std::future::ready(())).await;
-                    }
-                }
-            }
-        };
-        ctx.spawn(wrap_future::<_, Self>(seeking));
+        let seeking = async move { search(&pool, &peers, wanted, &traffic).await };
+        self.searches += 1;
+        ctx.spawn(wrap_future::<_, Self>(seeking).map(|(), fetcher, _| fetcher.searches -= 1));
     }
 }
 

@@ -105,7 +105,7 @@ pub struct Send {
 #[rtype(result = "()")]
 pub struct Retarget;
 
-/// The members have changed: the peer needs a receipt for them (S40).
+/// The members have changed: the peer must hear of it (S39), and needs a receipt for them (S40).
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub struct Greet;

@@ -17,7 +17,7 @@ use std::time::Instant;
 use loglog_core::admission::Admission;
 use loglog_core::control::MEMBERS_MAX;
 use loglog_proto::peer::PeerStanding;
-use loglog_proto::{NodeId, RaftId};
+use loglog_proto::{Index, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
 use super::SharedIdentity;
@@ -56,6 +56,8 @@ pub struct LinkParts {
 pub struct Links {
     parts: LinkParts,
     links: Mutex<BTreeMap<NodeId, Link>>,
+    /// Index of the members that peers were greeted with. Zero if they need a new receipt.
+    greeted_with: Mutex<Index>,
 }
 
 struct Link {
@@ -69,7 +71,7 @@ impl Links {
     /// No links yet.
     #[must_use]
     pub fn new(parts: LinkParts) -> Self {
-        Self { parts, links: Mutex::default() }
+        Self { parts, links: Mutex::default(), greeted_with: Mutex::default() }
     }
 
     /// Another life of our storage begins, or, with 0, one has ended.
@@ -97,8 +99,7 @@ impl Links {
         let is_change = self.admission().saved_members().index != membership.index;
         self.parts.identity.follow(membership);
         if is_change {
-            // A link that is down says hello when it is up.
-            self.lock().values().for_each(|link| drop(link.handle.tell(Greet)));
+            *lock(&self.greeted_with) = Index::ZERO;
             self.parts.thread.spawn(Arc::clone(&self.parts.identity).save_receipts());
         }
         self.aim();
@@ -122,6 +123,11 @@ impl Links {
         let mut links = self.lock();
         // Asked with the links locked: who comes last here knows most.
         let others = self.parts.identity.others();
+        let newest = self.admission().index();
+        if std::mem::replace(&mut *lock(&self.greeted_with), newest) < newest {
+            // A link that is down says hello when it is up.
+            links.values().for_each(|link| drop(link.handle.tell(Greet)));
+        }
         for (node, link) in &mut *links {
             if !others.iter().any(|member| member.id.node() == *node) {
                 link.point(None);

@@ -236,8 +236,8 @@ impl PeerIdentity {
         self.admission().members().filter(|membership| membership.index > Index::ZERO).cloned()
     }
 
-    /// Whether a node that was refused has claimed newer members than this one knows.
-    pub(crate) fn has_unknown_caller(&self) -> bool {
+    /// Whether another node has claimed newer members than this one knows.
+    pub(crate) fn has_newer_members_claim(&self) -> bool {
         let known = self.membership_index();
         self.admission().claimed() > known
     }

@@ -4,13 +4,15 @@
 //!         gone.
 
 use std::io;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_core::silence::Silence;
-use loglog_platform::{Socket, pass_over};
+use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
@@ -20,6 +22,7 @@ use tokio_util::codec::{Decoder as _, Framed};
 
 use super::PeerIdentity;
 use crate::access::Proven;
+use crate::runtime::stats::lock;
 
 /// How long a member has to answer at one address before the next one is tried beside it.
 const NEXT_ADDRESS: Duration = Duration::from_millis(250);
@@ -67,13 +70,7 @@ pub(crate) async fn open_link(
         if place > 0 && identity.is_at(peer, &addresses[0]).await {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
-        let opened = until_served(|| open_at(&address, identity, peer)).await;
-        opened.inspect_err(|error| {
-            // Another address of that name may be the right one.
-            if refusal(error).is_none_or(|it| it.code != Code::Unavailable) {
-                pass_over(&address);
-            }
-        })
+        until_served(|| open_at(&address, identity, peer)).await
     };
     let mut tries: FuturesUnordered<_> = (0..).zip(addresses.clone()).map(at).collect();
     let mut error = io::Error::other(format!("{peer} is no member"));
@@ -96,19 +93,27 @@ async fn open_at(
     identity: &PeerIdentity,
     peer: RaftId,
 ) -> io::Result<(Socket, PeerAccepted)> {
-    let connecting = identity.access.connect(address, identity.cluster);
-    let (mut socket, proven) = within(identity.question_wait(), connecting).await?;
-    proven.check(peer.node()).map_err(io::Error::other)?;
-    socket.give_up_after(identity.patience)?;
-    // Whoever is at that address may have delayed the handshake until the member had left it.
-    if !identity.addresses(peer).iter().any(|it| it == address) {
-        return Err(io::ErrorKind::AddrNotAvailable.into());
-    }
-    let hello = PeerMessage::Hello(identity.hello(peer));
-    // The peer may have to ask back first.
-    match within(identity.patience, ask(&mut socket, &hello, PEER_FRAME_BYTES_MAX)).await? {
-        PeerMessage::Accepted(accepted) => Ok((socket, accepted)),
-        other => Err(unexpected(other)),
+    let is_connected = &AtomicBool::new(false);
+    let greet = |mut socket: Socket, proven: Proven| async move {
+        is_connected.store(true, Ordering::Relaxed);
+        proven.check(peer.node()).map_err(io::Error::other)?;
+        socket.give_up_after(identity.patience)?;
+        // Whoever is at that address may have delayed the handshake until the member had left it.
+        if !identity.addresses(peer).iter().any(|it| it == address) {
+            return Err(io::ErrorKind::AddrNotAvailable.into());
+        }
+        let hello = PeerMessage::Hello(identity.hello(peer));
+        // The peer may have to ask back first.
+        match within(identity.patience, ask(&mut socket, &hello, PEER_FRAME_BYTES_MAX)).await? {
+            PeerMessage::Accepted(accepted) => Ok((socket, accepted)),
+            other => Err(unexpected(other)),
+        }
+    };
+    let mut opening = Box::pin(identity.access.connect(address, identity.cluster, greet));
+    match tokio::time::timeout(identity.question_wait(), &mut opening).await {
+        Ok(opened) => opened,
+        Err(_) if is_connected.load(Ordering::Relaxed) => opening.await,
+        Err(_) => Err(io::ErrorKind::TimedOut.into()),
     }
 }
 
@@ -129,11 +134,25 @@ pub(crate) async fn question(
     identity: &PeerIdentity,
     question: &PeerMessage,
 ) -> io::Result<(PeerMessage, Proven)> {
-    let exchange = || async {
-        let (mut socket, proven) = identity.access.connect(address, identity.cluster).await?;
-        Ok((ask(&mut socket, question, PEER_ANSWER_BYTES_MAX).await?, proven))
+    let first_denial = &Mutex::new(None);
+    let greet = |mut socket, proven| async move {
+        let answer = ask(&mut socket, question, PEER_ANSWER_BYTES_MAX).await?;
+        if !denies_hello(question, &answer) {
+            return Ok((answer, proven));
+        }
+        // The speaker may be at another address of this name.
+        lock(first_denial).get_or_insert((answer, proven));
+        Err(io::ErrorKind::AddrNotAvailable.into())
     };
-    within(identity.question_wait(), until_served(exchange)).await
+    let exchange = || identity.access.connect(address, identity.cluster, greet);
+    let answered = within(identity.question_wait(), until_served(exchange)).await;
+    answered.or_else(|error| lock(first_denial).take().ok_or(error))
+}
+
+/// Whether a process was asked about a hello, and has not said it.
+const fn denies_hello(question: &PeerMessage, answer: &PeerMessage) -> bool {
+    matches!((question, answer), (PeerMessage::Confirm(asked), PeerMessage::Confirmed(said))
+        if asked.secret != 0 && !said.is_speaker)
 }
 
 /// Tries again at once if the other side closes the connection without an answer. A port under a

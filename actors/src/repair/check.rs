@@ -193,6 +193,10 @@ impl DamageCheck {
             Ok(Ok(checked)) => checked,
             Ok(Err(ReadError::Trimmed { start })) => return Err(Refusal::trimmed(offset, start)),
             Ok(Err(ReadError::BeyondEnd { end })) => return Err(Refusal::beyond_end(offset, end)),
+            Ok(Err(ReadError::Io(failure))) if failure.is_shortage() => {
+                let message = format!("{failure}: try again shortly");
+                return Err(Refusal::new(Code::Unavailable, message));
+            }
             Ok(Err(ReadError::Io(failure))) => {
                 error!(self.log, "cannot read the log";
                     "offset" => offset.get(), "error" => %failure);

@@ -82,7 +82,8 @@ async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, E
             greeted.map_err(|error| lost(endpoint, error))?
         }
         Endpoint::Unix(path) => {
-            let socket = Socket::connect_unix(path).await.map_err(|error| lost(endpoint, error))?;
+            let connected = loglog_platform::connect_unix(path).await;
+            let socket = connected.map_err(|error| lost(endpoint, error))?;
             say_hello(socket, hello.clone(), endpoint, cluster).await
         }
         // Uploads to a node in this program go through its address.

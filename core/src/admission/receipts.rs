@@ -8,7 +8,7 @@
 //! ```
 
 use loglog_proto::peer::{PeerHello, Receipt};
-use loglog_proto::{LogId, NodeId, RaftId};
+use loglog_proto::{LogId, NodeId, RaftId, Term};
 use loglog_storage::Membership;
 
 use super::evidence::Witness;
@@ -52,9 +52,15 @@ impl Admission {
     #[must_use]
     pub fn has_joined_later(&self, hello: &PeerHello, members: LogId) -> bool {
         self.is_for_us(hello)
-            && (members.index == self.saved_members().index || self.lacks(members))
+            && (self.names_same_nodes(members) || self.lacks(members))
             && self.address(hello.from).is_none()
             && !self.former.contains(&hello.from)
+    }
+
+    /// Whether the log has named the same nodes since that batch. The index may differ: a leader in
+    /// doubt appends the same membership again.
+    fn names_same_nodes(&self, members: LogId) -> bool {
+        (self.last_change..=self.saved_members().index).contains(&members.index)
     }
 
     fn is_for_us(&self, hello: &PeerHello) -> bool {
@@ -75,7 +81,7 @@ impl Admission {
     /// members, and a receipt for our present ones.
     pub(super) fn addresses_of_speaker(&self, hello: &PeerHello) -> Vec<String> {
         let mut addresses = self.addresses(hello.from);
-        let is_present = |it: LogId| it.index == self.saved_members().index && !self.lacks(it);
+        let is_present = |it: LogId| self.names_same_nodes(it) && !self.lacks(it);
         let is_vouched_for =
             hello.membership > self.index() && self.receipted(hello).is_some_and(is_present);
         if is_vouched_for && !addresses.contains(&hello.address) {
@@ -123,15 +129,16 @@ impl Admission {
         }
     }
 
-    fn is_waiting_copy(&self) -> bool {
+    pub(super) fn is_waiting_copy(&self) -> bool {
         self.was_copy && !self.has_been_led()
     }
 
-    /// A batch that this copy lacks, as a speaker without a majority has shown. It counts only
-    /// until this node has a leader.
+    /// A batch that this copy lacks, as a speaker without a majority has shown. Its term is 0 for
+    /// a mere claim of newer members. `None` after a leader, or with `data.accept_loss`.
     pub(crate) fn unconfirmed_loss(&self) -> Option<LogId> {
-        let counts = self.is_waiting_copy() && !self.history.accepts_loss;
-        self.unconfirmed_loss.filter(|it| counts && self.lacks(*it))
+        let is_reported = self.is_waiting_copy() && !self.history.accepts_loss;
+        let claim = LogId { term: Term::ZERO, index: self.claimed };
+        self.unconfirmed_loss.into_iter().chain([claim]).find(|it| is_reported && self.lacks(*it))
     }
 
     /// A member that this node has forgotten, because this node's directory was reverted.

@@ -24,7 +24,8 @@ use crate::control::Control;
 
 /// So many election timeouts after its start a node in doubt neither hears a leader nor votes. A
 /// leader that has lost its majority has stepped down by then: it could have lost it by a vote that
-/// this node has forgotten. And members that it does not know have said hello.
+/// this node has forgotten. And members that it does not know have said hello. They also need this
+/// time to reach a member that starts later, so the wait for voting restarts when it connects.
 const DOUBT_TIMEOUTS: u64 = 3;
 
 /// So many election timeouts after its start a node in doubt no longer waits for learners that have
@@ -46,9 +47,7 @@ impl<T> Consensus<T> {
         if promises.ahead_of(last).is_some() || self.is_stopped() {
             return false;
         }
-        if !promises.is_in_doubt() {
-            return true;
-        }
+        let Some(doubt) = promises.doubt else { return true };
         // What this node has forgotten, another voter still holds. So where all of them have said
         // what they hold, whoever holds the most can lead. The voters are those of now, not of when
         // the directory was copied; and who lacks the change that made them one may lack what came
@@ -72,7 +71,8 @@ impl<T> Consensus<T> {
                 && others.all(outweighs)
                 && members.learners.iter().filter(|it| it.id != own).all(outweighs_learner)
         };
-        self.has_waited(DOUBT_TIMEOUTS) && self.newest_members().is_some_and(all_have_spoken)
+        self.has_waited_since(doubt.arrival_tick, DOUBT_TIMEOUTS)
+            && self.newest_members().is_some_and(all_have_spoken)
     }
 
     /// Takes what others say of the members, beside the log, before a peer is heard.
@@ -99,7 +99,7 @@ impl<T> Consensus<T> {
     /// The newest members that this node knows; none if somebody claims that there are newer ones.
     fn newest_members(&self) -> Option<&Membership> {
         let newest = self.known_members();
-        (newest.index >= self.promises.claimed || self.is_loss_accepted()).then_some(newest)
+        (newest.index >= self.promises.newest_claim() || self.is_loss_accepted()).then_some(newest)
     }
 
     /// The members of the log, or newer ones that a believed node has named.
@@ -190,7 +190,11 @@ impl<T> Consensus<T> {
 
     /// Whether so many election timeouts have passed since the start.
     const fn has_waited(&self, timeouts: u64) -> bool {
-        self.ticks > timeouts * self.settings.election_ticks as u64
+        self.has_waited_since(0, timeouts)
+    }
+
+    const fn has_waited_since(&self, tick: u64, timeouts: u64) -> bool {
+        self.ticks > tick + timeouts * self.settings.election_ticks as u64
     }
 
     /// By what a leader has committed, a node in doubt knows when it is up to date.

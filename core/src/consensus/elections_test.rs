@@ -222,6 +222,18 @@ fn s39_a_copy_votes_by_the_members_of_now() {
     assert!(!votes(members(4, &[1, 2]), batch(5, 3)), "it lacks the change itself");
 }
 
+#[test]
+fn s39_a_copy_waits_again_when_a_voter_comes_but_not_when_one_restarts() {
+    let mut copy = started(follower().consensus.meta.clone(), true, 1);
+    copy.accepted(id(2), holds(batch(1, 1)));
+    wait(&mut copy);
+    copy.accepted(id(3), holds(batch(1, 1)));
+    assert!(!copy.may_lead(), "newer members may not have reached node 3 yet");
+    wait(&mut copy);
+    copy.accepted(id(3), PeerAccepted { life: 2, ..holds(batch(1, 1)) });
+    assert!(copy.may_lead());
+}
+
 /// Found by an adversary: `meta` was copied before a member was removed, and the log afterwards.
 #[test]
 fn s39_a_leader_in_doubt_does_not_undo_the_last_change_of_members_in_its_log() {

@@ -1,7 +1,7 @@
 //! Forks: nodes that have committed different batches at one index ignore each other (S40).
 //!
-//! Keeps:  a node reports only its own commits, also those that it has lost. A commit of another
-//!         node could come from a forked log, and would block elections after that node has gone.
+//! Keeps:  a node reports only its own commits, those that it has lost, and the one for which it
+//!         has stopped. Any other could come from a forked log, and would block elections.
 //! Never:  decides which of two forked logs is the right one: that is for people.
 
 use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
@@ -20,9 +20,34 @@ const MAJORITY_TIMEOUTS: usize = 5;
 /// Limits the forks noted from answers, which may name any node. It covers both sides' members.
 const FORKS_MAX: usize = 2 * MEMBERS_MAX;
 
-/// The `reject_hint` of a loss that only a node without a majority has shown. The operator may have
-/// given that node up, so such a loss holds back restored nodes, and stops none that serves.
-const UNCONFIRMED: Index = Index::new(1);
+/// Which nodes heed a loss, beside those in doubt. It travels as the `reject_hint`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum LossScope {
+    All,
+    /// Only a node without a majority has shown the loss. The operator may have given it up.
+    OnlyCopies,
+    /// Nodes whose members are older than those of a rival, which have this index.
+    OlderThan(Index),
+}
+
+impl LossScope {
+    const fn of(message: &RaftMessage) -> Self {
+        match message.reject_hint.get() {
+            0 => Self::All,
+            1 => Self::OnlyCopies,
+            _ => Self::OlderThan(message.reject_hint),
+        }
+    }
+
+    /// A rival's members are newer than the first ones, so their index is at least 2.
+    const fn hint(self) -> Index {
+        match self {
+            Self::All => Index::ZERO,
+            Self::OnlyCopies => Index::new(1),
+            Self::OlderThan(members) => members,
+        }
+    }
+}
 
 impl<T> Consensus<T> {
     /// Notes what a message says about the log of its sender. False: that log has forked from ours
@@ -31,7 +56,12 @@ impl<T> Consensus<T> {
         let (from, told) =
             (message.from, LogId { term: message.commit_term, index: message.commit });
         let is_put_back = messages::is_objection(message) && message.index == PUT_BACK;
-        if is_put_back && message.reject_hint == UNCONFIRMED && !self.promises.is_in_doubt() {
+        let (is_concerned, rival_members) = match LossScope::of(message) {
+            LossScope::All => (true, message.index),
+            LossScope::OnlyCopies => (false, message.index),
+            LossScope::OlderThan(members) => (self.meta.membership.index < members, members),
+        };
+        if is_put_back && !is_concerned && !self.promises.is_in_doubt() {
             return false;
         }
         let lost = is_put_back.then(|| self.fork_at_or_before(from, told)).flatten();
@@ -55,11 +85,8 @@ impl<T> Consensus<T> {
         if let Some(&fork) = self.promises.forks.get(&from) {
             // A node that was put back also calls on old members that are on the right side.
             let is_meant = !is_put_back || lost.is_some();
-            if messages::is_objection(message)
-                && is_meant
-                && message.index > self.meta.membership.index
-            {
-                self.yield_to(Rival { fork, members: message.index });
+            if messages::is_objection(message) && is_meant {
+                self.yield_to(Rival { fork, members: rival_members });
             }
             return false;
         }
@@ -104,15 +131,25 @@ impl<T> Consensus<T> {
         let is_led = self.raw.raft.leader_id != raft::INVALID_ID;
         self.promises.led_ticks = if is_led { self.promises.led_ticks + 1 } else { 0 };
         forks.into_iter().for_each(|fork| self.object(fork.peer, fork.ours));
-        let confirmed = self.promises.lost_batch.map(|batch| (batch, Index::ZERO));
-        let unconfirmed = self.promises.unconfirmed_loss.map(|batch| (batch, UNCONFIRMED));
-        if let Some((batch, reject_hint)) = confirmed.or(unconfirmed) {
+        if let Some((batch, scope)) = self.missing_batch() {
             // The other members may have been put back, too, and may be a majority without it.
-            let own = own_id(&self.meta);
+            let (own, reject_hint) = (own_id(&self.meta), scope.hint());
             for peer in ids(&self.meta.membership).into_iter().filter(|id| *id != own) {
                 self.objections.push(RaftMessage { reject_hint, ..self.loss(own, peer, batch) });
             }
         }
+    }
+
+    /// A committed batch that this node lacks, and that its members may not know of.
+    fn missing_batch(&self) -> Option<(LogId, LossScope)> {
+        let promises = &self.promises;
+        let is_unknown = |peer| !ids(&self.meta.membership).contains(&peer);
+        let rival = promises.rival.filter(|it| self.rival().is_some() && is_unknown(it.fork.peer));
+        let of_rival = rival.map(|Rival { fork, members }| {
+            (LogId { term: fork.theirs, ..fork.ours }, LossScope::OlderThan(members))
+        });
+        let lost = promises.lost_batch.map(|batch| (batch, LossScope::All));
+        lost.or(of_rival).or(promises.unconfirmed_loss.map(|batch| (batch, LossScope::OnlyCopies)))
     }
 
     /// The objection of a node that had committed `batch` before it was put back.
@@ -180,7 +217,7 @@ impl<T> Consensus<T> {
                 self.promises.fork_from(fork);
             }
         }
-        if theirs.has_majority && theirs.members > self.meta.membership.index {
+        if theirs.has_majority {
             self.yield_to(Rival { fork, members: theirs.members });
         }
     }
@@ -225,9 +262,12 @@ impl<T> Consensus<T> {
     /// Each side of a fork can have a majority of its own members. Only one may acknowledge
     /// appends, so this node stops while its members are the older ones.
     fn yield_to(&mut self, rival: Rival) {
-        self.promises.rival = Some(rival);
-        if self.role == Role::Leader {
-            self.step_down();
+        let newest = self.promises.rival.map_or(Index::ZERO, |it| it.members);
+        if rival.members > newest.max(self.meta.membership.index) {
+            self.promises.rival = Some(rival);
+            if self.role == Role::Leader {
+                self.step_down();
+            }
         }
     }
 

@@ -369,10 +369,10 @@ fn s40_a_node_that_lacks_what_a_member_has_forgotten_stays_out_of_elections() {
 /// Found by an adversary: a given-up node called a copied member, and the whole cluster stopped.
 #[test]
 fn s40_a_loss_that_no_majority_confirms_stops_no_node_that_serves() {
-    for (reject_hint, goes_on) in [(UNCONFIRMED, true), (Index::ZERO, false)] {
+    for (scope, goes_on) in [(LossScope::OnlyCopies, true), (LossScope::All, false)] {
         let mut shell = led();
         let call = shell.consensus.loss(id(3), id(1), batch(4, 7));
-        told(&mut shell, RaftMessage { reject_hint, ..call });
+        told(&mut shell, RaftMessage { reject_hint: scope.hint(), ..call });
         assert_eq!([follows(&mut shell), campaigns(&mut shell)], [goes_on; 2]);
     }
 }
@@ -430,4 +430,21 @@ fn s22_no_node_gets_a_receipt_for_members_that_it_may_not_belong_to() {
     assert!(passes(batch(1, 1), 3) && passes(batch(5, 7), 2));
     assert!(!passes(batch(1, 1), 9) && !passes(batch(5, 7), 3));
     assert!(!passes(batch(4, 2), 2), "it is of another history");
+}
+
+#[test]
+fn s40_a_node_that_yields_to_an_unknown_rival_stops_the_older_members_of_its_own_side() {
+    let mut shell = led();
+    let fork = Fork { peer: id(9), ours: batch(5, 2), theirs: Term::new(4) };
+    shell.consensus.yield_to(Rival { fork, members: Index::new(7) });
+    shell.consensus.tick();
+    let call = shell.consensus.messages().into_iter().find(|it| it.index == PUT_BACK).unwrap();
+    let call = RaftMessage { from: id(3), to: id(1), ..call };
+    for (members, commit_term, goes_on) in [(1, 4, false), (7, 4, true), (1, 5, true)] {
+        let mut member = led();
+        member.consensus.meta.membership.index = Index::new(members);
+        told(&mut member, RaftMessage { commit_term: Term::new(commit_term), ..call.clone() });
+        assert_eq!(follows(&mut member), goes_on, "{members}, {commit_term}");
+        assert_eq!(member.consensus.missing_batch(), None, "it is passed on only once");
+    }
 }

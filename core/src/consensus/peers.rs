@@ -67,7 +67,7 @@ impl<T> Consensus<T> {
     /// to this leader.
     pub fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted) -> bool {
         self.note_flaky_link(peer, accepted);
-        self.promises.accepted(peer, accepted);
+        self.promises.accepted(peer, accepted, self.ticks);
         let last = accepted.last.index.get();
         // Not `self.role`, which changes only with the next turn: a node that was just deposed
         // would send its batches in the term of the new leader.

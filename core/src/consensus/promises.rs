@@ -73,8 +73,10 @@ pub(super) struct Promises {
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.
     pub(super) told: Option<Membership>,
-    /// Index of the newest members that somebody claimed to go by whom nobody here knows.
+    /// Index of the newest members that another node has claimed.
     pub(super) claimed: Index,
+    /// The same, as each member has passed it on.
+    passed_claims: BTreeMap<RaftId, Index>,
     /// The cluster that calls this node by an incarnation which it is not.
     pub(super) predecessor: Option<ClusterId>,
     /// Set while this node may have forgotten promises.
@@ -89,6 +91,8 @@ pub(super) struct Promises {
 pub(super) struct Doubt {
     /// How far the first leader heard since the start had committed.
     pub(super) owed: Option<Index>,
+    /// The last tick at which a member connected that may not know the newest members yet.
+    pub(super) arrival_tick: u64,
 }
 
 impl Promises {
@@ -115,7 +119,11 @@ impl Promises {
     }
 
     /// Notes a peer's commit. If the peer `has_lost` that batch, its lower commits are ignored.
+    /// A lost batch without a term is a claim of newer members.
     pub(super) fn note_commit(&mut self, peer: RaftId, batch: LogId, has_lost: bool) {
+        if has_lost && batch.term == Term::ZERO && self.is_in_doubt() {
+            self.passed_claims.insert(peer, batch.index);
+        }
         let is_behind = self.put_back.contains(&peer)
             && self.committed.get(&peer).is_some_and(|it| batch < *it);
         if batch.term == Term::ZERO || is_behind {
@@ -126,6 +134,11 @@ impl Promises {
             true => self.put_back.insert(peer),
             false => self.put_back.remove(&peer),
         };
+    }
+
+    /// Index of the newest members that were claimed to this node or to a member.
+    pub(super) fn newest_claim(&self) -> Index {
+        self.passed_claims.values().copied().fold(self.claimed, Index::max)
     }
 
     /// A node that has committed a batch after `last`.
@@ -142,8 +155,16 @@ impl Promises {
         self.held.get(&peer).map(|accepted| accepted.life)
     }
 
-    /// A peer accepted our link.
-    pub(super) fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted) {
+    /// A peer accepted our link at this `tick`.
+    pub(super) fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted, tick: u64) {
+        // Only a peer's first link counts, or a restart after it reported a loss. Otherwise a
+        // member in a crash loop would block elections.
+        let is_arrival = self
+            .life_of(peer)
+            .is_none_or(|before| before != accepted.life && self.put_back.contains(&peer));
+        if let Some(doubt) = self.doubt.as_mut().filter(|_| is_arrival) {
+            doubt.arrival_tick = tick;
+        }
         self.held.insert(peer, accepted);
         self.note_life(peer, accepted.life);
     }
@@ -154,6 +175,7 @@ impl Promises {
             self.forks.remove(&peer);
             self.committed.remove(&peer);
             self.put_back.remove(&peer);
+            self.passed_claims.remove(&peer);
             self.rival.take_if(|it| (it.fork.peer, it.members) == (peer, PUT_BACK));
         }
     }
@@ -164,6 +186,7 @@ impl Promises {
         let told: Vec<RaftId> = told.map(|member| member.id).collect();
         self.committed.retain(|id, _| members.contains(id));
         self.put_back.retain(|id| members.contains(id));
+        self.passed_claims.retain(|id, _| members.contains(id));
         self.forks.retain(|id, _| members.contains(id));
         self.held.retain(|id, _| members.contains(id) || told.contains(id));
         self.lives.retain(|id, _| members.contains(id) || told.contains(id));

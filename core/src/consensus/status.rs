@@ -58,9 +58,9 @@ pub struct ConsensusStatus {
     pub has_been_led: bool,
     /// While this node is in doubt: a learner that holds newer batches than all voters.
     pub learner_ahead: Option<NodeId>,
-    /// Whether a node that this one does not know says that there are newer members: the directory
-    /// may be a copy from before. In doubt this node does not vote then. Else it leads on if it is
-    /// alone, since anybody can say so.
+    /// Whether another node says that there are newer members: the directory may be a copy from
+    /// before. In doubt this node does not vote then. Else it leads on if it is alone, since
+    /// anybody can say so.
     pub is_outdated: bool,
     /// While this node is alone: a cluster whose members call it by another incarnation.
     pub predecessor: Option<ClusterId>,
@@ -81,10 +81,9 @@ impl ConsensusStatus {
         let doubt = "this directory is a copy: the node votes again once a leader has brought it \
             up to date, or once all voters are reachable. This includes learners that may have \
             become voters. With data.accept_loss = true it waits for them for 30 election timeouts";
-        let outdated = "another node, which this one does not know, says that members came since: \
-            this directory may be a copy from before. If only this node was put back, replace it. \
-            If all were, name their peer addresses in cluster.nodes here, and restart \
-            (docs/backups.md)";
+        let outdated = "another node says that members came since: this directory may be a copy \
+            from before. If only this node was put back, replace it. If all were, name their peer \
+            addresses in cluster.nodes here, and restart (docs/backups.md)";
         let reverted = self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
             format!(
                 "directory was put back to before node {node} joined. Stop this node and keep its \

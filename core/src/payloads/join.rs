@@ -19,10 +19,17 @@ use crate::append::Append;
 /// chain of searches would hold its client's memory for minutes.
 const BEHIND_MS_MAX: u64 = 200;
 
+/// A connection that holds more memory does not wait for a long search. A far or thin line to one
+/// node would otherwise let it keep the shared memory from all others.
+const PATIENT_BYTES_MAX: usize = 256 << 10;
+
 /// The client of an append, as the one who accounts for its memory.
 pub trait Payer {
     /// Accounts for a payload that did not come with the append. False: there is no memory for it.
     fn pay(&self, bytes: usize) -> bool;
+
+    /// Bytes that all unanswered requests of its connection hold.
+    fn held(&self) -> usize;
 }
 
 /// What clients brought to this node, and the appends and batches that wait for payloads. `T` says
@@ -116,6 +123,12 @@ impl<T: Payer> Join<T> {
         joined
     }
 
+    /// Whether a long search for this writer's payload may go on. If not, it is to be ended.
+    #[must_use]
+    pub fn may_wait(&self, appender: Appender) -> bool {
+        self.seek.first(appender).is_some_and(|it| it.token.held() <= PATIENT_BYTES_MAX)
+    }
+
     /// The search for a payload has ended: with its bytes and their CRC-32C, or with nothing.
     pub fn sought(
         &mut self,
@@ -194,7 +207,7 @@ impl<T: Payer> Join<T> {
     }
 
     /// The append with its payload, which the request loses: whole, or of no use.
-    fn find(&self, request: &mut request::Append, payer: &T) -> Result<Append, Refusal> {
+    fn find(&mut self, request: &mut request::Append, payer: &T) -> Result<Append, Refusal> {
         let key = (request.writer, request.sequence);
         let damaged = match request.payload.take() {
             None => None,
@@ -208,8 +221,8 @@ impl<T: Payer> Join<T> {
             }
         };
         // Before the payload is taken, which may copy it.
-        self.uploads.length(key).map_or(Ok(()), |bytes| pay(payer, bytes))?;
-        let uploaded = self.uploads.get(key).ok_or_else(not_uploaded);
+        self.uploads.price(key).map_or(Ok(()), |bytes| pay(payer, bytes))?;
+        let uploaded = self.uploads.give(key).ok_or_else(not_uploaded);
         let append = uploaded.and_then(|(payload, crc)| Append::new(request, payload, crc));
         append.map_err(|refusal| damaged.unwrap_or(refusal))
     }

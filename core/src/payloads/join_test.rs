@@ -20,6 +20,10 @@ impl Payer for u64 {
     fn pay(&self, _bytes: usize) -> bool {
         *self != POOR
     }
+
+    fn held(&self) -> usize {
+        usize::from(*self == POOR) * 2 * PATIENT_BYTES_MAX
+    }
 }
 
 fn join() -> Join<u64> {
@@ -91,6 +95,15 @@ fn what_follows_a_payload_that_is_sought_waits_for_it() {
     assert_eq!(sequences(&join.sought(appender, found(3), true, 0)), (vec![3, 4], vec![], vec![]));
     let repeat = join.offer(CLIENT, vec![append(1, None)], true);
     assert_eq!(sequences(&repeat), (vec![1], vec![], vec![]), "what was found is kept");
+}
+
+#[test]
+fn a_connection_that_holds_much_memory_waits_for_no_long_search() {
+    for (token, may_wait) in [(1, true), (POOR, false)] {
+        let mut join = join();
+        join.offer(CLIENT, vec![append(token, None)], true);
+        assert_eq!(join.may_wait((CLIENT, WRITER)), may_wait);
+    }
 }
 
 #[test]

@@ -41,6 +41,11 @@ impl<T> Seek<T> {
         self.appenders.contains_key(&appender)
     }
 
+    /// The append of this writer whose payload is sought.
+    pub(super) fn first(&self, appender: Appender) -> Option<&T> {
+        self.appenders.get(&appender)?.front()
+    }
+
     /// Queues an append behind those of its writer that wait. The payload of the first is sought.
     pub(super) fn wait(&mut self, appender: Appender, append: T) {
         self.appenders.entry(appender).or_default().push_back(append);

@@ -33,6 +33,10 @@ const COPY_BELOW: usize = 64 << 10;
 /// copied: what is held then keeps at most twice its bytes alive.
 const RECEIVE_BYTES: usize = 256 << 10;
 
+/// A larger part is copied only for the first append that names it. Otherwise repeats of a few
+/// bytes could make the node copy megabytes, again and again.
+const COPY_AGAIN_MAX: usize = 4 << 10;
+
 /// Which client a payload came from.
 pub type ClientId = u64;
 
@@ -90,6 +94,8 @@ struct HeldPart {
     crc: u32,
     state: PartState,
     is_lent: bool,
+    /// Whether an append has got it, even one that was refused.
+    is_given: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +131,12 @@ impl Held {
             return Bytes::copy_from_slice(&self.payloads[bounds]);
         }
         self.payloads.slice(bounds)
+    }
+
+    /// Whether an append gets the part at `at` without a copy, and pays for the whole upload.
+    fn is_shared(&self, at: usize) -> bool {
+        let copied_once = COPY_AGAIN_MAX + 1..self.payloads.len() / 2;
+        self.parts[at].is_given && copied_once.contains(&self.bounds(at).len())
     }
 
     /// Whether the part at `at` is still held, and is what the reference names.
@@ -256,9 +268,16 @@ impl UploadBuffer {
 
     /// The payload uploaded under `key` and its CRC-32C. It stays until it expires, so that an
     /// append that is sent again finds it.
-    #[must_use]
-    pub fn get(&self, key: Key) -> Option<(Bytes, u32)> {
-        self.find(key).map(|(held, at)| (held.payload(at), held.parts[at].crc))
+    pub fn give(&mut self, key: Key) -> Option<(Bytes, u32)> {
+        let (first, _, at) = self.place(key)?;
+        let held = self.held.get_mut(&first)?;
+        let crc = held.part(at)?.crc;
+        let payload = match held.is_shared(at) {
+            true => held.payloads.slice(held.bounds(at)),
+            false => held.payload(at),
+        };
+        held.parts[at].is_given = true;
+        Some((payload, crc))
     }
 
     /// The payload under `key`, if it has this CRC-32C and was not lent before.
@@ -270,9 +289,10 @@ impl UploadBuffer {
         Some(held.payload(at))
     }
 
-    /// The length of the payload that is held under `key`.
-    pub(super) fn length(&self, key: Key) -> Option<usize> {
-        self.find(key).map(|(held, at)| held.bounds(at).len())
+    /// The bytes that the next [`UploadBuffer::give`] of `key` is to be paid with.
+    pub(super) fn price(&self, key: Key) -> Option<usize> {
+        let (held, at) = self.find(key)?;
+        Some(if held.is_shared(at) { held.payloads.len() } else { held.bounds(at).len() })
     }
 
     /// Whether a payload is held under `key`.
@@ -448,7 +468,13 @@ fn checked(upload: &Upload) -> Result<(Vec<HeldPart>, Sequence), Refusal> {
         end = end.checked_add(part.length).ok_or_else(bad)?;
         let payload = upload.payloads.get(begin..end as usize).ok_or_else(bad)?;
         check_crc(Some(part.crc), crc32c(payload))?;
-        parts.push(HeldPart { end, crc: part.crc, state: PartState::Unnamed, is_lent: false });
+        parts.push(HeldPart {
+            end,
+            crc: part.crc,
+            state: PartState::Unnamed,
+            is_lent: false,
+            is_given: false,
+        });
     }
     Ok((parts, last))
 }

@@ -130,7 +130,7 @@ fn payloads_of_one_upload_are_found_and_taken_one_by_one() {
             && !buffer.holds(key(8))
             && !buffer.holds((WriterId::new(2), Sequence::new(6)))
     );
-    assert_eq!(buffer.get(key(7)).unwrap().0, vec![7; 2800]);
+    assert_eq!(buffer.give(key(7)).unwrap().0, vec![7; 2800]);
     let wanted = [reference(5, 2600), reference(6, 2700), reference(7, 2800), reference(8, 2900)];
     let longer = Reference { payload_len: 2701, ..wanted[1] };
     assert_eq!(buffer.held_of(&[wanted[0], longer]), 1, "the CRC alone does not make it the same");
@@ -234,7 +234,7 @@ fn s33_a_small_payload_keeps_no_large_upload_alive() {
     let upload = run(1, &[1, 1 << 20, 8 << 20]);
     let whole = upload.payloads.as_ptr_range();
     buffer.upload(1, upload, 0).unwrap();
-    let is_shared = |sequence| whole.contains(&buffer.get(key(sequence)).unwrap().0.as_ptr());
+    let is_shared = |sequence| whole.contains(&buffer.give(key(sequence)).unwrap().0.as_ptr());
     assert_eq!([1, 2, 3].map(is_shared), [false, false, true]);
 }
 
@@ -260,4 +260,19 @@ fn s33_a_crowd_of_uploads_expires_in_portions() {
     assert_eq!(buffer.payloads(), 5);
     buffer.expire(101);
     assert_eq!((buffer.bytes(), buffer.order.len()), (0, 0));
+}
+
+/// Found by an adversary: repeats of 25 bytes kept the network's thread busy with copies of 7 MB.
+#[test]
+fn a_large_part_is_copied_once_and_later_appends_pay_for_its_whole_upload() {
+    let limits = UploadLimits { bytes_max: 1 << 20, client_bytes_max: 1 << 20, expiry_ms: 1000 };
+    let (mut buffer, key) = (UploadBuffer::new(limits), (WriterId::new(1), Sequence::new(1)));
+    let payloads = Bytes::from(vec![1; 300_000]);
+    let parts = vec![loglog_proto::request::Part::of(&payloads[..100_000]); 3];
+    let upload = Upload { writer: key.0, sequence: key.1, parts, payloads: payloads.clone() };
+    buffer.upload(1, upload, 0).unwrap();
+    for (price, is_shared) in [(100_000, false), (300_000, true), (300_000, true)] {
+        assert_eq!(buffer.price(key), Some(price));
+        assert_eq!(buffer.give(key).unwrap().0.as_ptr() == payloads.as_ptr(), is_shared);
+    }
 }

@@ -49,7 +49,7 @@ impl Impostor {
         let serve = async move |tcp: tokio::net::TcpStream| -> std::io::Result<()> {
             let turn = Semaphore::new(1);
             let socket =
-                credentials.accept(tcp.into(), protocol, ClientAuth::Optional, &turn).await;
+                credentials.accept(tcp.into(), protocol, ClientAuth::Optional, &turn, drop).await;
             shared.lock().unwrap().handshakes += 1;
             let mut socket = socket?;
             socket.write_all(&bytes).await?;

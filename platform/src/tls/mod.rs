@@ -32,9 +32,18 @@ const HTTP: &[u8] = b"http/1.1";
 /// The first byte of a TLS connection. No frame of ours begins with it.
 const FIRST_BYTE: u8 = 0x16;
 
+/// What a caller's hello is answered with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Answer {
+    /// A HelloRetryRequest (RFC 8446, section 4.1.4), which costs both sides little.
+    Retry = 1,
+    /// The key exchange.
+    Keys = 2,
+}
+
 impl Credentials {
     /// Accepts a connection that speaks `protocol`. Handshakes that share a `turn` take processor
-    /// time one after the other.
+    /// time one after the other. `on_answer` is called before each write.
     ///
     /// # Errors
     /// Why the caller is refused, or that it is gone.
@@ -44,10 +53,11 @@ impl Credentials {
         protocol: &[u8],
         callers: ClientAuth,
         turn: &Semaphore,
+        on_answer: impl Fn(Answer),
     ) -> io::Result<Socket> {
         let config = self.server(protocol, callers)?;
         let tls = ServerConnection::new(config).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol, turn).await
+        shake_hands(socket, tls.into(), protocol, turn, on_answer).await
     }
 
     /// Opens a session over a connection to the server that has a certificate for `name`.
@@ -58,7 +68,7 @@ impl Credentials {
         let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         let config = Arc::new(self.client(protocol)?);
         let tls = ClientConnection::new(config, name).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol, &Semaphore::new(1)).await
+        shake_hands(socket, tls.into(), protocol, &Semaphore::new(1), drop).await
     }
 }
 
@@ -108,6 +118,7 @@ async fn shake_hands(
     mut tls: Connection,
     protocol: &[u8],
     turn: &Semaphore,
+    on_answer: impl Fn(Answer),
 ) -> io::Result<Socket> {
     let tcp = socket.into_tcp()?;
     let mut received = 0;
@@ -118,6 +129,8 @@ async fn shake_hands(
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         let ready = if tls.wants_write() {
+            let has_keys = tls.negotiated_key_exchange_group().is_some();
+            on_answer(if has_keys { Answer::Keys } else { Answer::Retry });
             session::send(&mut tls, &mut Wire::Task(&tcp))
         } else {
             tcp.readable().await?;
