@@ -194,6 +194,8 @@ fn the_page_shows_a_cluster_at_work_a_restart_and_that_it_lost_its_node() {
     // That a node is not ready comes with a status that browsers note; around a restart that is as
     // it should be.
     complaints.retain(|it| !it.contains("/health/ready"));
+    // Other tests add network interfaces, and the browser then drops its requests.
+    complaints.retain(|it| !it.contains("ERR_NETWORK_CHANGED"));
     assert!(complaints.is_empty(), "{complaints:?}");
 
     // A follower is gone: the other follower's page says so, too, and who lags.

@@ -297,6 +297,11 @@ fn s33_appends_of_uploads_hold_no_more_than_their_connection_may() {
     });
 }
 
+/// An append that leaves its payload to an upload.
+fn naming(sequence: u64, payload: &[u8]) -> Append {
+    Append { crc: Some(loglog_proto::crc32c(payload)), ..raw::append(sequence, None) }
+}
+
 /// Found by an adversary: they queued up for a far node, and later searches waited for minutes.
 #[test]
 fn searches_that_one_node_has_answered_do_not_wait_for_another() {
@@ -308,7 +313,7 @@ fn searches_that_one_node_has_answered_do_not_wait_for_another() {
     upload_all(clients.get_mut(&near).unwrap(), 7, Sequence::new(1), &payloads);
     cluster.freeze(frozen);
     for sequence in 1..=payloads.len() as u64 {
-        let append = RequestBody::Append(raw::append(sequence, None));
+        let append = RequestBody::Append(naming(sequence, &payloads[0]));
         let answer = clients.get_mut(&leader).unwrap().ask(append);
         assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
         let fetcher = get_json(&cluster.admin(leader), "/api/actors/fetcher");
@@ -330,7 +335,7 @@ fn a_slow_search_is_given_up_if_much_memory_waits_for_it() {
     netns.narrow(1000);
     let client = clients.get_mut(&leader).unwrap();
     client.socket().set_read_timeout(Some(RESUME)).unwrap();
-    let appends = [raw::append(1, None), raw::append(2, Some(large))];
+    let appends = [naming(1, &large), raw::append(2, Some(large))];
     client.send_together(appends.map(RequestBody::Append)).unwrap();
     let answers = [(); 2].map(|()| match client.receive().unwrap().body {
         ResponseBody::Refused(refusal) => refusal.code,
