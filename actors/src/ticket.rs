@@ -136,6 +136,11 @@ impl Payer for Ticket {
         let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
         credits.map_or(0, |it| it.held())
     }
+
+    fn delays_others(&self) -> bool {
+        let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
+        credits.is_some_and(|it| it.delays_others())
+    }
 }
 
 impl Drop for Ticket {

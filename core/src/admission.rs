@@ -38,7 +38,7 @@ pub struct Admission {
     /// As the log has them: none before the cluster is formed, of index 0 on a node that waits to
     /// be taken in.
     logged: Option<Membership>,
-    /// Index since which the log has named the same nodes, as far as this process has seen.
+    /// Index since which the log has named the same nodes, as far as this node has seen.
     last_change: Index,
     /// Newer ones than the log's, as a member told them that was asked.
     told: Option<Membership>,

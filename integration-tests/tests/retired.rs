@@ -175,6 +175,10 @@ fn s40_retired_members_stop_with_a_member_that_only_lagged() {
         cluster.all_serve();
         append(&cluster, 2, &[1, 2, 3]);
         until("the retired side is ready", DEADLINE, || (1..=3).all(|id| is_ready(&cluster, id)));
+        cluster.kill(1);
+        cluster.launch(1);
+        cluster.all_serve();
+        until("node 1 is ready again", DEADLINE, || is_ready(&cluster, 1));
         [4, 5].into_iter().for_each(|id| cluster.launch(id));
         cluster.all_serve();
         until("only the side with the newer members is ready", DEADLINE, || {

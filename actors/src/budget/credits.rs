@@ -173,6 +173,14 @@ impl Credits {
         self.connection.max as usize - self.connection.bytes.available_permits()
     }
 
+    /// Whether this connection holds shared bytes while none are free. A waiting request takes all
+    /// that are free, until it has enough.
+    #[must_use]
+    pub fn delays_others(&self) -> bool {
+        let own = self.own.max as usize - self.own.bytes.available_permits();
+        self.held() > own && self.shared.bytes.available_permits() == 0
+    }
+
     /// Takes `bytes` for the payload of a request that holds credit already, if they are there.
     pub(crate) fn try_take_more(&self, bytes: usize) -> Option<Credit> {
         self.try_take(bytes.min(self.connection.max as usize / 2))
@@ -282,6 +290,17 @@ mod tests {
         let _own = modest.try_take(OWN_BYTES).expect("its own");
         assert!(modest.try_take(1).is_none());
         assert_eq!(modest.held(), OWN_BYTES);
+    }
+
+    #[tokio::test]
+    async fn only_shared_bytes_delay_one_that_waits() {
+        let node = NodeCredits::new(100_000, 100_000, 10);
+        let (modest, holder, large) = (of(&node, 1), of(&node, 2), of(&node, 3));
+        let _held = (modest.try_take(OWN_BYTES), holder.try_take(20_000));
+        assert!(!holder.delays_others());
+        let mut waiting = Box::pin(large.take(90_000, Lane::BySize));
+        assert!((&mut waiting).now_or_never().is_none());
+        assert!(holder.delays_others() && !modest.delays_others());
     }
 
     /// Found by an adversary with 5,000 addresses: appends of 16 KiB waited for more than a second.

@@ -95,6 +95,7 @@ impl PeerIdentity {
         let saved = dir.note(Note::Receipts)?.unwrap_or_default();
         if let Some(receipts) = Receipts::decode(&saved) {
             self.admission_mut().recall_former(receipts.former.clone());
+            self.admission_mut().recall_unchanged(&receipts.unchanged);
             *lock(&self.receipts) = receipts;
         }
         notes.receipts = Arc::new(saved.into());

@@ -87,6 +87,9 @@ struct Line {
     queue: BytesMut,
     /// Whether its socket took no more, and is waited for.
     is_full: bool,
+    /// The newest heartbeat, or answer to one, since then. It says all that older ones said, and
+    /// clients can cause any number of them.
+    heartbeat: Option<RaftMessage>,
 }
 
 /// Messages for this peer.
@@ -249,7 +252,7 @@ impl PeerLink {
                     link.lost(&error, ctx);
                 }
             }));
-            Line { send: Arc::new(send), queue: BytesMut::new(), is_full: false }
+            Line { send: Arc::new(send), queue: BytesMut::new(), is_full: false, heartbeat: None }
         }));
         self.identity.set_linked(peer, true);
         if let Some(consensus) = self.consensus.get() {
@@ -329,7 +332,11 @@ impl PeerLink {
     /// The socket takes more.
     fn room(&mut self, by: By, ctx: &mut Ctx<Self>) {
         if let Some(lines) = &mut self.lines {
-            lines[by as usize].is_full = false;
+            let line = &mut lines[by as usize];
+            line.is_full = false;
+            if let Some(heartbeat) = line.heartbeat.take() {
+                PeerMessage::Raft(Box::new(heartbeat)).encode(&mut line.queue);
+            }
         }
         if let (By::Batches, Some((consensus, peer))) = (by, self.consensus.get().zip(self.id())) {
             // A consensus that is down has nothing on its way.
@@ -383,6 +390,11 @@ impl Handler<Send> for PeerLink {
         };
         let mut is_lost = false;
         for mut message in messages {
+            let is_beat = matches!(message.kind, RaftKind::Heartbeat | RaftKind::HeartbeatResponse);
+            if is_beat && !message.reject && signals.is_full {
+                signals.heartbeat = Some(message);
+                continue;
+            }
             if !matches!(message.kind, RaftKind::Append | RaftKind::Snapshot) {
                 PeerMessage::Raft(Box::new(message)).encode(&mut signals.queue);
                 continue;

@@ -185,6 +185,7 @@ impl PeerIdentity {
     fn update_receipts(&self) {
         let (admission, mut receipts) = (self.admission(), lock(&self.receipts));
         receipts.former = admission.former().to_vec();
+        receipts.unchanged = admission.unchanged();
         if admission.has_been_led() {
             receipts.drop_inherited();
         }

@@ -3,14 +3,18 @@
 //! Only this directory and its copies have the key. `core::admission` decides what receipts prove.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use loglog_proto::peer::{PeerHello, Receipt};
-use loglog_proto::{LogId, RaftId};
+use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::Member;
 use sha2::{Digest as _, Sha256};
 
 /// So many keys from before a start in doubt are kept. A restore takes few starts.
 const OLD_KEYS_MAX: usize = 32;
+
+/// A receipt in the file is four numbers.
+const RECEIPT_BYTES: usize = 32;
 
 /// The keys of this directory, and the newest receipt of each other member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +24,8 @@ pub(super) struct Receipts {
     old_keys: Vec<u64>,
     /// Admission's former members, for the file.
     pub(super) former: Vec<RaftId>,
+    /// The same for its memberships that name the present nodes.
+    pub(super) unchanged: RangeInclusive<Index>,
     pub(super) held: BTreeMap<RaftId, Receipt>,
     /// Those of them that came with the copy. They serve only until the first leader: later they
     /// would introduce the copy's members to the original's.
@@ -32,6 +38,7 @@ impl Receipts {
             key: rand::random(),
             old_keys: Vec::new(),
             former: Vec::new(),
+            unchanged: Index::ZERO..=Index::ZERO,
             held: BTreeMap::new(),
             inherited: Vec::new(),
         }
@@ -80,7 +87,10 @@ impl Receipts {
         let lists =
             [&self.old_keys, &former].map(|list| [&[list.len() as u64], &list[..]].concat());
         let numbers = std::iter::once(self.key).chain(lists.concat());
-        numbers.flat_map(u64::to_le_bytes).chain(Receipt::encode_all(self.held.values())).collect()
+        let held = Receipt::encode_all(self.held.values());
+        let unchanged = [self.unchanged.start(), self.unchanged.end()];
+        let unchanged = unchanged.into_iter().flat_map(|index| index.get().to_le_bytes());
+        numbers.flat_map(u64::to_le_bytes).chain(held).chain(unchanged).collect()
     }
 
     /// Reads what [`Receipts::encode`] wrote.
@@ -88,7 +98,12 @@ impl Receipts {
         let (key, rest) = bytes.split_first_chunk()?;
         let (old_keys, rest) = split_list(rest)?;
         let (former, held) = split_list(rest)?;
+        // Older programs neither write nor read what follows the last receipt.
+        let (_, last) = held.as_chunks::<RECEIPT_BYTES>();
+        let unchanged: [[u8; 8]; 2] = last.as_chunks().0.try_into().unwrap_or_default();
+        let [first, last] = unchanged.map(|index| Index::new(u64::from_le_bytes(index)));
         Some(Self {
+            unchanged: first..=last,
             key: u64::from_le_bytes(*key),
             old_keys,
             inherited: Vec::new(),
@@ -117,7 +132,7 @@ pub(super) fn keyed_hash(number: u64, key: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{Index, Term};
+    use loglog_proto::Term;
 
     use super::*;
 
@@ -129,6 +144,9 @@ mod tests {
         let receipt = own.issue(first, batch(2, 7));
         own.held.insert(second, other.issue(second, batch(1, 3)));
         own.former = vec![first, second];
+        let without_indices = Receipts::decode(own.encode().split_last_chunk::<16>().unwrap().0);
+        assert_eq!(without_indices.as_ref(), Some(&own));
+        own.unchanged = Index::new(3)..=Index::new(7);
         let read = Receipts::decode(&own.encode()).unwrap();
         assert_eq!(read, own);
         assert!(read.has_issued(&receipt) && !other.has_issued(&receipt));

@@ -7,8 +7,10 @@
 //!   from before a restore            the two logs are compared
 //! ```
 
+use std::ops::RangeInclusive;
+
 use loglog_proto::peer::{PeerHello, Receipt};
-use loglog_proto::{LogId, NodeId, RaftId, Term};
+use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
 use loglog_storage::Membership;
 
 use super::evidence::Witness;
@@ -28,6 +30,20 @@ impl Admission {
     /// Takes what [`Admission::former`] gave before this start.
     pub fn recall_former(&mut self, former: Vec<RaftId>) {
         self.former = former;
+    }
+
+    /// The indices of all memberships in a row that name the present nodes, as far as they are
+    /// known. They are to be saved: other nodes may hold a receipt for any of them.
+    #[must_use]
+    pub fn unchanged(&self) -> RangeInclusive<Index> {
+        self.last_change..=self.saved_members().index
+    }
+
+    /// Takes what [`Admission::unchanged`] gave before this start, unless the log has gone on.
+    pub fn recall_unchanged(&mut self, unchanged: &RangeInclusive<Index>) {
+        if *unchanged.end() == self.saved_members().index {
+            self.last_change = self.last_change.min(*unchanged.start());
+        }
     }
 
     /// Whether `node`, which a certificate proves to answer at `address`, was removed and has taken
@@ -60,7 +76,7 @@ impl Admission {
     /// Whether the log has named the same nodes since that batch. The index may differ: a leader in
     /// doubt appends the same membership again.
     fn names_same_nodes(&self, members: LogId) -> bool {
-        (self.last_change..=self.saved_members().index).contains(&members.index)
+        self.unchanged().contains(&members.index)
     }
 
     fn is_for_us(&self, hello: &PeerHello) -> bool {
@@ -135,7 +151,7 @@ impl Admission {
 
     /// A batch that this copy lacks, as a speaker without a majority has shown. Its term is 0 for
     /// a mere claim of newer members. `None` after a leader, or with `data.accept_loss`.
-    pub(crate) fn unconfirmed_loss(&self) -> Option<LogId> {
+    pub(crate) fn suspected_loss(&self) -> Option<LogId> {
         let is_reported = self.is_waiting_copy() && !self.history.accepts_loss;
         let claim = LogId { term: Term::ZERO, index: self.claimed };
         self.unconfirmed_loss.into_iter().chain([claim]).find(|it| is_reported && self.lacks(*it))

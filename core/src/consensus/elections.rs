@@ -80,7 +80,7 @@ impl<T> Consensus<T> {
         self.set_removed(admission.is_removed());
         self.set_forgotten(admission.forgotten().filter(|_| !self.is_loss_accepted()));
         self.promises.lost_batch = admission.lost_batch();
-        self.promises.unconfirmed_loss = admission.unconfirmed_loss();
+        self.promises.suspected_loss = admission.suspected_loss();
         if self.promises.is_in_doubt() || self.is_sole_voter() {
             self.promises.claimed = admission.claimed();
             let told = admission.members();

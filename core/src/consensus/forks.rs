@@ -149,7 +149,7 @@ impl<T> Consensus<T> {
             (LogId { term: fork.theirs, ..fork.ours }, LossScope::OlderThan(members))
         });
         let lost = promises.lost_batch.map(|batch| (batch, LossScope::All));
-        lost.or(of_rival).or(promises.unconfirmed_loss.map(|batch| (batch, LossScope::OnlyCopies)))
+        lost.or(of_rival).or(promises.suspected_loss.map(|batch| (batch, LossScope::OnlyCopies)))
     }
 
     /// The objection of a node that had committed `batch` before it was put back.

@@ -68,7 +68,7 @@ pub(super) struct Promises {
     /// A committed batch that this node lost when it was put back.
     pub(super) lost_batch: Option<LogId>,
     /// The same, where only a node without a majority has shown it.
-    pub(super) unconfirmed_loss: Option<LogId>,
+    pub(super) suspected_loss: Option<LogId>,
     /// What the other nodes held when they accepted our link, and in which life of their storage.
     pub(super) held: BTreeMap<RaftId, PeerAccepted>,
     /// Newer members than the log's, as others named them.

@@ -6,7 +6,7 @@ use loglog_proto::{Index, LogId, RaftId, Term};
 use loglog_storage::LogStart;
 
 use super::state::NoSpace;
-use super::{Consensus, PeerError, messages};
+use super::{Consensus, PeerError, Role, messages};
 use crate::control::SnapshotContent;
 use crate::effects::Install;
 
@@ -70,9 +70,17 @@ impl<T> Consensus<T> {
         self.no_space.filter(|it| it.committed == self.committed.index).map(|it| it.bytes)
     }
 
-    /// A snapshot that begins at `theirs` will be copied. If all that is committed here lies before
-    /// that, the cluster has trimmed it. Then our segments, which begin at `ours`, are removed
-    /// except the last, because the copy may need their space.
+    /// The leader's start, if this node's disk is too full to catch up to it. It is to be given to
+    /// [`Consensus::free_space`].
+    #[must_use]
+    pub fn start_out_of_reach(&self) -> Option<LogStart> {
+        let is_stuck = self.role != Role::Leader && !self.has_room(0);
+        self.heard_start.filter(|start| is_stuck && start.index > self.committed.index)
+    }
+
+    /// The leader's log, or its snapshot, begins at `theirs`. If all that is committed here lies
+    /// before that, the cluster has trimmed it. Then our segments, which begin at `ours`, are
+    /// removed except the last, because what follows may need their space.
     pub fn free_space(
         &mut self,
         theirs: LogStart,

@@ -30,6 +30,9 @@ pub trait Payer {
 
     /// Bytes that all unanswered requests of its connection hold.
     fn held(&self) -> usize;
+
+    /// Whether its connection holds shared memory while others wait for some.
+    fn delays_others(&self) -> bool;
 }
 
 /// What clients brought to this node, and the appends and batches that wait for payloads. `T` says
@@ -52,6 +55,26 @@ pub(super) struct Batches {
     pub(super) delivered: HashMap<WriterId, Sequence, RandomState>,
     /// When something of a writer was uploaded here last.
     pub(super) uploaders: HashMap<WriterId, u64, RandomState>,
+}
+
+/// What becomes of an append whose payload is not here.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Search {
+    /// This node is alone, or does not lead.
+    Useless,
+    Allowed,
+    /// Other nodes may have the payload, but are not asked.
+    Skipped,
+}
+
+impl Search {
+    const fn new(may_seek: bool, is_skipped: bool) -> Self {
+        match (may_seek, is_skipped) {
+            (false, _) => Self::Useless,
+            (true, false) => Self::Allowed,
+            (true, true) => Self::Skipped,
+        }
+    }
 }
 
 /// An append without its payload.
@@ -117,16 +140,21 @@ impl<T: Payer> Join<T> {
             if self.seek.has(appender) {
                 self.seek.wait(appender, Waiting::new(token, request));
             } else {
-                self.take(client, token, request, may_seek, &mut joined);
+                self.take(client, token, request, Search::new(may_seek, false), &mut joined);
             }
         }
         joined
     }
 
-    /// Whether a long search for this writer's payload may go on. If not, it is to be ended.
-    #[must_use]
-    pub fn may_wait(&self, appender: Appender) -> bool {
-        self.seek.first(appender).is_some_and(|it| it.token.held() <= PATIENT_BYTES_MAX)
+    /// Whether a long search for this writer's payload may go on. If not, it is to be ended with
+    /// [`Join::sought`].
+    pub fn may_wait(&mut self, appender: Appender) -> bool {
+        let Some(first) = self.seek.first(appender) else { return false };
+        let may_wait = first.token.held() <= PATIENT_BYTES_MAX && !first.token.delays_others();
+        if !may_wait {
+            first.refusal = first.refusal.take().map(unsought);
+        }
+        may_wait
     }
 
     /// The search for a payload has ended: with its bytes and their CRC-32C, or with nothing.
@@ -146,7 +174,7 @@ impl<T: Payer> Join<T> {
         let found = found.ok_or_else(|| refusal.unwrap_or_else(not_uploaded));
         let found = found.and_then(|append| pay(&token, append.payload.len()).map(|()| append));
         // Behind one that was refused nothing is sought: it would be out of order.
-        let may_seek = may_seek && found.is_ok();
+        let is_refused = found.is_err();
         match found {
             Ok(append) => {
                 self.keep(client, &append, now_ms);
@@ -159,7 +187,8 @@ impl<T: Payer> Join<T> {
         }
         while let Some(next) = behind.pop_front() {
             let is_late = next.behind_since_ms.is_some_and(|since| now_ms >= since + BEHIND_MS_MAX);
-            if self.take(client, next.token, next.request, may_seek && !is_late, &mut joined) {
+            let search = Search::new(may_seek, is_refused || is_late);
+            if self.take(client, next.token, next.request, search, &mut joined) {
                 behind.drain(..).for_each(|append| self.seek.wait(appender, append));
             }
         }
@@ -179,7 +208,7 @@ impl<T: Payer> Join<T> {
         client: ClientId,
         token: T,
         mut request: request::Append,
-        may_seek: bool,
+        search: Search,
         joined: &mut Joined<T>,
     ) -> bool {
         let (writer, sequence, crc) = (request.writer, request.sequence, request.crc);
@@ -195,8 +224,12 @@ impl<T: Payer> Join<T> {
             Err(refusal) => refusal,
         };
         let is_elsewhere = matches!(refusal.code, Code::Damaged | Code::NotUploaded);
-        if !(may_seek && is_elsewhere && self.seek.has_room()) {
+        if search == Search::Useless || !is_elsewhere {
             joined.refused.push((token, refusal));
+            return false;
+        }
+        if search == Search::Skipped || !self.seek.has_room() {
+            joined.refused.push((token, unsought(refusal)));
             return false;
         }
         let appender = (client, writer);
@@ -244,6 +277,13 @@ fn pay(payer: &impl Payer, bytes: usize) -> Result<(), Refusal> {
     let message = "too many bytes of appends are unanswered: wait for answers, or send the payload \
         with the append";
     payer.pay(bytes).then_some(()).ok_or_else(|| Refusal::new(Code::Busy, message))
+}
+
+/// `Damaged` is final, so it needs a whole search (S31).
+fn unsought(refusal: Refusal) -> Refusal {
+    let message = "the payload does not match its CRC here, and there was no time to ask all other \
+        nodes: send it again";
+    if refusal.code == Code::Damaged { Refusal::new(Code::NotUploaded, message) } else { refusal }
 }
 
 fn not_uploaded() -> Refusal {

@@ -42,8 +42,8 @@ impl<T> Seek<T> {
     }
 
     /// The append of this writer whose payload is sought.
-    pub(super) fn first(&self, appender: Appender) -> Option<&T> {
-        self.appenders.get(&appender)?.front()
+    pub(super) fn first(&mut self, appender: Appender) -> Option<&mut T> {
+        self.appenders.get_mut(&appender)?.front_mut()
     }
 
     /// Queues an append behind those of its writer that wait. The payload of the first is sought.

@@ -52,9 +52,8 @@ impl Consensus {
                 parts.peers.links.tell_all(self.core.life(), standing)
             }
             Effect::Install(install) => {
-                let ours = parts.reader.segments();
-                let starts = ours.iter().map(|segment| LogStart::of(&segment.header));
-                self.core.free_space(install.content.start, starts);
+                self.free_space(install.content.start);
+                let parts = &self.parts;
                 let (state, generation) = (self.meta.state().clone(), parts.generation);
                 let leader = self.core.status().leader;
                 // A receiver that restarts says that it failed.
@@ -104,6 +103,12 @@ impl Consensus {
         if let Err(error) = save(&mut self.meta) {
             self.parts.fatal.report(format!("cannot save {what}: {error}"));
         }
+    }
+
+    /// Lets core remove what the cluster has trimmed up to `theirs`.
+    pub(super) fn free_space(&mut self, theirs: LogStart) {
+        let ours = self.parts.reader.segments();
+        self.core.free_space(theirs, ours.iter().map(|segment| LogStart::of(&segment.header)));
     }
 
     fn write(&self, group: WriteGroup) {
