@@ -55,6 +55,9 @@ pub enum Effect<T> {
     SendToPeers(Vec<RaftMessage>),
     /// Tell every other member how this node stands.
     TellStanding(PeerStanding),
+    /// Give the leader's start, with those of our segments, to
+    /// [`Consensus::free_space`](crate::Consensus::free_space) (S36).
+    FreeSpace(LogStart),
     /// Copy a snapshot and put it in place of the log, of which nothing would join
     /// the leader's (S25).
     Install(Box<Install>),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_integration_tests::loop_fs::{Kind, LoopFs};
-use loglog_integration_tests::{RawClient, Tmpfs, until};
+use loglog_integration_tests::{Appender, Cluster, Layout, RawClient, Tmpfs, until};
 use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, Manage, Managed};
 use loglog_proto::request::{Append, Read, RequestBody};
@@ -14,6 +14,7 @@ use loglog_proto::response::{Appended, ResponseBody};
 use loglog_proto::{Offset, Sequence, WriterId};
 
 use crate::daemon;
+use crate::repair::fill;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -169,6 +170,29 @@ fn s36_s37_a_full_disk_is_trimmed_and_takes_appends_again() {
         panic!()
     };
     assert_eq!(start.get(), managed.start);
+}
+
+/// Found by an adversary: the follower held the new start in memory, so it got no snapshot.
+#[test]
+fn s36_a_full_follower_catches_up_after_a_trim_beyond_its_commit() {
+    let mut cluster = Cluster::laid_out(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3));
+    let data = cluster.data(3);
+    std::fs::create_dir(&data).unwrap();
+    let Some(_mount) = Tmpfs::mount(&data, "12m") else { return };
+    cluster.ids().for_each(|id| cluster.launch(id));
+    cluster.all_serve();
+    let first = loglog_proto::NodeId::new(1).unwrap();
+    until("node 1 leads", DEADLINE, || {
+        cluster.manage(&Change::Lead(first)).is_ok() && cluster.leader().0 == 1
+    });
+    let mut appender = Appender::new(1, cluster.clients());
+    fill(&mut appender, 1, 50, 16 << 20);
+    let end = appender.acknowledged.last().unwrap().end;
+    assert!(cluster.status(3).unwrap().committed < end.get());
+    cluster.manage(&Change::Trim(end)).unwrap();
+    until("node 3 catches up", DEADLINE, || {
+        cluster.status(3).is_some_and(|status| status.committed >= end.get())
+    });
 }
 
 /// Found by an adversary: on btrfs the node ended as soon as somebody else had filled the disk, and

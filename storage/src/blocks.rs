@@ -21,6 +21,15 @@ pub(crate) fn zeros(count: usize) -> &'static [u8] {
     &ZEROS.0[..count]
 }
 
+/// As `bytes.resize(len, 0)`. Builds for tests run that byte by byte, without optimisation: it took
+/// 40 % of the simulator's time.
+pub(crate) fn resize(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    while bytes.len() < len {
+        bytes.extend_from_slice(zeros((len - bytes.len()).min(ZEROS_MAX)));
+    }
+}
+
 /// The start of the block that holds `position`.
 pub(crate) const fn block_of(position: u64) -> u64 {
     position - position % BLOCK as u64
@@ -51,7 +60,7 @@ impl BlockBuffer {
             self.memory = Vec::with_capacity(wanted);
         }
         self.begin = self.memory.as_ptr().align_offset(BLOCK);
-        self.memory.resize(self.begin, 0);
+        resize(&mut self.memory, self.begin);
     }
 
     /// To append to. It must not grow beyond what [`BlockBuffer::empty_for`] reserved.
@@ -77,7 +86,7 @@ impl BlockBuffer {
     /// Fills the last block with zeros.
     pub(crate) fn fill_block(&mut self) {
         let filled = self.bytes().len().next_multiple_of(BLOCK);
-        self.memory.resize(self.begin + filled, 0);
+        resize(&mut self.memory, self.begin + filled);
     }
 
     pub(crate) const fn capacity(&self) -> usize {

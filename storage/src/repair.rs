@@ -19,6 +19,7 @@ use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::limits::BATCH_BYTES_MAX;
 use loglog_proto::walk::whole_batches;
 
+use crate::blocks::resize;
 use crate::dir::DataDir;
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::names::{self, Name};
@@ -176,7 +177,7 @@ impl Repair {
         let (mut bytes, mut count) = (Vec::new(), 0);
         let mut at_once = CHUNK;
         while self.end < limit {
-            bytes.resize(to_usize((limit - self.end).get().min(at_once)), 0);
+            resize(&mut bytes, to_usize((limit - self.end).get().min(at_once)));
             let pos = position(self.header.base_offset, self.end);
             let read = read_full_at(&*ours, &mut bytes, pos).meant("read for", &self.temporary)?;
             let whole = whole_batches(self.end, &bytes[..read], self.header.term, u64::MAX);
@@ -248,7 +249,7 @@ fn is_more_there(
 ) -> Result<bool, IoFailure> {
     let (mut old, mut at) = (Vec::new(), 0);
     while at < len {
-        old.resize(to_usize((len - at).min(CHUNK)), 0);
+        resize(&mut old, to_usize((len - at).min(CHUNK)));
         let mut replacement = vec![0; old.len()];
         read_full_at(ours, &mut old, at).meant("read for", path)?;
         read_full_at(new, &mut replacement, at).meant("read", path)?;
@@ -323,7 +324,7 @@ fn copy_by(
     let mut chunk = Vec::new();
     let mut at = range.start;
     while at < range.end {
-        chunk.resize(to_usize((range.end - at).min(CHUNK)), 0);
+        resize(&mut chunk, to_usize((range.end - at).min(CHUNK)));
         read(&mut chunk, at).meant("read for", path)?;
         to.write_all_at(&chunk, at).meant("write", path)?;
         at += chunk.len() as u64;

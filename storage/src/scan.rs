@@ -7,6 +7,7 @@ use loglog_proto::entry::{EntryError, EntryRef, PREFIX, Prefix};
 use loglog_proto::header::HEADER;
 use loglog_proto::{Length, Offset};
 
+use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::vfs::{VfsFile, read_full_at};
 
@@ -28,7 +29,7 @@ pub(crate) fn used_end(
     let mut chunk = Vec::new();
     let mut at = from;
     while at < len {
-        chunk.resize(to_usize((len - at).min(WINDOW as u64)), 0);
+        resize(&mut chunk, to_usize((len - at).min(WINDOW as u64)));
         let found = read_full_at(file, &mut chunk, at).meant("read", path)?;
         if let Some(last) = chunk[..found].iter().rposition(|byte| *byte != 0) {
             used = at + last as u64 + 1;
@@ -109,7 +110,7 @@ impl<'f> Scanner<'f> {
             let left = to_usize((self.limit - self.at).get());
             let room = n.max(WINDOW).min(left);
             if self.window.len() < room {
-                self.window.resize(room, 0);
+                resize(&mut self.window, room);
             }
             let next = self.window_at + Length::of(self.filled);
             let into = &mut self.window[self.filled..room];

@@ -43,6 +43,8 @@ const QUEUE_BYTES_MAX: usize = 32 << 20;
 /// Beyond this the small payloads of what is added stay behind: the peer fetches them when
 /// it gets there.
 const INLINE_QUEUE_MAX: usize = 4 << 20;
+/// Bytes of signals that may wait in the kernel, where no newer heartbeat can replace them.
+const UNSENT_SIGNALS_MAX: u32 = 4 << 10;
 /// First and longest wait between attempts to connect.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
 
@@ -95,7 +97,7 @@ struct Line {
 /// Messages for this peer.
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
-pub struct Send {
+pub struct Outgoing {
     /// Which life of our storage speaks.
     pub life: u64,
     pub messages: Vec<RaftMessage>,
@@ -166,6 +168,7 @@ impl PeerLink {
             }
             let open = || socket::open_link(&identity, peer.id);
             let ((batches, accepted), (signals, same)) = tokio::try_join!(open(), open())?;
+            signals.limit_unsent(UNSENT_SIGNALS_MAX)?;
             if accepted.life != same.life {
                 return Err(io::Error::other("the peer's log went through recovery just now"));
             }
@@ -372,10 +375,10 @@ impl Actor for PeerLink {
     }
 }
 
-impl Handler<Send> for PeerLink {
+impl Handler<Outgoing> for PeerLink {
     type Result = ();
 
-    fn handle(&mut self, Send { life, messages, standing }: Send, ctx: &mut Self::Context) {
+    fn handle(&mut self, Outgoing { life, messages, standing }: Outgoing, ctx: &mut Self::Context) {
         if self.lines.is_some() && life != self.life {
             self.lost(
                 &io::Error::other("the storage group was restarted: another hello is due"),

@@ -21,7 +21,7 @@ use loglog_proto::{Index, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
 
 use super::SharedIdentity;
-use super::link::{Aim, Greet, PeerLink, Retarget, Send};
+use super::link::{Aim, Greet, Outgoing, PeerLink, Retarget};
 use super::traffic::PeerTraffic;
 use crate::messages::ConsensusSlot;
 use crate::runtime::faults::Faults;
@@ -157,7 +157,7 @@ impl Links {
     }
 
     /// Sends to one peer; to nobody if there is no link to him.
-    pub fn send(&self, to: RaftId, send: Send) {
+    pub fn send(&self, to: RaftId, send: Outgoing) {
         let links = self.lock();
         if let Some(link) = links.get(&to.node()).filter(|link| link.is_aimed_at(to)) {
             // A link that is down loses it, and says so when it is up.
@@ -169,7 +169,8 @@ impl Links {
     pub fn tell_all(&self, life: u64, standing: PeerStanding) {
         for link in self.lock().values() {
             // What is lost is told again soon.
-            let _ = link.handle.tell(Send { life, messages: Vec::new(), standing: Some(standing) });
+            let _ =
+                link.handle.tell(Outgoing { life, messages: Vec::new(), standing: Some(standing) });
         }
     }
 

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{SinkExt as _, StreamExt as _};
 use loglog_core::silence::Silence;
@@ -16,7 +16,9 @@ use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::{PEER_ANSWER_BYTES_MAX, PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage};
+use loglog_proto::peer::{
+    Copied, PEER_ANSWER_BYTES_MAX, PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage,
+};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::{Decoder as _, Framed};
 
@@ -209,13 +211,20 @@ pub(crate) async fn ask_for_much(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let now = Instant::now();
-        let answer = codec.decode(&mut received)?;
+        let mut answer = codec.decode(&mut received)?;
         // A leader that has lost its log refuses at once, and must not prevent an election by it.
         let lacks_it = matches!(&answer, Some(PeerMessage::Refused(it)) if it.code != Code::Busy);
         if (silence.heard(read, now - began) || first.is_none()) && !lacks_it {
             heard();
         }
         let first = first.get_or_insert(now);
+        if let Some(PeerMessage::Sought(bytes) | PeerMessage::Copied(Copied { bytes, .. })) =
+            &mut answer
+            && bytes.len() < FIRST_READ_BYTES / 2
+        {
+            // These bytes are accounted for, and would keep the whole buffer.
+            *bytes = Bytes::copy_from_slice(bytes);
+        }
         if let Some(answer) = answer {
             return Ok((answer, first.elapsed()));
         }
@@ -289,6 +298,20 @@ mod tests {
             io::Result::<()>::Err(ConnectionReset.into())
         };
         assert!(until_served(slowly).await.is_err() && began.elapsed() < 2 * WAIT);
+    }
+
+    /// Found by an adversary: payloads of one byte made a leader hold 2.8 GiB.
+    #[tokio::test]
+    async fn a_small_answer_keeps_no_large_buffer() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let asker = tokio::net::TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (mut peer, _) = listener.accept().await.unwrap();
+        let (sought, mut frame) = (PeerMessage::Sought(Bytes::from_static(b"x")), BytesMut::new());
+        sought.encode(&mut frame);
+        peer.write_all(&frame).await.unwrap();
+        let answer = ask_for_much(&mut asker.into(), &sought, 10 * WAIT, || {}).await.unwrap();
+        let (PeerMessage::Sought(payload), _) = answer else { panic!("{answer:?}") };
+        assert_eq!(payload.try_into_mut().unwrap().capacity(), 1);
     }
 
     #[test]

@@ -223,6 +223,24 @@ fn s36_a_start_that_is_no_place_in_our_log_is_not_followed() {
     assert!(!effects.iter().any(|it| matches!(it, Effect::Trim(_))));
 }
 
+/// Found by an adversary: a full follower stayed full. Then a given-up node's start deleted a log.
+#[test]
+fn s36_a_full_node_frees_space_only_when_its_leader_names_a_later_start() {
+    let start = (Offset::new(1 << 30), Index::new(1000), Term::new(1));
+    for (who, by, free, frees) in
+        [(1, 0, 0, true), (1, 0, 1 << 40, false), (1, 2, 0, false), (0, 1, 0, false)]
+    {
+        let (mut cluster, at) = settled();
+        let peer = cluster.nodes[(at + by) % 3].id;
+        let consensus = &mut cluster.nodes[(at + who) % 3].consensus;
+        consensus.set_available(free);
+        let standing = PeerStanding { start, ..PeerStanding::default() };
+        consensus.stands(peer, standing, Moment::default());
+        let is_freeing = consensus.effects().iter().any(|it| matches!(it, Effect::FreeSpace(_)));
+        assert_eq!(is_freeing, frees, "{who} by {by}");
+    }
+}
+
 /// Found by an adversary: voters were put back from copies to undo a trim, and a learner
 /// had gone on.
 #[test]

@@ -6,6 +6,7 @@
 
 use loglog_proto::peer::{PeerHistory, RaftKind, RaftMessage};
 use loglog_proto::{Index, LogId, NodeId, RaftId, Term};
+use loglog_storage::{LogStart, TrimmedTerms};
 
 use super::promises::{PUT_BACK, Rival};
 use super::standing::ids;
@@ -238,9 +239,19 @@ impl<T> Consensus<T> {
     fn fork_at(&self, peer: RaftId, theirs: LogId) -> Option<Fork> {
         let is_comparable = theirs.term > Term::ZERO && theirs.index <= self.committed.index;
         let (log, index) = (self.raw.store(), Some(theirs.index).filter(|_| is_comparable)?);
-        let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index))?;
+        // Terms never sink along a log (Raft §5.3), so a bound can prove a fork, too.
+        let bound = || log.trimmed.displaced_by(index).filter(|bound| *bound < theirs.term);
+        let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index)).or_else(bound)?;
         let fork = Fork { peer, ours: LogId { term: ours, index }, theirs: theirs.term };
         (ours != theirs.term).then_some(fork)
+    }
+
+    /// Whether the log that is ahead, with these `terms`, has forgotten the term of the other log's
+    /// last commit, `behind`. That one may have forked: it gives no vote, and takes no snapshot.
+    pub(super) fn is_incomparable(&self, terms: &TrimmedTerms, behind: Index) -> bool {
+        // A restored node may still run with this setting, and have acknowledged new entries.
+        let is_allowed = self.settings.accept_loss && self.recent_commits.is_empty();
+        behind >= LogStart::GENESIS.index && terms.displaced_by(behind).is_some() && !is_allowed
     }
 
     /// Also compares a batch beyond our commit: terms never sink along a log (Raft §5.3).
@@ -286,3 +297,7 @@ impl<T> Consensus<T> {
 #[cfg(test)]
 #[path = "forks_test.rs"]
 mod tests;
+
+#[cfg(test)]
+#[path = "incomparable_test.rs"]
+mod incomparable_tests;

@@ -194,6 +194,13 @@ impl<T> Consensus<T> {
             RaftKind::RequestVote | RaftKind::RequestPreVote if !self.hears_candidate(&message) => {
                 return Ok(());
             }
+            RaftKind::RequestVoteResponse | RaftKind::RequestPreVoteResponse
+                if !message.reject
+                    && self.is_incomparable(&self.raw.store().trimmed, message.commit) =>
+            {
+                self.promises.incomparable = Some((message.from, self.committed.index));
+                return Ok(());
+            }
             RaftKind::TransferLeader => {
                 if let Some(node) =
                     messages::node_to_lead(&message).filter(|_| self.role == Role::Leader)

@@ -63,6 +63,8 @@ pub(super) struct Promises {
     pub(super) led_ticks: usize,
     /// Ticks for which this node has been current, and has gone by members that its log lacks.
     pub(super) hearsay_ticks: usize,
+    /// A node whose log could not be compared with ours, and what was committed here then.
+    pub(super) incomparable: Option<(RaftId, Index)>,
     /// A member that this node has forgotten, as a receipt proves.
     pub(super) forgotten: Option<NodeId>,
     /// A committed batch that this node lost when it was put back.

@@ -139,6 +139,7 @@ impl<T> Consensus<T> {
             leader_committed: [Index::ZERO; 2],
             to_catch_up: None,
             heard_start: None,
+            out_of_reach: None,
             failed_installs: Vec::new(),
             install: None,
             is_installing: false,

@@ -6,7 +6,7 @@ use loglog_proto::{Index, LogId, RaftId, Term};
 use loglog_storage::LogStart;
 
 use super::state::NoSpace;
-use super::{Consensus, PeerError, Role, messages};
+use super::{Consensus, PeerError, messages};
 use crate::control::SnapshotContent;
 use crate::effects::Install;
 
@@ -39,8 +39,11 @@ impl<T> Consensus<T> {
         {
             self.raw.step(messages::snapshot(&message, &content)).ok();
             self.draw_timeout();
+        } else if self.is_incomparable(&content.trimmed, self.committed.index) {
+            self.promises.incomparable = Some((message.from, self.committed.index));
         } else if !self.is_installing {
             self.is_installing = true;
+            self.out_of_reach = Some(content.start);
             self.install = Some(Box::new(Install { last, content }));
         }
         Ok(())
@@ -70,17 +73,9 @@ impl<T> Consensus<T> {
         self.no_space.filter(|it| it.committed == self.committed.index).map(|it| it.bytes)
     }
 
-    /// The leader's start, if this node's disk is too full to catch up to it. It is to be given to
-    /// [`Consensus::free_space`].
-    #[must_use]
-    pub fn start_out_of_reach(&self) -> Option<LogStart> {
-        let is_stuck = self.role != Role::Leader && !self.has_room(0);
-        self.heard_start.filter(|start| is_stuck && start.index > self.committed.index)
-    }
-
-    /// The leader's log, or its snapshot, begins at `theirs`. If all that is committed here lies
-    /// before that, the cluster has trimmed it. Then our segments, which begin at `ours`, are
-    /// removed except the last, because what follows may need their space.
+    /// Carries out [`Effect::FreeSpace`](crate::Effect::FreeSpace). If all that is committed here
+    /// lies before `theirs`, the cluster has trimmed it. Then our segments, which begin at `ours`,
+    /// are removed except the last, because what follows may need their space.
     pub fn free_space(
         &mut self,
         theirs: LogStart,

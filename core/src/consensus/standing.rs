@@ -45,6 +45,12 @@ impl<T> Consensus<T> {
         }
         let (offset, index, previous_term) = standing.start;
         let start = LogStart { offset, index, previous_term };
+        let is_leader = self.raw.raft.leader_id == peer.get();
+        // Batches of its term prove that its log contains ours.
+        let has_followed = self.raw.store().last().term.get() == self.raw.raft.term;
+        if is_leader && has_followed && index > self.committed.index && !self.has_room(0) {
+            self.out_of_reach = Some(start);
+        }
         if self.is_start_of_this_log(peer) {
             // The furthest one heard; another peer that lags must not hide it.
             self.heard_start = self.heard_start.filter(|it| it.index >= index).or(Some(start));

@@ -102,6 +102,9 @@ pub struct Consensus<T> {
     pub(super) standing: Option<PeerStanding>,
     /// A start that a peer has trimmed to (S36).
     pub(super) heard_start: Option<LogStart>,
+    /// The start that the present leader has just named, if this node needs space to get there.
+    /// No term can be compared for it, so no other node's word counts.
+    pub(super) out_of_reach: Option<LogStart>,
     /// Whether appends wait until a voter that lags has caught up, as the leader knows or said.
     pub(super) is_held_up: bool,
     /// What the leader had committed, as it told the last two times: the older first.

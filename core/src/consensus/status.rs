@@ -47,6 +47,8 @@ pub struct ConsensusStatus {
     /// A member that this node has forgotten: a receipt proves that its directory was reverted
     /// (S40).
     pub forgotten: Option<NodeId>,
+    /// A node whose vote or snapshot is refused, since too many terms lie between the logs (S40).
+    pub incomparable: Option<NodeId>,
     /// While there is no leader: a node that has committed batches that this one lacks (S39).
     pub awaited: Option<NodeId>,
     /// Whether that node was put back, and has lost these batches itself (S40).
@@ -165,7 +167,15 @@ impl ConsensusStatus {
              If a leader's clock was ahead once, `loglog trim --older-than` keeps all that came \
              since: trim with --before",
         );
-        fork.or(no_space)
+        let incomparable = self.incomparable.map(|node| {
+            format!(
+                "the logs of this node and node {node} are too many elections apart to be \
+                 compared. If one was put back from a copy, keep both directories \
+                 (docs/backups.md). Otherwise start this node once with data.accept_loss = true"
+            )
+        });
+        fork.or(incomparable)
+            .or(no_space)
             .or(ahead)
             .or(predecessor)
             .or(known)
@@ -218,6 +228,7 @@ impl<T> Consensus<T> {
     pub fn status(&self) -> ConsensusStatus {
         let leader = RaftId::from_raw(self.raw.raft.leader_id);
         let awaited = self.awaited();
+        let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
         let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
         ConsensusStatus {
             role: self.role,
@@ -242,6 +253,7 @@ impl<T> Consensus<T> {
             is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.rival().or_else(|| self.promises.fork()),
             forgotten: self.promises.forgotten,
+            incomparable: incomparable.map(|(peer, _)| peer.node()),
             awaited: awaited.map(RaftId::node),
             is_awaited_put_back: awaited.is_some_and(|it| self.promises.put_back.contains(&it)),
             is_in_doubt: self.promises.is_in_doubt(),

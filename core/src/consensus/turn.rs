@@ -90,6 +90,7 @@ impl<T> Consensus<T> {
         effects.extend(turn.members.map(Effect::FollowMembers));
         effects.extend(filled(turn.messages).map(Effect::SendToPeers));
         effects.extend(turn.standing.map(Effect::TellStanding));
+        effects.extend(self.out_of_reach.take().map(Effect::FreeSpace));
         effects.extend(turn.install.map(Effect::Install));
         effects.extend(filled(turn.wants).map(Effect::GetPayloads));
         effects.extend(filled(turn.inline).map(Effect::DropUploads));

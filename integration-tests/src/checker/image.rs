@@ -39,10 +39,8 @@ impl Image {
         let mut starts: Vec<Offset> = finals.iter().map(|it| it.start).collect();
         starts.sort_unstable();
         let base = history.reads.iter().map(|it| it.offset).fold(starts[0], Offset::min).get();
-        let mut image = Self { starts, end, bytes: Vec::new(), base, known: BTreeMap::new() };
-        image
-            .bytes
-            .resize(usize::try_from(end.get() - base).expect("a log that fits into memory"), 0);
+        let len = usize::try_from(end.get() - base).expect("a log that fits into memory");
+        let mut image = Self { starts, end, bytes: vec![0; len], base, known: BTreeMap::new() };
         for log in finals {
             let committed = (log.committed - log.start).as_usize();
             image.add(log.start, &log.log[..committed], Source::Final(log.node), found);

@@ -35,6 +35,14 @@ impl TrimmedTerms {
         self.0.iter().find(|run| (run.first..=run.last).contains(&index)).map(|run| run.term)
     }
 
+    /// If newer terms have displaced that of this batch: the oldest that is left. The batch's own
+    /// was lower.
+    #[must_use]
+    pub fn displaced_by(&self, index: Index) -> Option<Term> {
+        let oldest = self.0.first().filter(|_| self.0.len() == TERMS_MAX)?;
+        (index < oldest.first).then_some(oldest.term)
+    }
+
     /// Term, first and last index of each run, as little-endian u64 (docs/format.md, "Meta").
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
@@ -68,6 +76,8 @@ mod tests {
         }
         let term_of = |index| terms.term_of(Index::new(index)).map(Term::get);
         assert_eq!([445, 450, 455, 456].map(term_of), [None, Some(45), Some(45), None]);
+        let displaced_by = |index| terms.displaced_by(Index::new(index)).map(Term::get);
+        assert_eq!([445, 450, 456].map(displaced_by), [Some(45), None, None]);
         let bytes = terms.encode();
         assert_eq!(TrimmedTerms::decode(&bytes[8..]), None);
         assert_eq!(TrimmedTerms::decode(&bytes.repeat(2)), None);

@@ -8,6 +8,7 @@ use loglog_proto::{Index, Length, Offset};
 
 use super::context::Recovery;
 use super::segment::Found;
+use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::names;
 use crate::scan::position;
@@ -33,7 +34,7 @@ pub(super) fn copy_aside(
         side.write_all_at(&header.encode(), 0).meant("write", &path)?;
         let (mut at, mut chunk) = (from, Vec::new());
         while at < to {
-            chunk.resize(to_usize((to - at).min(CHUNK)), 0);
+            resize(&mut chunk, to_usize((to - at).min(CHUNK)));
             read_full_at(file, &mut chunk, at).meant("read", &segment.path)?;
             side.write_all_at(&chunk, HEADER as u64 + at - from).meant("write", &path)?;
             at += chunk.len() as u64;
@@ -72,7 +73,7 @@ pub(super) fn replace(
     let new = recovery.vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
     let (mut at, mut chunk) = (0, Vec::new());
     while at < cut {
-        chunk.resize(to_usize((cut - at).min(CHUNK)), 0);
+        resize(&mut chunk, to_usize((cut - at).min(CHUNK)));
         read_exact_at(file, &mut chunk, at).meant("read", &segment.path)?;
         new.write_all_at(&chunk, at).meant("write", &temporary)?;
         at += chunk.len() as u64;
@@ -107,7 +108,10 @@ pub(super) fn rewrite(
     let mut chunk = Vec::new();
     let (mut at, mut unsynced, mut rewritten) = (from, 0, 0);
     while at < segment.end {
-        chunk.resize(to_usize((segment.end - at).get().min(CHUNK).min(group_bytes_max.get())), 0);
+        resize(
+            &mut chunk,
+            to_usize((segment.end - at).get().min(CHUNK).min(group_bytes_max.get())),
+        );
         read_exact_at(file, &mut chunk, position(base, at)).meant("read", path)?;
         if unsynced + chunk.len() as u64 > group_bytes_max.get() {
             file.sync_data().meant("sync", path)?;

@@ -15,7 +15,7 @@ use loglog_proto::{Length, Offset, TermTag};
 
 use super::one_bit::{FIRST_WORD, flipped_byte};
 use super::walk::Stop;
-use crate::blocks::{BLOCK, blocks_to};
+use crate::blocks::{BLOCK, blocks_to, resize};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::position;
 use crate::vfs::{VfsFile, read_full_at};
@@ -131,7 +131,7 @@ impl SegmentEnd<'_> {
         let mut window = Vec::new();
         let mut at = position(self.base, from);
         while at + PREFIX as u64 <= self.used {
-            window.resize(to_usize((self.used - at).min(CHUNK)), 0);
+            resize(&mut window, to_usize((self.used - at).min(CHUNK)));
             let found = read_full_at(self.file, &mut window, at).meant("read", self.path)?;
             if found < PREFIX {
                 break;

@@ -19,7 +19,7 @@ use crate::log::read_waiters::Grown;
 use crate::log::segment_keeper::Trim;
 use crate::log::segment_writer::Write;
 use crate::log::upload_buffer::{Unneeded, Wanted};
-use crate::peer::link::Send;
+use crate::peer::link::Outgoing;
 use crate::repair::snapshot::Receive;
 use crate::runtime::context::Ctx;
 use crate::runtime::workers;
@@ -51,9 +51,12 @@ impl Consensus {
             Effect::TellStanding(standing) => {
                 parts.peers.links.tell_all(self.core.life(), standing)
             }
+            Effect::FreeSpace(theirs) => {
+                let ours = parts.reader.segments();
+                self.core.free_space(theirs, ours.iter().map(|it| LogStart::of(&it.header)));
+                self.turn_soon(ctx);
+            }
             Effect::Install(install) => {
-                self.free_space(install.content.start);
-                let parts = &self.parts;
                 let (state, generation) = (self.meta.state().clone(), parts.generation);
                 let leader = self.core.status().leader;
                 // A receiver that restarts says that it failed.
@@ -63,7 +66,6 @@ impl Consensus {
                     generation,
                     leader,
                 });
-                self.turn_soon(ctx);
             }
             Effect::GetPayloads(wants) => {
                 // Lost wants are asked for again by the look at what is missing.
@@ -105,12 +107,6 @@ impl Consensus {
         }
     }
 
-    /// Lets core remove what the cluster has trimmed up to `theirs`.
-    pub(super) fn free_space(&mut self, theirs: LogStart) {
-        let ours = self.parts.reader.segments();
-        self.core.free_space(theirs, ours.iter().map(|segment| LogStart::of(&segment.header)));
-    }
-
     fn write(&self, group: WriteGroup) {
         // A segment writer that is gone takes this actor with it: the group restarts as one.
         let _ = self.parts.writer.tell(Write { generation: self.parts.generation, group });
@@ -138,7 +134,7 @@ impl Consensus {
         }
         let life = self.core.life();
         for (peer, messages) in by_peer {
-            self.parts.peers.links.send(peer, Send { life, messages, standing: None });
+            self.parts.peers.links.send(peer, Outgoing { life, messages, standing: None });
         }
     }
 

@@ -71,9 +71,6 @@ impl Handler<Available> for Consensus {
 
     fn handle(&mut self, Available(bytes): Available, ctx: &mut Self::Context) {
         self.core.set_available(bytes);
-        if let Some(start) = self.core.start_out_of_reach() {
-            self.free_space(start);
-        }
         self.turn_soon(ctx);
     }
 }

@@ -1,0 +1,77 @@
+//! Logs that are more terms apart than a node remembers (S40).
+//!
+//! Found by an adversary: a given-up voter was elected, and its snapshot replaced a restored log.
+
+use loglog_proto::Offset;
+
+use super::super::elections::tests::{append, batch, follower, id, message, told};
+use super::super::tests::Shell;
+use super::*;
+use crate::effects::Effect;
+
+/// Node 1 of three, which has committed batch 2 of term 5.
+fn led() -> Shell {
+    let mut shell = follower();
+    shell.consensus.step(1, append(2, 5, batch(5, 2))).unwrap();
+    shell.settle();
+    shell
+}
+
+/// So many terms from 5 on, with one batch each from index 2 on.
+fn terms(count: u64) -> TrimmedTerms {
+    let mut terms = TrimmedTerms::default();
+    for at in 0..count {
+        terms.note(Term::new(5 + at), Index::new(2 + at), Index::new(2 + at));
+    }
+    terms
+}
+
+#[test]
+fn s40_a_vote_counts_only_if_the_voters_last_commit_can_be_compared() {
+    for (count, committed, counts) in
+        [(256, batch(5, 2), true), (257, batch(5, 2), false), (257, batch(1, 1), true)]
+    {
+        let mut shell = led();
+        shell.consensus.raw.mut_store().trimmed = terms(count);
+        let request = (0..100).find_map(|_| {
+            shell.consensus.tick();
+            shell.consensus.messages().into_iter().find(|it| it.kind == RaftKind::RequestPreVote)
+        });
+        let term = request.expect("it campaigns").term.get();
+        let vote = message(RaftKind::RequestPreVoteResponse, 3, term, batch(0, 0), committed);
+        told(&mut shell, vote);
+        assert_eq!(shell.consensus.raw.raft.state == raft::StateRole::Candidate, counts);
+        assert_eq!(shell.consensus.status().incomparable, (!counts).then_some(id(3).node()));
+    }
+}
+
+#[test]
+fn s40_a_snapshot_replaces_a_log_that_it_cannot_be_compared_with_only_if_the_operator_says_so() {
+    for (count, accepts_loss, is_fresh, installs) in [
+        (256, false, true, true),
+        (257, false, true, false),
+        (257, true, false, false),
+        (257, true, true, true),
+    ] {
+        let mut shell = led();
+        shell.consensus.settings.accept_loss = accepts_loss;
+        if is_fresh {
+            shell.consensus.recent_commits.clear();
+        }
+        let (index, previous_term) = (Index::new(2 + count), Term::new(4 + count));
+        let content = SnapshotContent {
+            start: LogStart { offset: Offset::new(9000), index, previous_term },
+            end: Offset::new(10_000),
+            trimmed: terms(count),
+            segment_bytes_max: shell.consensus.meta.segment_bytes_max,
+            membership: shell.consensus.meta.membership.clone(),
+        };
+        let snapshot = message(RaftKind::Snapshot, 3, 400, batch(400, 300), batch(0, 0));
+        shell.consensus.step(1, RaftMessage { context: content.encode(), ..snapshot }).unwrap();
+        let effects = shell.consensus.effects();
+        assert_eq!(effects.iter().any(|it| matches!(it, Effect::Install(_))), installs);
+        assert_eq!(effects.iter().any(|it| matches!(it, Effect::FreeSpace(_))), installs);
+        let trouble = shell.consensus.status().trouble().unwrap_or_default();
+        assert_eq!(trouble.contains("too many elections apart"), !installs, "{trouble}");
+    }
+}
