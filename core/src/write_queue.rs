@@ -55,6 +55,7 @@ pub(crate) struct WriteQueue {
     waiting: VecDeque<Item>,
     /// Of the batches that wait.
     waiting_bytes: Length,
+    waiting_entries: usize,
     writing: VecDeque<Writing>,
     /// Number of each `Ready`, and how many items must be done for it.
     readies: VecDeque<(u64, u64)>,
@@ -94,6 +95,7 @@ impl WriteQueue {
             group_bytes,
             waiting: VecDeque::new(),
             waiting_bytes: Length::ZERO,
+            waiting_entries: 0,
             writing: VecDeque::new(),
             readies: VecDeque::new(),
             durable,
@@ -110,6 +112,7 @@ impl WriteQueue {
         assert_eq!(batch.log_id.index, self.last.next(), "batches are queued in order");
         self.last = batch.log_id.index;
         self.waiting_bytes += end - batch.offset;
+        self.waiting_entries += batch.entries.len();
         let durable = Durable { last: batch.log_id, end };
         self.add(Item::Write(batch, durable));
     }
@@ -142,6 +145,11 @@ impl WriteQueue {
     /// Log bytes that wait for the writer.
     pub(crate) const fn waiting_bytes(&self) -> Length {
         self.waiting_bytes
+    }
+
+    /// Entries that wait for the writer.
+    pub(crate) const fn waiting_entries(&self) -> usize {
+        self.waiting_entries
     }
 
     /// Groups made so far.
@@ -186,6 +194,7 @@ impl WriteQueue {
             if let Some(Item::Write(batch, then)) = self.waiting.pop_front() {
                 let length = then.end - batch.offset;
                 self.waiting_bytes = Length::new(self.waiting_bytes.get() - length.get());
+                self.waiting_entries -= batch.entries.len();
                 batches.push(batch);
             }
             self.taken += 1;

@@ -139,7 +139,7 @@ pub(crate) async fn question(
     let first_denial = &Mutex::new(None);
     let greet = |mut socket, proven| async move {
         let answer = ask(&mut socket, question, PEER_ANSWER_BYTES_MAX).await?;
-        if !denies_hello(question, &answer) {
+        if !is_denial(question, &answer) {
             return Ok((answer, proven));
         }
         // The speaker may be at another address of this name.
@@ -151,10 +151,15 @@ pub(crate) async fn question(
     answered.or_else(|error| lock(first_denial).take().ok_or(error))
 }
 
-/// Whether a process was asked about a hello, and has not said it.
-const fn denies_hello(question: &PeerMessage, answer: &PeerMessage) -> bool {
-    matches!((question, answer), (PeerMessage::Confirm(asked), PeerMessage::Confirmed(said))
-        if asked.secret != 0 && !said.is_speaker)
+/// Whether a process belongs to another cluster, or was asked about a hello that it has not said.
+fn is_denial(question: &PeerMessage, answer: &PeerMessage) -> bool {
+    match (question, answer) {
+        (_, PeerMessage::Refused(refusal)) => refusal.code == Code::WrongCluster,
+        (PeerMessage::Confirm(asked), PeerMessage::Confirmed(said)) => {
+            asked.secret != 0 && !said.is_speaker
+        }
+        _ => false,
+    }
 }
 
 /// Tries again at once if the other side closes the connection without an answer. A port under a

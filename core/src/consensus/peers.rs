@@ -28,6 +28,10 @@ const ROUNDS_MAX: u64 = 1 << 31;
 
 /// Log bytes that may wait for the writer while more is taken from a leader.
 const WAITING_BYTES_MAX: Length = Length::new(64 << 20);
+/// The same in entries, which take some 200 bytes each even if they are empty.
+const WAITING_ENTRIES_MAX: usize = 1 << 18;
+/// The same in answers that wait for a sync. An append without batches is answered, too.
+const HELD_MAX: usize = 1024;
 /// The most bytes of small payloads in one message: those of a few batches.
 const INLINE_OF_MESSAGE_MAX: usize = 4 * BATCH_BYTES;
 
@@ -325,7 +329,10 @@ impl<T> Consensus<T> {
     /// Lets append messages through whose payloads are here.
     pub(super) fn pass_gate(&mut self, turn: &mut Turn<T>) {
         // A disk that is slower than the leader's leaves the rest at the gate, which is bounded.
-        while self.write.waiting_bytes() < WAITING_BYTES_MAX {
+        while self.write.waiting_bytes() < WAITING_BYTES_MAX
+            && self.write.waiting_entries() < WAITING_ENTRIES_MAX
+            && self.held.len() < HELD_MAX
+        {
             let pass = self.gate.pass(self.raw.raft.store());
             let inline = self.gate.take_inline();
             let is_more_here = !inline.is_empty();

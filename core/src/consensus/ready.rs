@@ -1,13 +1,15 @@
 //! Ready: what raft-rs has decided is taken into the log, sent and committed.
 
+use std::mem::take;
+
 use bytes::Bytes;
 use loglog_proto::entry::{Kind, OVERHEAD};
 use loglog_proto::marks::Told;
 use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::{Index, Length, RaftId, Sequence, Term, WriterId};
 use loglog_storage::{NewBatch, NewEntry};
-use raft::StateRole;
 use raft::eraftpb::{Entry, Message, MessageType};
+use raft::{ReadState, StateRole};
 
 use super::{Consensus, Role, Turn, log_id};
 use crate::batch::{Content, Reference};
@@ -16,7 +18,7 @@ use crate::effects::{Answer, Committed};
 impl<T> Consensus<T> {
     /// Handles every `Ready` of raft-rs.
     pub(super) fn drain(&mut self, turn: &mut Turn<T>) {
-        while self.raw.has_ready() {
+        while self.needs_ready(turn) {
             let mut ready = self.raw.ready();
             if let Some(hard) = ready.hs() {
                 let (term, vote) = (Term::new(hard.term), RaftId::from_raw(hard.vote));
@@ -38,24 +40,9 @@ impl<T> Consensus<T> {
                 self.accept(entry, turn);
             }
             self.write.ready(ready.number());
-            // S15: an answer to a heartbeat confirms nothing of the log.
-            let is_at_once = |it: &Message| it.msg_type == MessageType::MsgHeartbeatResponse;
-            let (at_once, held): (Vec<_>, Vec<_>) =
-                ready.take_persisted_messages().into_iter().partition(is_at_once);
-            for message in ready.take_messages().into_iter().chain(at_once) {
-                if let Some(message) = self.outgoing(message) {
-                    self.send(message, turn);
-                }
-            }
-            if !held.is_empty() {
-                let held = held.into_iter().filter_map(|message| self.outgoing(message)).collect();
-                self.held.push_back((ready.number(), held));
-            }
-            for state in ready.take_read_states() {
-                if let Some(round) = self.round_of(&state.request_ctx) {
-                    self.read_index.confirm(round, Index::new(state.index));
-                }
-            }
+            self.last_ready = ready.number();
+            let (free, bound) = (ready.take_messages(), ready.take_persisted_messages());
+            self.give_out(free, bound, ready.take_read_states(), turn);
             let committed = ready.take_committed_entries();
             self.raw.advance_append_async(ready);
             if let Some(last) = committed.last() {
@@ -66,6 +53,50 @@ impl<T> Consensus<T> {
             self.release_held(turn);
         }
         self.release_held(turn);
+    }
+
+    /// Whether raft-rs has more than messages and confirmed rounds. If not, these are given out
+    /// here: each `Ready` is remembered until the next sync, and clients can cause any number of
+    /// heartbeats while a disk hangs.
+    fn needs_ready(&mut self, turn: &mut Turn<T>) -> bool {
+        let raft = &mut self.raw.raft;
+        let (messages, states) = (take(&mut raft.msgs), take(&mut raft.read_states));
+        if self.raw.has_ready() {
+            (self.raw.raft.msgs, self.raw.raft.read_states) = (messages, states);
+            return true;
+        }
+        match self.role {
+            Role::Leader => self.give_out(messages, Vec::new(), states, turn),
+            Role::Follower | Role::Candidate => self.give_out(Vec::new(), messages, states, turn),
+        }
+        self.raw.has_ready()
+    }
+
+    /// Sends `free` messages, and holds `bound` ones until the last `Ready` is synced (S15).
+    fn give_out(
+        &mut self,
+        free: Vec<Message>,
+        bound: Vec<Message>,
+        states: Vec<ReadState>,
+        turn: &mut Turn<T>,
+    ) {
+        // An answer to a heartbeat confirms nothing of the log.
+        let is_at_once = |it: &Message| it.msg_type == MessageType::MsgHeartbeatResponse;
+        let (at_once, held): (Vec<_>, Vec<_>) = bound.into_iter().partition(is_at_once);
+        for message in free.into_iter().chain(at_once) {
+            if let Some(message) = self.outgoing(message) {
+                self.send(message, turn);
+            }
+        }
+        if !held.is_empty() {
+            let held = held.into_iter().filter_map(|message| self.outgoing(message)).collect();
+            self.held.push_back((self.last_ready, held));
+        }
+        for state in states {
+            if let Some(round) = self.round_of(&state.request_ctx) {
+                self.read_index.confirm(round, Index::new(state.index));
+            }
+        }
     }
 
     /// Takes an entry that raft-rs added to its log into ours.

@@ -113,6 +113,7 @@ impl<T> Consensus<T> {
             repeats_next: 0,
             fetching: Vec::new(),
             fetches: 0,
+            last_ready: 0,
             persisted_ready: 0,
             available: u64::MAX,
             full_ticks: 0,

@@ -65,6 +65,8 @@ pub struct Consensus<T> {
     /// Old batches that the shell reads for raft-rs.
     pub(super) fetching: Vec<(u64, Index, GetEntriesContext)>,
     pub(super) fetches: u64,
+    /// Number of the newest `Ready`.
+    pub(super) last_ready: u64,
     /// Number of the newest `Ready` that has reached the disk.
     pub(super) persisted_ready: u64,
     pub(super) available: u64,

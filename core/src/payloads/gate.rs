@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Owns:   the order of a leader's append messages, and the payloads that arrived for them.
-//! Keeps:  bounded in bytes; a message is stepped only in the turn that found all its payloads.
+//! Keeps:  it is bounded; a message is stepped only in the turn that found all its payloads.
 //! Never:  holds back votes, heartbeats or replies: they do not come here.
 
 use std::collections::VecDeque;
@@ -18,6 +18,10 @@ use loglog_storage::NewEntry;
 
 use super::missing::{BatchPayloads, Want};
 use crate::batch::{Content, Reference};
+
+/// So many messages may wait. A small one takes more memory than log bytes, and the leader sends
+/// one beyond its window for each answered heartbeat.
+const MESSAGES_MAX: usize = 8192;
 
 /// What the gate needs to know of the log.
 pub(crate) trait Held {
@@ -95,7 +99,8 @@ impl Gate {
             .iter()
             .map(|entry| Content::decode(&entry.content).map_or(Length::ZERO, |it| it.log_len()));
         let length = lengths.fold(Length::ZERO, |sum, it| sum + it);
-        if self.bytes + length > self.bytes_max && !self.queue.is_empty() {
+        let is_full = self.bytes + length > self.bytes_max || self.queue.len() >= MESSAGES_MAX;
+        if is_full && !self.queue.is_empty() {
             return false;
         }
         self.bytes += length;

@@ -72,6 +72,13 @@ fn log_id(term: u64, index: u64) -> LogId {
 }
 
 #[test]
+fn small_messages_are_bounded_by_their_number() {
+    let mut gate = Gate::new(Length::new(1 << 30));
+    let taken = (1..100_000).take_while(|index| gate.push(append(1, 1, *index, &[index + 1])));
+    assert_eq!(taken.count(), MESSAGES_MAX);
+}
+
+#[test]
 fn s32_a_message_waits_for_all_its_payloads() {
     let (mut gate, log) = (Gate::new(Length::new(64 << 20)), Log(5));
     assert!(gate.push(append(2, 1, 5, &[6, 7])));

@@ -118,6 +118,27 @@ fn a_disk_that_is_slower_than_the_leaders_leaves_the_rest_at_the_gate() {
     assert_eq!(written, (2..=9).map(log_id).collect::<Vec<_>>());
 }
 
+/// Found by an adversary: each linearizable read of the leader cost this node 900 bytes.
+#[test]
+fn a_follower_whose_disk_hangs_answers_any_number_of_heartbeats_in_bounded_memory() {
+    use crate::consensus::elections::tests::{append, batch, follower, message, told};
+    let mut shell = follower();
+    shell.consensus.step(1, append(2, 5, batch(1, 1))).unwrap();
+    shell.turn();
+    let readies = shell.consensus.last_ready;
+    for _ in 0..5000 {
+        let probe = message(RaftKind::Append, 2, 5, batch(5, 2), batch(1, 1));
+        shell.consensus.step(1, probe).unwrap();
+        let answers =
+            told(&mut shell, message(RaftKind::Heartbeat, 2, 5, batch(0, 0), batch(1, 1)));
+        let kinds: Vec<RaftKind> = answers.iter().map(|it| it.kind).collect();
+        assert_eq!(kinds, [RaftKind::HeartbeatResponse], "S15");
+    }
+    assert_eq!((shell.consensus.last_ready, shell.consensus.held.len()), (readies, 1024));
+    shell.settle();
+    assert!(shell.consensus.held.is_empty());
+}
+
 /// Found by an adversary: the copy did not fit beside the old log, and was tried again without end.
 #[test]
 fn s25_a_log_that_was_trimmed_elsewhere_gives_its_space_to_a_snapshot() {
