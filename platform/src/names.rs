@@ -23,7 +23,7 @@ struct Name {
     /// Its addresses at the last look-up.
     known: Vec<SocketAddr>,
     /// The address that is tried first.
-    good: Option<SocketAddr>,
+    preferred: Option<SocketAddr>,
     looking: Option<watch::Receiver<Option<Found>>>,
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn remember(address: &str, known: Vec<SocketAddr>) {
 /// The next connection to `address` tries `peer` first.
 pub(crate) fn prefer(address: &str, peer: SocketAddr) {
     if let Some(name) = names().get_mut(address) {
-        name.good = Some(peer);
+        name.preferred = Some(peer);
     }
 }
 
@@ -67,10 +67,10 @@ pub(crate) fn prefer(address: &str, peer: SocketAddr) {
 /// addresses, each is tried first in its turn.
 pub fn pass_over(address: &str) {
     if let Some(name) = names().get_mut(address)
-        && let Some(good) = name.good
+        && let Some(preferred) = name.preferred
     {
-        let later = name.known.iter().filter(|it| **it > good).min();
-        name.good = later.or_else(|| name.known.iter().min()).copied();
+        let later = name.known.iter().filter(|it| **it > preferred).min();
+        name.preferred = later.or_else(|| name.known.iter().min()).copied();
     }
 }
 
@@ -136,8 +136,8 @@ impl Name {
     /// The preferred one, and then the others in a circle: if each is another node, and
     /// the next one is dead, the one behind it must have its turn, too.
     fn in_order(&self, mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
-        if let Some(good) = self.good.filter(|good| addresses.contains(good)) {
-            addresses.sort_by_key(|address| (*address < good, *address));
+        if let Some(preferred) = self.preferred.filter(|preferred| addresses.contains(preferred)) {
+            addresses.sort_by_key(|address| (*address < preferred, *address));
         }
         addresses
     }

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use loglog_platform::tls::Answer;
+use loglog_platform::tls::HelloReply;
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
 
@@ -24,7 +24,7 @@ pub(super) struct Handshakes(VecDeque<(Arc<Handshake>, AbortHandle)>);
 pub(super) struct Handshake {
     from: IpAddr,
     turn: Arc<Semaphore>,
-    /// The last [`Answer`], or 0.
+    /// The last [`HelloReply`], or 0.
     group: AtomicUsize,
 }
 
@@ -35,7 +35,7 @@ impl Handshake {
         &self.turn
     }
 
-    pub(super) fn note_answer(&self, answer: Answer) {
+    pub(super) fn note_answer(&self, answer: HelloReply) {
         self.group.store(answer as usize, Ordering::Relaxed);
     }
 
@@ -69,7 +69,7 @@ impl Handshakes {
     /// younger half is spared for addresses with at most [`FEW`].
     fn next_to_go(&self) -> Option<usize> {
         let all = || self.0.iter().map(|(handshake, _)| handshake).enumerate();
-        let mut sizes = [0_usize; Answer::Keys as usize + 1];
+        let mut sizes = [0_usize; HelloReply::Keys as usize + 1];
         all().for_each(|(_, it)| sizes[it.group()] += 1);
         let largest = (0..sizes.len()).rev().max_by_key(|group| sizes[*group])?;
         let group = all().filter(|(_, it)| it.group() == largest);
@@ -88,10 +88,10 @@ mod tests {
     use super::*;
 
     const PLACES: usize = 64;
-    const KEYS: Option<Answer> = Some(Answer::Keys);
-    const RETRY: Option<Answer> = Some(Answer::Retry);
+    const KEYS: Option<HelloReply> = Some(HelloReply::Keys);
+    const RETRY: Option<HelloReply> = Some(HelloReply::Retry);
 
-    fn arrive(all: &mut Handshakes, address: u32, answer: Option<Answer>) {
+    fn arrive(all: &mut Handshakes, address: u32, answer: Option<HelloReply>) {
         let handshake = Arc::new(all.begin(IpAddr::V4(address.into())));
         if let Some(answer) = answer {
             handshake.note_answer(answer);
@@ -100,7 +100,11 @@ mod tests {
     }
 
     /// How many of so many handshakes from address 0 outlast the `later` ones of a flood.
-    fn left(own: (usize, Option<Answer>), flood: (u32, Option<Answer>), later: u32) -> usize {
+    fn left(
+        own: (usize, Option<HelloReply>),
+        flood: (u32, Option<HelloReply>),
+        later: u32,
+    ) -> usize {
         let ((count, answer), (addresses, flood_answer)) = (own, flood);
         let mut all = Handshakes::default();
         (0..1000).for_each(|it| arrive(&mut all, 1 + it % addresses, flood_answer));

@@ -25,7 +25,7 @@ const OWNER_JOBS_MAX: usize = 8;
 pub(crate) struct DiskTurns<const ALL: usize = JOBS_MAX, const OWN: usize = OWNER_JOBS_MAX> {
     all: Arc<Semaphore>,
     owners: ByOwner<OwnerTurns<OWN>>,
-    /// Leads to the task that runs them. It starts on the thread of the first job.
+    /// Feeds the task that runs all jobs. It starts on the thread of the first job.
     jobs: OnceLock<UnboundedSender<Job>>,
 }
 

@@ -33,7 +33,7 @@ pub const NAME: &str = "upload-buffer";
 /// How often expired uploads are looked for.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often a search is checked against [`Join::may_wait`]. A near node has answered by then.
+/// How often a search is checked against [`Join::extend_search`]. A near node answers sooner.
 const SEARCH_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct UploadBuffer {
@@ -136,7 +136,7 @@ impl UploadBuffer {
     ) {
         let waiting = async move { (timeout(SEARCH_CHECK_INTERVAL, &mut finding).await, finding) };
         ctx.spawn(wrap_future::<_, Self>(waiting).map(move |(ended, finding), buffer, ctx| {
-            if ended.is_err() && buffer.payloads.may_wait(appender) {
+            if ended.is_err() && buffer.payloads.extend_search(appender) {
                 return Self::await_search(appender, finding, ctx);
             }
             let found = ended.ok().and_then(Result::ok);

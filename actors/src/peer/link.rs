@@ -89,8 +89,8 @@ struct Line {
     queue: BytesMut,
     /// Whether its socket took no more, and is waited for.
     is_full: bool,
-    /// The newest heartbeat, or answer to one, since then. It says all that older ones said, and
-    /// clients can cause any number of them.
+    /// The newest heartbeat or answer to one, while `is_full`. It says all that older ones said,
+    /// and clients can cause any number of them.
     heartbeat: Option<RaftMessage>,
 }
 

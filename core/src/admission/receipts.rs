@@ -150,7 +150,7 @@ impl Admission {
     }
 
     /// A batch that this copy lacks, as a speaker without a majority has shown. Its term is 0 for
-    /// a mere claim of newer members. `None` after a leader, or with `data.accept_loss`.
+    /// a mere claim of newer members. `None` once led, or with `data.accept_loss`.
     pub(crate) fn suspected_loss(&self) -> Option<LogId> {
         let is_reported = self.is_waiting_copy() && !self.history.accepts_loss;
         let claim = LogId { term: Term::ZERO, index: self.claimed };

@@ -223,6 +223,22 @@ fn s36_a_start_that_is_no_place_in_our_log_is_not_followed() {
     assert!(!effects.iter().any(|it| matches!(it, Effect::Trim(_))));
 }
 
+/// Found by an adversary: a forked node's start was kept, and no large append passed the gate.
+#[test]
+fn s36_a_start_that_cannot_be_followed_hides_no_later_word_of_the_leader() {
+    let (mut cluster, at) = settled();
+    let [before, first] = [0, 1].map(|batch| &cluster.nodes[at].disk[batch]);
+    let real = (first.offset, first.log_id.index, before.log_id.term);
+    let leader = cluster.nodes[at].id;
+    let consensus = &mut cluster.nodes[(at + 1) % 3].consensus;
+    let trims = [(Offset::new(1 << 30), Index::new(1 << 20), Term::new(1)), real].map(|start| {
+        let standing = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
+        consensus.stands(leader, standing, Moment::default());
+        consensus.effects().iter().any(|it| matches!(it, Effect::Trim(_)))
+    });
+    assert_eq!(trims, [false, true]);
+}
+
 /// Found by an adversary: a full follower stayed full. Then a given-up node's start deleted a log.
 #[test]
 fn s36_a_full_node_frees_space_only_when_its_leader_names_a_later_start() {

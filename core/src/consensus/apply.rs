@@ -74,18 +74,16 @@ impl<T> Consensus<T> {
     /// A start that a peer has trimmed to is committed: a node whose disk is too full to take the
     /// entry that says so trims all the same, as far as it has committed itself (S36, S37).
     pub(super) fn follow_start(&mut self, turn: &mut Turn<T>) {
-        if let Some(start) = self.heard_start.take_if(|start| start.index <= self.committed.index) {
+        // Peers repeat their starts. One that was kept could turn out to be a forked log's.
+        let Some(start) = self.heard_start.take() else { return };
+        if start.index <= self.committed.index {
             // It is ours only if it names a place in our log.
             let before = self.raw.store().term_of(start.index.previous());
             if start.offset <= self.committed.offset && before == Some(start.previous_term) {
                 self.trim_to(start, turn);
             }
-        }
-        // What a payload is wanted for may be trimmed everywhere else by now: it will not be had,
-        // and the leader, asked again, sends a snapshot instead.
-        if let Some(start) = self.heard_start
-            && self.gate.waits_below(start.index)
-        {
+        } else if self.gate.waits_below(start.index) {
+            // The wanted payload may be trimmed everywhere else. The leader sends a snapshot then.
             self.gate.clear(Term::new(self.raw.raft.term));
         }
     }

@@ -247,7 +247,7 @@ impl<T> Consensus<T> {
     }
 
     /// Whether the log that is ahead, with these `terms`, has forgotten the term of the other log's
-    /// last commit, `behind`. That one may have forked: it gives no vote, and takes no snapshot.
+    /// last commit, `behind`. That log may have forked: its votes and installs are refused.
     pub(super) fn is_incomparable(&self, terms: &TrimmedTerms, behind: Index) -> bool {
         // A restored node may still run with this setting, and have acknowledged new entries.
         let is_allowed = self.settings.accept_loss && self.recent_commits.is_empty();

@@ -13,7 +13,7 @@ use loglog_storage::Membership;
 pub struct Fork {
     /// The other node.
     pub peer: RaftId,
-    /// What is committed here.
+    /// What is committed here. If its term is forgotten, this is an upper bound.
     pub ours: LogId,
     /// The term of what is committed there at the same index.
     pub theirs: Term,

@@ -18,7 +18,7 @@ use crate::effects::{Answer, Committed};
 impl<T> Consensus<T> {
     /// Handles every `Ready` of raft-rs.
     pub(super) fn drain(&mut self, turn: &mut Turn<T>) {
-        while self.needs_ready(turn) {
+        while self.flush_unless_ready(turn) {
             let mut ready = self.raw.ready();
             if let Some(hard) = ready.hs() {
                 let (term, vote) = (Term::new(hard.term), RaftId::from_raw(hard.vote));
@@ -41,8 +41,8 @@ impl<T> Consensus<T> {
             }
             self.write.ready(ready.number());
             self.last_ready = ready.number();
-            let (free, bound) = (ready.take_messages(), ready.take_persisted_messages());
-            self.give_out(free, bound, ready.take_read_states(), turn);
+            let (immediate, after_sync) = (ready.take_messages(), ready.take_persisted_messages());
+            self.give_out(immediate, after_sync, ready.take_read_states(), turn);
             let committed = ready.take_committed_entries();
             self.raw.advance_append_async(ready);
             if let Some(last) = committed.last() {
@@ -58,7 +58,7 @@ impl<T> Consensus<T> {
     /// Whether raft-rs has more than messages and confirmed rounds. If not, these are given out
     /// here: each `Ready` is remembered until the next sync, and clients can cause any number of
     /// heartbeats while a disk hangs.
-    fn needs_ready(&mut self, turn: &mut Turn<T>) -> bool {
+    fn flush_unless_ready(&mut self, turn: &mut Turn<T>) -> bool {
         let raft = &mut self.raw.raft;
         let (messages, states) = (take(&mut raft.msgs), take(&mut raft.read_states));
         if self.raw.has_ready() {
@@ -72,18 +72,18 @@ impl<T> Consensus<T> {
         self.raw.has_ready()
     }
 
-    /// Sends `free` messages, and holds `bound` ones until the last `Ready` is synced (S15).
+    /// Sends `immediate` messages, and holds the others until the last `Ready` is synced (S15).
     fn give_out(
         &mut self,
-        free: Vec<Message>,
-        bound: Vec<Message>,
+        immediate: Vec<Message>,
+        after_sync: Vec<Message>,
         states: Vec<ReadState>,
         turn: &mut Turn<T>,
     ) {
         // An answer to a heartbeat confirms nothing of the log.
         let is_at_once = |it: &Message| it.msg_type == MessageType::MsgHeartbeatResponse;
-        let (at_once, held): (Vec<_>, Vec<_>) = bound.into_iter().partition(is_at_once);
-        for message in free.into_iter().chain(at_once) {
+        let (at_once, held): (Vec<_>, Vec<_>) = after_sync.into_iter().partition(is_at_once);
+        for message in immediate.into_iter().chain(at_once) {
             if let Some(message) = self.outgoing(message) {
                 self.send(message, turn);
             }

@@ -102,9 +102,9 @@ pub struct Consensus<T> {
     pub(super) clocks: Clocks,
     /// How this node stands, to be told to its peers.
     pub(super) standing: Option<PeerStanding>,
-    /// A start that a peer has trimmed to (S36).
+    /// A start that a peer has trimmed to, until the next turn (S36).
     pub(super) heard_start: Option<LogStart>,
-    /// The start that the present leader has just named, if this node needs space to get there.
+    /// The present leader's start, if this node is full or installs a snapshot.
     /// No term can be compared for it, so no other node's word counts.
     pub(super) out_of_reach: Option<LogStart>,
     /// Whether appends wait until a voter that lags has caught up, as the leader knows or said.

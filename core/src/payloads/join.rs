@@ -21,7 +21,7 @@ const BEHIND_MS_MAX: u64 = 200;
 
 /// A connection that holds more memory does not wait for a long search. A far or thin line to one
 /// node would otherwise let it keep the shared memory from all others.
-const PATIENT_BYTES_MAX: usize = 256 << 10;
+const SEARCH_HELD_BYTES_MAX: usize = 256 << 10;
 
 /// The client of an append, as the one who accounts for its memory.
 pub trait Payer {
@@ -59,7 +59,7 @@ pub(super) struct Batches {
 
 /// What becomes of an append whose payload is not here.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Search {
+enum SeekPolicy {
     /// This node is alone, or does not lead.
     Useless,
     Allowed,
@@ -67,7 +67,7 @@ enum Search {
     Skipped,
 }
 
-impl Search {
+impl SeekPolicy {
     const fn new(may_seek: bool, is_skipped: bool) -> Self {
         match (may_seek, is_skipped) {
             (false, _) => Self::Useless,
@@ -140,17 +140,17 @@ impl<T: Payer> Join<T> {
             if self.seek.has(appender) {
                 self.seek.wait(appender, Waiting::new(token, request));
             } else {
-                self.take(client, token, request, Search::new(may_seek, false), &mut joined);
+                self.take(client, token, request, SeekPolicy::new(may_seek, false), &mut joined);
             }
         }
         joined
     }
 
-    /// Whether a long search for this writer's payload may go on. If not, it is to be ended with
-    /// [`Join::sought`].
-    pub fn may_wait(&mut self, appender: Appender) -> bool {
+    /// Decides whether a long search for this writer's payload goes on. If not, it is to be ended
+    /// with [`Join::sought`].
+    pub fn extend_search(&mut self, appender: Appender) -> bool {
         let Some(first) = self.seek.first(appender) else { return false };
-        let may_wait = first.token.held() <= PATIENT_BYTES_MAX && !first.token.delays_others();
+        let may_wait = first.token.held() <= SEARCH_HELD_BYTES_MAX && !first.token.delays_others();
         if !may_wait {
             first.refusal = first.refusal.take().map(unsought);
         }
@@ -187,7 +187,7 @@ impl<T: Payer> Join<T> {
         }
         while let Some(next) = behind.pop_front() {
             let is_late = next.behind_since_ms.is_some_and(|since| now_ms >= since + BEHIND_MS_MAX);
-            let search = Search::new(may_seek, is_refused || is_late);
+            let search = SeekPolicy::new(may_seek, is_refused || is_late);
             if self.take(client, next.token, next.request, search, &mut joined) {
                 behind.drain(..).for_each(|append| self.seek.wait(appender, append));
             }
@@ -208,7 +208,7 @@ impl<T: Payer> Join<T> {
         client: ClientId,
         token: T,
         mut request: request::Append,
-        search: Search,
+        search: SeekPolicy,
         joined: &mut Joined<T>,
     ) -> bool {
         let (writer, sequence, crc) = (request.writer, request.sequence, request.crc);
@@ -224,11 +224,11 @@ impl<T: Payer> Join<T> {
             Err(refusal) => refusal,
         };
         let is_elsewhere = matches!(refusal.code, Code::Damaged | Code::NotUploaded);
-        if search == Search::Useless || !is_elsewhere {
+        if search == SeekPolicy::Useless || !is_elsewhere {
             joined.refused.push((token, refusal));
             return false;
         }
-        if search == Search::Skipped || !self.seek.has_room() {
+        if search == SeekPolicy::Skipped || !self.seek.has_room() {
             joined.refused.push((token, unsought(refusal)));
             return false;
         }

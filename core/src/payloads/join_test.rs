@@ -24,7 +24,7 @@ impl Payer for u64 {
     }
 
     fn held(&self) -> usize {
-        usize::from(*self == POOR) * 2 * PATIENT_BYTES_MAX
+        usize::from(*self == POOR) * 2 * SEARCH_HELD_BYTES_MAX
     }
 
     fn delays_others(&self) -> bool {
@@ -108,7 +108,7 @@ fn a_connection_that_holds_much_memory_waits_for_no_long_search() {
     for (token, may_wait) in [(1, true), (POOR, false), (IN_THE_WAY, false)] {
         let mut join = join();
         join.offer(CLIENT, vec![append(token, None)], true);
-        assert_eq!(join.may_wait((CLIENT, WRITER)), may_wait);
+        assert_eq!(join.extend_search((CLIENT, WRITER)), may_wait);
     }
 }
 
@@ -118,7 +118,7 @@ fn s31_a_payload_is_damaged_only_after_a_whole_search() {
         let mut join = join();
         let damaged = |token| append(token, Some(payload(9)));
         join.offer(CLIENT, vec![damaged(token), damaged(token + 1)], true);
-        assert_eq!(join.may_wait((CLIENT, WRITER)), code == Code::Damaged);
+        assert_eq!(join.extend_search((CLIENT, WRITER)), code == Code::Damaged);
         let refused = join.sought((CLIENT, WRITER), None, true, 0).refused;
         let codes: Vec<Code> = refused.iter().map(|(_, refusal)| refusal.code).collect();
         assert_eq!(codes, [code, Code::NotUploaded], "the second was not sought");

@@ -34,7 +34,7 @@ const FIRST_BYTE: u8 = 0x16;
 
 /// What a caller's hello is answered with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum HelloReply {
     /// A HelloRetryRequest (RFC 8446, section 4.1.4), which costs both sides little.
     Retry = 1,
     /// The key exchange.
@@ -53,7 +53,7 @@ impl Credentials {
         protocol: &[u8],
         callers: ClientAuth,
         turn: &Semaphore,
-        on_answer: impl Fn(Answer),
+        on_answer: impl Fn(HelloReply),
     ) -> io::Result<Socket> {
         let config = self.server(protocol, callers)?;
         let tls = ServerConnection::new(config).map_err(io::Error::other)?;
@@ -118,7 +118,7 @@ async fn shake_hands(
     mut tls: Connection,
     protocol: &[u8],
     turn: &Semaphore,
-    on_answer: impl Fn(Answer),
+    on_answer: impl Fn(HelloReply),
 ) -> io::Result<Socket> {
     let tcp = socket.into_tcp()?;
     let mut received = 0;
@@ -130,7 +130,7 @@ async fn shake_hands(
         }
         let ready = if tls.wants_write() {
             let has_keys = tls.negotiated_key_exchange_group().is_some();
-            on_answer(if has_keys { Answer::Keys } else { Answer::Retry });
+            on_answer(if has_keys { HelloReply::Keys } else { HelloReply::Retry });
             session::send(&mut tls, &mut Wire::Task(&tcp))
         } else {
             tcp.readable().await?;

@@ -35,8 +35,7 @@ impl TrimmedTerms {
         self.0.iter().find(|run| (run.first..=run.last).contains(&index)).map(|run| run.term)
     }
 
-    /// If newer terms have displaced that of this batch: the oldest that is left. The batch's own
-    /// was lower.
+    /// Returns the oldest kept term, if newer ones have displaced this batch's lower term.
     #[must_use]
     pub fn displaced_by(&self, index: Index) -> Option<Term> {
         let oldest = self.0.first().filter(|_| self.0.len() == TERMS_MAX)?;
