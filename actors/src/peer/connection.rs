@@ -12,11 +12,11 @@ use std::io;
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, ActorFutureExt, AsyncContext, StreamHandler};
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use loglog_core::turns::Turns;
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
-use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::frame::{FrameError, split};
 use loglog_proto::peer::{
     PEER_FRAME_BYTES_MAX, PEER_HELLO_BYTES_MAX, PeerAccepted, PeerHello, PeerMessage, RaftMessage,
 };
@@ -28,7 +28,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
-use tokio_util::codec::Decoder as _;
 
 use super::SharedIdentity;
 use super::lending::Lending;
@@ -351,14 +350,13 @@ async fn next(
     } else {
         (PEER_HELLO_BYTES_MAX, PEER_HELLO_BYTES_MAX)
     };
-    let mut codec = Codec::new(frame_bytes_max);
     loop {
         let mut messages = Vec::new();
         while messages.last().is_none_or(|last| !wants_answer(last)) {
-            match codec.decode(buffer) {
+            match take_message(buffer, frame_bytes_max) {
                 Ok(Some(message)) => messages.push(message),
                 Ok(None) => break,
-                Err(error) => return Some(Err(error)),
+                Err(error) => return Some(Err(io::Error::new(io::ErrorKind::InvalidData, error))),
             }
         }
         if !messages.is_empty() {
@@ -373,6 +371,14 @@ async fn next(
             Err(error) => return Some(Err(error)),
         }
     }
+}
+
+/// The first message in `buffer`, if it is whole. It gets memory of its own: a small one that waits
+/// for a disk would keep the whole buffer.
+fn take_message(buffer: &mut BytesMut, max: usize) -> Result<Option<PeerMessage>, FrameError> {
+    split(buffer, max)?
+        .map(|frame| PeerMessage::decode(&Bytes::copy_from_slice(&frame)))
+        .transpose()
 }
 
 const fn wants_answer(message: &PeerMessage) -> bool {
@@ -410,5 +416,21 @@ impl StreamHandler<io::Result<Vec<PeerMessage>>> for PeerConnection {
     /// What was asked is answered still.
     fn finished(&mut self, ctx: &mut Self::Context) {
         ctx.stop();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Found by an adversary: empty entries made a follower with a full disk hold 839 MiB.
+    #[test]
+    fn a_message_does_not_keep_the_buffer_that_it_came_in() {
+        let mut buffer = BytesMut::with_capacity(READ_BYTES);
+        let sent = PeerMessage::Sought(Bytes::from_static(b"x"));
+        sent.encode(&mut buffer);
+        let message = take_message(&mut buffer, READ_BYTES).unwrap();
+        assert!(buffer.try_reclaim(READ_BYTES));
+        assert_eq!(message, Some(sent));
     }
 }

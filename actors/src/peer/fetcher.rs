@@ -7,7 +7,7 @@
 //! Never:  decides what is wanted: the gate does, and the upload buffer.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use loglog_core::chunk::payloads;
-use loglog_core::payloads::Want;
+use loglog_core::payloads::{Want, runs};
 use loglog_core::sources;
 use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};
@@ -28,7 +28,6 @@ use loglog_proto::{LogId, RaftId, crc32c};
 use loglog_storage::Member;
 use serde_json::json;
 use slog::debug;
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -57,11 +56,13 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(2);
 /// Wait before a peer is asked again that sends the batch to another first.
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
-/// Batches fetched at a time: each has a connection of its own.
+/// Runs of batches fetched at a time: each has a connection of its own.
 const FETCHES_MAX: u32 = 8;
 /// Bytes fetched at a time, unless one batch alone has more: the peer that serves them has appends
 /// to see to.
 const FETCH_BYTES_MAX: u64 = 1 << 20;
+/// A new batch joins a run only after this wait. A peer serves no run that it has not written.
+const RUN_AFTER: Duration = Duration::from_millis(50);
 /// When all peers are asked for an upload: their clients may be about to bring it.
 const SEEK_AT: [Duration; 3] =
     [Duration::ZERO, Duration::from_millis(10), Duration::from_millis(50)];
@@ -72,12 +73,15 @@ const ROUNDS: u32 = 20;
 
 pub struct Fetcher {
     parts: PeerParts,
+    /// Batches that wait for a slot, and since when.
+    waiting: BTreeMap<LogId, (Want, Instant)>,
+    /// The fetch of each batch. Those of a run have the same.
     running: HashMap<LogId, SpawnHandle>,
     /// Searches for uploads that have not ended.
     searches: usize,
     /// From whom, first of all.
     leader: Option<RaftId>,
-    slots: Arc<Semaphore>,
+    free_slots: u32,
     pool: Rc<Pool>,
     transfers: Rc<RefCell<Transfers>>,
 }
@@ -89,7 +93,6 @@ struct Fetch {
     view: Arc<LogView>,
     peers: Vec<Member>,
     leader: Option<RaftId>,
-    want: Want,
 }
 
 impl Fetcher {
@@ -99,70 +102,107 @@ impl Fetcher {
         Self {
             pool: Rc::new(Pool::new(Arc::clone(&parts.identity), parts.consensus.clone())),
             parts,
+            waiting: BTreeMap::new(),
             running: HashMap::new(),
             searches: 0,
             leader: None,
-            slots: Arc::new(Semaphore::new(FETCHES_MAX as usize)),
+            free_slots: FETCHES_MAX,
             transfers: Rc::default(),
         }
     }
 
-    fn fetch(&mut self, want: Want, leader: Option<RaftId>, ctx: &mut Ctx<Self>) {
-        if self.running.contains_key(&want.log_id) {
-            return;
+    /// Begins to fetch the first of the waiting batches, as far as there are slots.
+    fn dispatch(&mut self, ctx: &mut Ctx<Self>) {
+        while let Some((first, _)) = self.waiting.values().next() {
+            let window = self.window_for(first);
+            let may_join =
+                |(want, since): &&(Want, Instant)| want.is_old || since.elapsed() >= RUN_AFTER;
+            let joining = self.waiting.values().take_while(may_join).map(|(want, _)| want);
+            let count = runs::length(joining, slot_bytes(window)).max(1);
+            let last = self.waiting.values().nth(count - 1).map_or(first, |(want, _)| want);
+            let slots = slots_for((last.end() - first.offset).get(), window);
+            if slots > self.free_slots {
+                return;
+            }
+            let run = (0..count).filter_map(|_| self.waiting.pop_first());
+            let run = run.map(|(_, (want, _))| want).collect();
+            self.fetch(run, slots, ctx);
         }
-        let (log_id, slots) = (want.log_id, Arc::clone(&self.slots));
+    }
+
+    /// The window of the peer that is asked first for this batch.
+    fn window_for(&self, want: &Want) -> u64 {
+        let (mut peers, is_slow) = (self.parts.identity.others(), |peer| self.pool.is_slow(peer));
+        sources::sort_for_payloads(&mut peers, self.leader, want.is_old, is_slow);
+        peers.first().map_or(FETCH_BYTES_MAX, |peer| self.pool.window(peer.id))
+    }
+
+    fn fetch(&mut self, run: Vec<Want>, slots: u32, ctx: &mut Ctx<Self>) {
+        self.free_slots -= slots;
+        let batches: Vec<LogId> = run.iter().map(|want| want.log_id).collect();
         let (traffic, pace) = (Arc::clone(&self.parts.traffic), self.parts.pace.clone());
+        let consensus = self.parts.consensus.clone();
         let fetch = Fetch {
             pool: Rc::clone(&self.pool),
             transfers: Rc::clone(&self.transfers),
             view: Arc::clone(&self.parts.view),
             peers: self.parts.identity.others(),
-            leader,
-            want,
+            leader: self.leader,
         };
         let fetching = async move {
-            let bytes = fetch.want.log_len.get();
-            let window = leader.map_or(FETCH_BYTES_MAX, |leader| fetch.pool.window(leader));
-            let _slots =
-                slots.acquire_many(slots_for(bytes, window)).await.map_err(io::Error::other)?;
-            if fetch.want.is_old {
-                pace.take(bytes).await;
+            let old = run.iter().filter(|want| want.is_old && !fetch.is_held(want));
+            let old_bytes = old.map(|want| want.log_len.get()).sum();
+            if old_bytes > 0 {
+                pace.take(old_bytes).await;
             }
-            let payloads = fetch.run().await?;
-            traffic.fetched(payloads.iter().map(Bytes::len).sum());
-            Ok((fetch.want, payloads))
-        };
-        let fetch = ctx.spawn(wrap_future::<_, Self>(fetching).map(
-            move |result: io::Result<_>, fetcher, ctx| {
-                fetcher.running.remove(&log_id);
-                match result {
-                    Ok((want, payloads)) => {
-                        if let Some(consensus) = fetcher.parts.consensus.get() {
-                            // A consensus that is down wants them again when it is up.
-                            let payloads = Payloads { want, payloads, are_checked: false };
-                            let _ = consensus.tell(payloads);
-                        }
-                    }
-                    Err(error) => {
-                        debug!(ctx.log(), "payloads are not to be had yet";
-                        "batch" => %log_id, "error" => %error)
+            let mut rest = &run[..];
+            while let Some(first) = rest.first() {
+                if fetch.is_held(first) {
+                    rest = &rest[1..];
+                    continue;
+                }
+                for payloads in fetch.run(rest).await? {
+                    let want = rest[0].clone();
+                    rest = &rest[1..];
+                    traffic.fetched(payloads.iter().map(Bytes::len).sum());
+                    if let Some(consensus) = consensus.get() {
+                        // A consensus that is down wants them again when it is up.
+                        let _ = consensus.tell(Payloads { want, payloads, are_checked: false });
                     }
                 }
-            },
-        ));
-        self.running.insert(log_id, fetch);
+            }
+            io::Result::Ok(())
+        };
+        let ended = batches.clone();
+        let fetch = ctx.spawn(wrap_future::<_, Self>(fetching).map(move |result, fetcher, ctx| {
+            if let Err(error) = result {
+                debug!(ctx.log(), "payloads are not to be had yet";
+                    "batch" => %ended[0], "error" => %error);
+            }
+            for batch in &ended {
+                fetcher.running.remove(batch);
+            }
+            fetcher.free_slots = FETCHES_MAX.min(fetcher.free_slots + slots);
+            fetcher.dispatch(ctx);
+        }));
+        self.running.extend(batches.into_iter().map(|batch| (batch, fetch)));
     }
 }
 
 impl Fetch {
-    /// Gets the payloads, part by part.
-    async fn run(&self) -> io::Result<Vec<Bytes>> {
+    fn is_held(&self, want: &Want) -> bool {
+        self.view.reader().is_some_and(|reader| reader.holds(want.log_id))
+    }
+
+    /// Gets the payloads of the first batches of a run, part by part. None if a client has brought
+    /// those of the first.
+    async fn run(&self, run: &[Want]) -> io::Result<Vec<Vec<Bytes>>> {
         let mut in_vain = 0;
-        while !self.view.reader().is_some_and(|reader| reader.holds(self.want.log_id)) {
-            match self.part(in_vain).await {
-                Ok(Some(payloads)) => return Ok(payloads),
-                Ok(None) => in_vain = 0,
+        while !self.is_held(&run[0]) {
+            // Nobody may have written the last batch yet. A single one is served from memory, too.
+            match self.part(if in_vain == 0 { run } else { &run[..1] }, in_vain).await {
+                Ok(batches) if batches.is_empty() => in_vain = 0,
+                Ok(batches) => return Ok(batches),
                 // Another node gets it first, and will have it soon.
                 Err(error) if says(&error, Code::Busy) => actix_rt::time::sleep(BUSY_PAUSE).await,
                 Err(error) => {
@@ -176,16 +216,16 @@ impl Fetch {
                 }
             }
         }
-        Err(io::Error::other("a client has brought them"))
+        Ok(Vec::new())
     }
 
     /// Gets the next part, from the first peer that has it. The next one is asked when one refuses,
-    /// and beside one that is silent. Returns the payloads with the last part.
-    async fn part(&self, in_vain: u32) -> io::Result<Option<Vec<Bytes>>> {
+    /// and beside one that is silent. Returns the payloads of the batches that are whole.
+    async fn part(&self, run: &[Want], in_vain: u32) -> io::Result<Vec<Vec<Bytes>>> {
         let mut peers = self.peers.clone();
         let is_slow = |peer| self.pool.is_slow(peer);
-        sources::sort_for_payloads(&mut peers, self.leader, self.want.is_old, is_slow);
-        let is_begun = self.transfers.borrow().is_begun(self.want.log_id);
+        sources::sort_for_payloads(&mut peers, self.leader, run[0].is_old, is_slow);
+        let is_begun = self.transfers.borrow().is_begun(run[0].log_id);
         let head_start = if is_begun { PAUSE_MAX } else { HEAD_START };
         let heard = Heard::new();
         let (mut waiting, mut asked) = (peers.iter(), FuturesUnordered::new());
@@ -196,7 +236,7 @@ impl Fetch {
             if let Some(peer) = next {
                 heard.wait_anew();
                 silent.push(peer.id);
-                asked.push(async { (peer.id, self.ask(peer, &heard).await) });
+                asked.push(async { (peer.id, self.ask(peer, run, &heard).await) });
             }
             let patience = match next {
                 Some(_) => (head_start, PAUSE_MAX),
@@ -232,16 +272,24 @@ impl Fetch {
         }
     }
 
-    async fn ask(&self, peer: &Member, heard: &Heard) -> io::Result<Option<Vec<Bytes>>> {
-        let Want { log_id, offset, log_len, .. } = self.want;
-        let limit = self.pool.window(peer.id).min(log_len.get());
-        let copy = self.transfers.borrow().request(log_id, offset, limit);
+    async fn ask(&self, peer: &Member, run: &[Want], heard: &Heard) -> io::Result<Vec<Vec<Bytes>>> {
+        let want = &run[0];
+        let copy = match run {
+            [_, .., last] => runs::request(want, last),
+            _ => {
+                let limit = self.pool.window(peer.id).min(want.log_len.get());
+                self.transfers.borrow().request(want.log_id, want.offset, limit)
+            }
+        };
         let part = match self.pool.ask(peer, &PeerMessage::Copy(copy), heard).await? {
             PeerMessage::Copied(part) => part,
             other => return Err(socket::unexpected(other)),
         };
+        if run.len() > 1 {
+            return runs::receive(run, &part).map_err(io::Error::other);
+        }
         let whole = self.transfers.borrow_mut().receive(&copy, part).map_err(io::Error::other)?;
-        whole.map(|whole| payloads(&self.want, &whole.bytes)).transpose().map_err(io::Error::other)
+        whole.iter().map(|whole| payloads(want, &whole.bytes).map_err(io::Error::other)).collect()
     }
 }
 
@@ -307,10 +355,14 @@ fn says(error: &io::Error, code: Code) -> bool {
     refusal.is_some_and(|refusal| refusal.code == code)
 }
 
-/// How many of the [`FETCHES_MAX`] a batch of that many bytes counts for, where a peer is asked for
-/// `window` bytes at a time.
+/// The bytes of one of the [`FETCHES_MAX`], where a peer is asked for `window` bytes at a time.
+fn slot_bytes(window: u64) -> u64 {
+    FETCH_BYTES_MAX.min(window) / u64::from(FETCHES_MAX)
+}
+
+/// How many of the [`FETCHES_MAX`] a run of that many bytes counts for.
 fn slots_for(bytes: u64, window: u64) -> u32 {
-    let slots = bytes.div_ceil(FETCH_BYTES_MAX.min(window) / u64::from(FETCHES_MAX));
+    let slots = bytes.div_ceil(slot_bytes(window));
     u32::try_from(slots).map_or(FETCHES_MAX, |slots| slots.clamp(1, FETCHES_MAX))
 }
 
@@ -323,7 +375,7 @@ impl Actor for Fetcher {
         self.parts.faults.on_start(NAME);
         ctx.show(|fetcher| {
             json!({
-                "in_flight": fetcher.running.len(),
+                "in_flight": fetcher.running.len() + fetcher.waiting.len(),
                 "searches": fetcher.searches,
                 "fetches": fetcher.parts.traffic.fetches(),
                 "bytes": fetcher.parts.traffic.fetched_bytes(),
@@ -343,11 +395,13 @@ impl Handler<FetchPayloads> for Fetcher {
             for (_, running) in self.running.drain() {
                 ctx.cancel_future(running);
             }
-            self.leader = fetch.leader;
+            self.waiting.clear();
+            (self.leader, self.free_slots) = (fetch.leader, FETCHES_MAX);
         }
-        for want in fetch.wants {
-            self.fetch(want, fetch.leader, ctx);
+        for want in fetch.wants.into_iter().filter(|it| !self.running.contains_key(&it.log_id)) {
+            self.waiting.entry(want.log_id).or_insert((want, Instant::now()));
         }
+        self.dispatch(ctx);
     }
 }
 

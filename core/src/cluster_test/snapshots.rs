@@ -199,3 +199,22 @@ fn s25_an_install_never_drops_what_was_acknowledged_meanwhile() {
     cluster.install(f);
     assert!(cluster.nodes[f].end() >= committed, "acknowledged entries are on L alone now");
 }
+
+/// Found by an adversary: the link dropped most old batches, and they were sent again and again.
+#[test]
+fn s17_few_old_batches_are_on_their_way_to_a_peer_that_acknowledges_none() {
+    let (mut cluster, at) = settled();
+    let hung = (at + 1) % 3;
+    cluster.hung = Some(hung);
+    (0..200_000).for_each(|_| cluster.step());
+    let received = cluster.nodes[hung].consensus.status().accepted.last;
+    let committed = cluster.nodes[at].consensus.status().committed;
+    let (leader, peer) = (&cluster.nodes[at].consensus, cluster.nodes[hung].id);
+    let lag = committed.index.get() - received.index.get();
+    assert!(lag > 1000, "{lag} batches");
+    // 256 messages of new batches, and four reads of five.
+    let sent = leader.next_for(peer).get() - received.index.get();
+    assert!(sent < 300, "{sent} of {lag} batches");
+    calm(&mut cluster, 5000);
+    assert!(cluster.nodes[hung].committed >= committed.offset);
+}

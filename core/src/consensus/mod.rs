@@ -14,6 +14,7 @@
 //!         each [`Effect`](crate::Effect).
 
 mod apply;
+mod catch_up;
 mod clocks;
 mod disk;
 mod elections;
@@ -81,6 +82,7 @@ impl<T> Consensus<T> {
             && self.raw.raft.raft_log.committed > self.write.durable().last.index.get();
         self.disk.tick(self.write.is_idle(), is_awaited, self.write.groups());
         self.watch_line();
+        self.probe_deferred();
         self.read_index.tick(&mut self.refused);
     }
 

@@ -112,6 +112,8 @@ impl<T> Consensus<T> {
             repeats: BTreeMap::new(),
             repeats_next: 0,
             fetching: Vec::new(),
+            sent_reads: BTreeMap::new(),
+            deferred_reads: Vec::new(),
             fetches: 0,
             last_ready: 0,
             persisted_ready: 0,

@@ -65,6 +65,10 @@ pub struct Consensus<T> {
     /// Old batches that the shell reads for raft-rs.
     pub(super) fetching: Vec<(u64, Index, GetEntriesContext)>,
     pub(super) fetches: u64,
+    /// For each peer, the first batches of the reads that are on their way to it.
+    pub(super) sent_reads: BTreeMap<u64, Vec<Index>>,
+    /// Reads that wait for an acknowledgement, by their first batches.
+    pub(super) deferred_reads: Vec<(Index, GetEntriesContext)>,
     /// Number of the newest `Ready`.
     pub(super) last_ready: u64,
     /// Number of the newest `Ready` that has reached the disk.

@@ -94,7 +94,7 @@ impl<T> Consensus<T> {
         effects.extend(turn.install.map(Effect::Install));
         effects.extend(filled(turn.wants).map(Effect::GetPayloads));
         effects.extend(filled(turn.inline).map(Effect::DropUploads));
-        for (first, context) in self.raw.store().take_wanted() {
+        for (first, context) in self.due_reads() {
             self.fetches += 1;
             self.fetching.push((self.fetches, first, context));
             let key = Key::draw(&mut self.rng);

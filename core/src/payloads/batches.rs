@@ -164,6 +164,7 @@ impl<T> Join<T> {
         };
         let is_missing = |it: &Reference| !self.uploads.holds((it.writer, it.sequence));
         let is_small = want.log_len <= FETCHED_AT_ONCE;
-        is_small && want.references.iter().any(|it| !uploads(&it.writer) && is_missing(it))
+        let is_in_vain = |it: &Reference| (want.is_old || !uploads(&it.writer)) && is_missing(it);
+        is_small && want.references.iter().any(is_in_vain)
     }
 }

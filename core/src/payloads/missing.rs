@@ -36,6 +36,12 @@ pub struct Want {
 }
 
 impl Want {
+    /// Where its batch will end.
+    #[must_use]
+    pub fn end(&self) -> Offset {
+        self.offset + self.log_len
+    }
+
     /// Whether payloads that a client brought may be what is missing: they can be known
     /// as the leader's.
     #[must_use]

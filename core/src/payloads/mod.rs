@@ -11,6 +11,7 @@ pub(crate) mod gate;
 pub(crate) mod inline;
 mod join;
 mod missing;
+pub mod runs;
 mod seek;
 pub mod upload;
 
