@@ -157,8 +157,10 @@ fn s39_retired_copies_elect_nobody_if_newer_members_are_claimed_to_one_of_them()
     let began = Instant::now();
     until("all are told, and have had their time", DEADLINE, || {
         let statuses: Vec<_> = (1..=3).filter_map(|id| cluster.status(id)).collect();
-        assert!(statuses.iter().all(|it| it.leader.is_none()), "{statuses:?}");
-        (1..=3).all(|id| is_told(&cluster, id)) && began.elapsed() > DOUBT_WAIT
+        assert!(statuses.iter().all(|it| it.leader.is_none_or(|id| id > 3)), "{statuses:?}");
+        // Node 1 is still a member, and may have found the newer ones.
+        let has_rejoined = |id| id == 1 && cluster.status(id).is_some_and(|it| it.leader.is_some());
+        (1..=3).all(|id| is_told(&cluster, id) || has_rejoined(id)) && began.elapsed() > DOUBT_WAIT
     });
 }
 
