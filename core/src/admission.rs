@@ -214,7 +214,8 @@ impl Admission {
     }
 
     /// Index of the newest members that a refused speaker has claimed, or that a member has named
-    /// to a copy. They may lack this node. It is a reason to doubt, and no more (S39).
+    /// to a copy. They may lack this node. It is a reason to doubt, and no more (S39). Once this
+    /// node has had a leader, only [`Admission::note_proven_claim`] raises it.
     #[must_use]
     pub const fn claimed(&self) -> Index {
         self.claimed
@@ -301,7 +302,10 @@ impl Admission {
                      cluster.nodes here and restart",
                     hello.from, members.index
                 );
-                self.claimed = self.claimed.max(hello.membership);
+                // Anybody can say this, so it must not stop a node that has begun to serve.
+                if !self.has_been_led() {
+                    self.claimed = self.claimed.max(hello.membership);
+                }
                 Err(Refusal::new(Code::Forbidden, message))
             }
             _ => {

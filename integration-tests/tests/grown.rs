@@ -3,7 +3,7 @@
 //! Each test has its own mishap; afterwards that node acknowledges nothing into a log of its own.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use loglog_integration_tests::appender::{Appender, payload};
 use loglog_integration_tests::cluster::Cluster;
@@ -15,6 +15,8 @@ use loglog_proto::manage::{Change, NewMember};
 
 use crate::forks::{copy, put_back, revert};
 use crate::health::loglog;
+use crate::stranger::Stranger;
+use crate::strangers::{stranger, take_over};
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -26,6 +28,17 @@ pub(crate) fn grown(before: &Path) -> Cluster {
     copy(&cluster.data(1), before);
     cluster.restart(1);
     grow(&mut cluster, [2, 3]);
+    cluster
+}
+
+/// A single node that serves from a copy of its directory. Another copy goes to `before`.
+fn moved(before: &Path) -> Cluster {
+    let mut cluster = Cluster::alone(env!("CARGO_BIN_EXE_loglogd"));
+    cluster.stop(1);
+    copy(&cluster.data(1), before);
+    put_back(&cluster, 1, before);
+    cluster.restart(1);
+    append(&cluster, 9, &[1]);
     cluster
 }
 
@@ -120,12 +133,13 @@ fn a_new_log_in_a_members_place_is_reported() {
 #[test]
 fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     let copied = tempfile::tempdir().unwrap();
-    let mut cluster = grown(copied.path());
+    // The others get receipts of a key that the copy lacks.
+    let mut cluster = moved(copied.path());
+    grow(&mut cluster, [2, 3]);
     for id in cluster.ids() {
         cluster.stop(id);
     }
-    cluster.wipe(1);
-    copy(copied.path(), &cluster.data(1));
+    put_back(&cluster, 1, copied.path());
     cluster.restart(1);
     append(&cluster, 1, &[1]);
     cluster.launch(2);
@@ -143,6 +157,24 @@ fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     within("it does not lead again", DEADLINE, || is_outdated(&cluster));
     let leader = cluster.status(2).and_then(|status| status.leader);
     assert!([Some(2), Some(3)].contains(&leader), "{leader:?}");
+}
+
+/// Found by an adversary: one hello stopped it, also after each restart.
+#[test]
+fn s22_a_stranger_does_not_stop_a_single_node_that_was_moved() {
+    let mut cluster = moved(tempfile::tempdir().unwrap().path());
+    for writer in 1..=2 {
+        let hello = stranger(&cluster, 1, "127.0.0.1:1");
+        let began = Instant::now();
+        // A claim would be heeded within a tick.
+        for round in (0..).take_while(|_| began.elapsed() < Duration::from_secs(1)) {
+            assert!(take_over(Stranger::at(&cluster, 1), &hello).is_some());
+            append(&cluster, writer << 32 | round, &[1]);
+        }
+        assert_eq!(cluster.status(1).unwrap().role, "leader");
+        cluster.stop(1);
+        cluster.restart(1);
+    }
 }
 
 /// Found by an adversary: both sides reported the fork, and both went on acknowledging appends.

@@ -20,6 +20,7 @@ use slog::warn;
 use super::notes::Notes;
 use super::receipts::Receipts;
 use super::{PeerIdentity, digest, socket};
+use crate::access::Proven;
 use crate::runtime::stats::lock;
 
 /// The members are asked who the members are no more often than this: any stranger may
@@ -28,11 +29,11 @@ const ASK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl PeerIdentity {
     /// Finds out whether the speaker of a hello is to be heard; true if this process was
-    /// not heard before.
+    /// not heard before. `proven` is what its certificate says.
     ///
     /// # Errors
     /// The refusal to answer with.
-    pub(super) async fn admit(&self, hello: &PeerHello) -> Result<bool, Refusal> {
+    pub(super) async fn admit(&self, hello: &PeerHello, proven: Proven) -> Result<bool, Refusal> {
         let own = self.raft_id();
         let shown = hello.receipts.iter().copied().find(|it| it.issuer == own);
         let mut hello = hello.clone();
@@ -41,6 +42,10 @@ impl PeerIdentity {
         let checked = self.check_speaker(&hello).await;
         if checked.is_err() {
             self.admission_mut().note_refusal(&hello);
+            let is_related = shown.is_some_and(|it| lock(&self.receipts).is_from_any_copy(&it));
+            if is_related || !proven.is_plain() {
+                self.admission_mut().note_proven_claim(&hello);
+            }
             let old = shown.filter(|it| lock(&self.receipts).has_issued_before_restore(it));
             self.compare_with_unknown(&hello, old.map(|it| it.members)).await;
         }

@@ -293,8 +293,9 @@ impl PeerConnection {
             return ctx.stop();
         }
         let (identity, turn) = (Arc::clone(&self.identity), self.turn());
+        let proven = self.proven;
         let judging = async move {
-            let admitted = identity.admit(&hello).await;
+            let admitted = identity.admit(&hello, proven).await;
             drop(turn);
             admitted.map(|is_new| (hello, is_new))
         };

@@ -387,6 +387,7 @@ mod tests {
     use loglog_proto::{LogId, Term};
 
     use super::*;
+    use crate::access::Proven;
 
     fn raft_id(node: u32, incarnation: u32) -> RaftId {
         RaftId::new(NodeId::new(node).unwrap(), Incarnation::new(incarnation).unwrap())
@@ -442,7 +443,7 @@ mod tests {
         ] {
             let hello =
                 PeerHello { from: raft_id(3, 5), receipts: vec![shown], ..identity.hello(own) };
-            identity.admit(&hello).await.unwrap_err();
+            identity.admit(&hello, Proven::default()).await.unwrap_err();
             assert_eq!(identity.admission().forgotten().is_some(), stops, "{shown:?}");
         }
     }

@@ -13,6 +13,9 @@ use sha2::{Digest as _, Sha256};
 /// So many keys from before a start in doubt are kept. A restore takes few starts.
 const OLD_KEYS_MAX: usize = 32;
 
+/// These bits of a tag are made with the first key, which all copies of a directory share.
+const SHARED_BITS: u64 = u64::MAX << 32;
+
 /// A receipt in the file is four numbers.
 const RECEIPT_BYTES: usize = 32;
 
@@ -20,7 +23,7 @@ const RECEIPT_BYTES: usize = 32;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Receipts {
     key: u64,
-    /// The keys of the directories that this one was copied from.
+    /// The keys of the directories that this one was copied from. The first one is never dropped.
     old_keys: Vec<u64>,
     /// Admission's former members, for the file.
     pub(super) former: Vec<RaftId>,
@@ -47,7 +50,7 @@ impl Receipts {
     /// The directory is a copy. Its original may still run, and must take no receipt from it.
     pub(super) fn note_copy(&mut self) {
         self.old_keys.push(std::mem::replace(&mut self.key, rand::random()));
-        self.old_keys.drain(..self.old_keys.len().saturating_sub(OLD_KEYS_MAX));
+        self.old_keys.drain(1..=self.old_keys.len().saturating_sub(OLD_KEYS_MAX));
         self.inherited = self.held.values().copied().collect();
     }
 
@@ -57,15 +60,33 @@ impl Receipts {
     }
 
     pub(super) fn issue(&self, issuer: RaftId, members: LogId) -> Receipt {
-        Receipt { issuer, members, tag: tag(members, self.key) }
+        Receipt { issuer, members, tag: self.tag(members, self.key) }
     }
 
     pub(super) fn has_issued(&self, receipt: &Receipt) -> bool {
-        receipt.tag == tag(receipt.members, self.key)
+        self.is_made_with(receipt, self.key)
     }
 
     pub(super) fn has_issued_before_restore(&self, receipt: &Receipt) -> bool {
-        self.old_keys.iter().any(|key| receipt.tag == tag(receipt.members, *key))
+        self.old_keys.iter().any(|key| self.is_made_with(receipt, *key))
+    }
+
+    /// Whether this directory or any copy has issued the receipt, also with a key that it drew
+    /// after this copy was taken.
+    pub(super) fn is_from_any_copy(&self, receipt: &Receipt) -> bool {
+        (receipt.tag ^ self.tag(receipt.members, self.key)) & SHARED_BITS == 0
+            || self.has_issued(receipt)
+            || self.has_issued_before_restore(receipt)
+    }
+
+    /// Older programs made the whole tag with one key.
+    fn is_made_with(&self, receipt: &Receipt, key: u64) -> bool {
+        [self.tag(receipt.members, key), hash(receipt.members, key)].contains(&receipt.tag)
+    }
+
+    fn tag(&self, members: LogId, key: u64) -> u64 {
+        let first_key = self.old_keys.first().copied().unwrap_or(self.key);
+        hash(members, first_key) & SHARED_BITS | hash(members, key) & !SHARED_BITS
     }
 
     /// Keeps the receipts of the `others` from a hello that was accepted.
@@ -120,7 +141,7 @@ fn split_list(bytes: &[u8]) -> Option<(Vec<u64>, &[u8])> {
     Some((list.iter().copied().map(u64::from_le_bytes).collect(), rest.as_flattened()))
 }
 
-fn tag(members: LogId, key: u64) -> u64 {
+fn hash(members: LogId, key: u64) -> u64 {
     keyed_hash(members.term.get(), keyed_hash(members.index.get(), key))
 }
 
@@ -161,5 +182,21 @@ mod tests {
         assert!(!read.has_issued(&copy.issue(first, batch(2, 9))));
         own.drop_inherited();
         assert_eq!((copy.held.len(), own.held.len()), (1, 0));
+    }
+
+    #[test]
+    fn s39_a_backup_recognises_the_receipts_of_all_later_copies() {
+        let members = LogId { term: Term::new(2), index: Index::new(7) };
+        let issuer = RaftId::from_raw(5 << 32 | 1).unwrap();
+        let mut backup = Receipts::draw();
+        let mut moved = backup.clone();
+        backup.note_copy();
+        for _ in 0..2 * OLD_KEYS_MAX {
+            moved.note_copy();
+            let receipt = moved.issue(issuer, members);
+            assert!(backup.is_from_any_copy(&receipt) && !backup.has_issued(&receipt));
+        }
+        assert_eq!(moved.old_keys.len(), OLD_KEYS_MAX);
+        assert!(!backup.is_from_any_copy(&Receipts::draw().issue(issuer, members)));
     }
 }

@@ -117,6 +117,15 @@ impl Admission {
         }
     }
 
+    /// A hello was refused, but its speaker is no stranger. It has a node's certificate, or a
+    /// receipt from some copy of this directory.
+    pub fn note_proven_claim(&mut self, hello: &PeerHello) {
+        let is_newer = self.is_taken() && hello.membership > self.index();
+        if self.is_for_us(hello) && is_newer && self.addresses_of_speaker(hello).is_empty() {
+            self.claimed = self.claimed.max(hello.membership);
+        }
+    }
+
     /// Whether this speaker has shown that the directory was reverted, and no batch is known yet
     /// that the directory has lost.
     #[must_use]

@@ -283,6 +283,23 @@ fn s36_only_the_leaders_start_is_followed_where_there_is_room() {
     }
 }
 
+/// Found by an adversary: a given-up node trimmed a restored log again.
+#[test]
+fn s36_a_full_leader_follows_only_the_start_of_a_peer_that_has_acknowledged() {
+    let (mut cluster, at) = settled();
+    let [before, first] = [0, 1].map(|batch| &cluster.nodes[at].disk[batch]);
+    let start = (first.offset, first.log_id.index, before.log_id.term);
+    let (silent, follower) =
+        (RaftId::from_raw(9 << 32 | 9).unwrap(), cluster.nodes[(at + 1) % 3].id);
+    let leader = &mut cluster.nodes[at].consensus;
+    leader.set_available(0);
+    let trims = [silent, follower].map(|peer| {
+        leader.stands(peer, PeerStanding { start, ..PeerStanding::default() }, Moment::default());
+        leader.effects().iter().any(|it| matches!(it, Effect::Trim(_)))
+    });
+    assert_eq!(trims, [false, true]);
+}
+
 #[test]
 fn a_leader_paces_no_copy_while_appends_wait_for_a_voter_that_lags() {
     let (mut cluster, at) = settled();

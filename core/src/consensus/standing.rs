@@ -75,7 +75,12 @@ impl<T> Consensus<T> {
     /// undid the restore).
     fn is_start_of_this_log(&self, peer: RaftId) -> bool {
         match self.role {
-            Role::Leader => !self.has_room(self.refused_bytes) && !self.promises.is_in_doubt(),
+            // A peer of another history acknowledges nothing to this leader.
+            Role::Leader => {
+                !self.has_room(self.refused_bytes)
+                    && !self.promises.is_in_doubt()
+                    && self.matched(peer) > 0
+            }
             Role::Follower | Role::Candidate => self.raw.raft.leader_id == peer.get(),
         }
     }

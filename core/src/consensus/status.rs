@@ -85,7 +85,8 @@ impl ConsensusStatus {
             become voters. With data.accept_loss = true it waits for them for 30 election timeouts";
         let outdated = "another node says that members came since: this directory may be a copy \
             from before. If only this node was put back, replace it. If all were, name their peer \
-            addresses in cluster.nodes here, and restart (docs/backups.md)";
+            addresses in cluster.nodes here, and restart (docs/backups.md). If no members came, \
+            start once with data.accept_loss = true";
         let reverted = self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
             format!(
                 "directory was put back to before node {node} joined. Stop this node and keep its \

@@ -39,11 +39,10 @@ pub(super) fn copy_aside(
             side.write_all_at(&chunk, HEADER as u64 + at - from).meant("write", &path)?;
             at += chunk.len() as u64;
         }
-        Ok::<_, IoFailure>(())
+        side.sync_all().meant("sync", &path)
     };
     // On a full disk each start would leave another part.
     copy().inspect_err(|_| drop(recovery.vfs.remove(&path)))?;
-    side.sync_all().meant("sync", &path)?;
     recovery.vfs.sync_dir(recovery.dir).meant("sync", recovery.dir)?;
     Ok(path)
 }

@@ -131,8 +131,12 @@ impl Recovery<'_> {
             }
             Verdict::Unfinished => {}
         }
-        let aside = cut::copy_aside(self, file, segment, next, used)?;
-        self.report.side_files.push(aside);
+        match cut::copy_aside(self, file, segment, next, used) {
+            Ok(aside) => self.report.side_files.push(aside),
+            // Only a running node can be trimmed, and nobody was promised these bytes.
+            Err(error) if error.is_disk_full() && !self.report.may_have_been_acknowledged => {}
+            Err(error) => return Err(error.into()),
+        }
         self.report.torn_at = Some(segment.end);
         self.report.torn_bytes += used - cut;
         if segment.end > segment.header.base_offset {

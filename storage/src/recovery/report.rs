@@ -17,7 +17,7 @@ pub struct RecoveryReport {
     pub bytes_rewritten: u64,
     /// Where an unfinished write began, if there was one.
     pub torn_at: Option<Offset>,
-    /// Its bytes, which were cut and kept aside.
+    /// Its bytes, which were cut. They were kept aside, unless the disk is full.
     pub torn_bytes: u64,
     /// The files with the bytes that were cut.
     pub side_files: Vec<PathBuf>,

@@ -36,6 +36,20 @@ fn s09_an_unfinished_write_is_kept_aside_and_cut() {
     assert_eq!(again.report.torn_bytes, 0);
 }
 
+/// Found by an adversary: the node did not start, so nobody could trim its log.
+#[test]
+fn s09_a_full_disk_does_not_keep_an_unfinished_write_from_being_cut() {
+    let (sim, _) = log(10_000, &[1; 7], 3);
+    let len = sim.contents(&segment(0)).unwrap().len();
+    lose(&sim, &segment(0), SECOND_SECTOR.start..SECOND_SECTOR.end.min(len));
+    let files = sim.list(Path::new(D)).unwrap();
+    let size = |name| sim.contents(&Path::new(D).join(name)).map_or(0, |it| it.len() as u64);
+    sim.set_space(Some(files.iter().map(size).sum()));
+    let found = reopen(&sim, false).unwrap();
+    assert_eq!((found.end.get(), found.report.torn_bytes), (400, 48));
+    assert!(found.report.side_files.is_empty());
+}
+
 /// At any place, whatever zeros the payloads have. If the bit is all that a torn sector would lack,
 /// recovery reports that it is in doubt.
 #[test]
