@@ -13,7 +13,7 @@ use loglog_core::consensus::{Flow, Order};
 use loglog_core::payloads::Want;
 use loglog_proto::error::Refusal;
 use loglog_proto::peer::{PeerAccepted, PeerStanding, RaftMessage, Seek};
-use loglog_proto::{LogId, RaftId};
+use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::NewBatch;
 use tokio::sync::oneshot;
 
@@ -192,6 +192,9 @@ impl FetcherSlot {
 #[rtype(result = "()")]
 pub struct FetchPayloads {
     pub wants: Vec<Want>,
+    /// Earlier batches are not to be fetched, unless they are named again. `None` if the sender
+    /// does not know the first one that is wanted.
+    pub wanted_from: Option<Index>,
     /// Who has them first.
     pub leader: Option<RaftId>,
 }

@@ -15,14 +15,14 @@ pub struct Rounds {
     wait: Duration,
 }
 
-/// Why a peer gave nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Why a peer gave nothing, from the most hopeful reason to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Failure {
+    /// It does not answer, and may only be far away. Snapshots also count a failed connection here.
+    Silent,
+    Refused,
     /// It no longer has the bytes.
     Trimmed,
-    Refused,
-    /// It is not reached, or does not answer.
-    Silent,
 }
 
 impl Default for Rounds {
@@ -82,9 +82,9 @@ pub fn sort_for_payloads(
     peers: &mut [Member],
     leader: Option<RaftId>,
     is_old: bool,
-    is_slow: impl Fn(RaftId) -> bool,
+    failure: impl Fn(RaftId) -> Option<Failure>,
 ) {
-    peers.sort_by_key(|peer| (is_slow(peer.id), (Some(peer.id) == leader) == is_old));
+    peers.sort_by_key(|peer| (failure(peer.id), (Some(peer.id) == leader) == is_old));
 }
 
 #[cfg(test)]
@@ -137,9 +137,14 @@ mod tests {
     #[test]
     fn new_payloads_come_from_the_leader_first_and_old_ones_last() {
         let mut peers = members(&[1, 2, 3, 4]);
-        sort_for_payloads(&mut peers, Some(id(3)), false, |peer| peer == id(1));
+        sort_for_payloads(&mut peers, Some(id(3)), false, |peer| {
+            (peer == id(1)).then_some(Failure::Silent)
+        });
         assert_eq!(nodes(&peers), [3, 2, 4, 1]);
-        sort_for_payloads(&mut peers, Some(id(3)), true, |_| false);
+        sort_for_payloads(&mut peers, Some(id(3)), true, |_| None);
         assert_eq!(nodes(&peers), [2, 4, 1, 3]);
+        let failure = |peer| Some(if peer == id(3) { Failure::Silent } else { Failure::Refused });
+        sort_for_payloads(&mut peers, Some(id(3)), true, failure);
+        assert_eq!(nodes(&peers), [3, 2, 4, 1], "a far leader comes before dead followers");
     }
 }

@@ -15,6 +15,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::mpsc;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -42,6 +43,8 @@ pub enum Cut {
 struct State {
     cut: BTreeMap<Way, Cut>,
     healed: u64,
+    /// How long each chunk of bytes waits on its way to or from these nodes.
+    distances: BTreeMap<u32, Duration>,
 }
 
 /// The proxies of a cluster.
@@ -89,6 +92,13 @@ impl Proxies {
         });
         let ways = addresses.recv().expect("proxies that listen");
         Self { ways, state, how, stop: Some(stop), thread: Some(thread) }
+    }
+
+    /// Delays what `node` sends and receives. A connection then carries 64 KiB in each `delay`.
+    pub fn move_away(&self, node: u32, delay: Duration) {
+        self.state.send_modify(|state| {
+            state.distances.insert(node, delay);
+        });
     }
 
     /// Where node `from` reaches every other.
@@ -177,6 +187,7 @@ async fn carry(
     // When something was swallowed, the count of healings then.
     let mut swallowed = None;
     loop {
+        let delay = [way.0, way.1].iter().find_map(|it| state.borrow().distances.get(it).copied());
         let (cut, healed) = {
             let state = state.borrow_and_update();
             (state.cut.get(&way).copied(), state.healed)
@@ -196,11 +207,22 @@ async fn carry(
                 }
                 _ if cut.is_some() => swallowed = Some(healed),
                 read => tokio::select! {
-                    written = to.write_all(&chunk[..read]) => written?,
+                    written = write_after(delay, &mut to, &chunk[..read]) => written?,
                     // A receiver that takes nothing must not keep a cut from working.
                     _ = state.wait_for(|state| state.cut.contains_key(&way)) => swallowed = Some(healed),
                 },
             },
         }
     }
+}
+
+async fn write_after(
+    delay: Option<Duration>,
+    to: &mut OwnedWriteHalf,
+    bytes: &[u8],
+) -> io::Result<()> {
+    if let Some(delay) = delay {
+        tokio::time::sleep(delay).await;
+    }
+    to.write_all(bytes).await
 }

@@ -133,13 +133,24 @@ fn a_new_log_in_a_members_place_is_reported() {
 #[test]
 fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     let copied = tempfile::tempdir().unwrap();
-    // The others get receipts of a key that the copy lacks.
+    let cluster = grown(copied.path());
+    stops_leading_when_the_others_come(cluster, copied.path(), "the log has forked");
+}
+
+/// The others have receipts of a key that was drawn after the copy.
+#[test]
+fn s39_such_a_copy_also_stops_if_its_original_was_moved_before_it_grew() {
+    let copied = tempfile::tempdir().unwrap();
     let mut cluster = moved(copied.path());
     grow(&mut cluster, [2, 3]);
+    stops_leading_when_the_others_come(cluster, copied.path(), "members came since");
+}
+
+fn stops_leading_when_the_others_come(mut cluster: Cluster, copied: &Path, why: &str) {
     for id in cluster.ids() {
         cluster.stop(id);
     }
-    put_back(&cluster, 1, copied.path());
+    put_back(&cluster, 1, copied);
     cluster.restart(1);
     append(&cluster, 1, &[1]);
     cluster.launch(2);
@@ -147,7 +158,7 @@ fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     cluster.all_serve();
     let is_outdated = |cluster: &Cluster| {
         let status = cluster.status(1)?;
-        let trouble = status.trouble.filter(|it| it.contains("the log has forked"));
+        let trouble = status.trouble.filter(|it| it.contains(why));
         (trouble.is_some() && status.role != "leader").then_some(())
     };
     within("it leads no more", DEADLINE, || is_outdated(&cluster));
@@ -163,13 +174,14 @@ fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
 #[test]
 fn s22_a_stranger_does_not_stop_a_single_node_that_was_moved() {
     let mut cluster = moved(tempfile::tempdir().unwrap().path());
-    for writer in 1..=2 {
+    let mut writers = 10..;
+    for _ in 0..2 {
         let hello = stranger(&cluster, 1, "127.0.0.1:1");
         let began = Instant::now();
         // A claim would be heeded within a tick.
-        for round in (0..).take_while(|_| began.elapsed() < Duration::from_secs(1)) {
+        while began.elapsed() < Duration::from_secs(1) {
             assert!(take_over(Stranger::at(&cluster, 1), &hello).is_some());
-            append(&cluster, writer << 32 | round, &[1]);
+            append(&cluster, writers.next().unwrap(), &[1]);
         }
         assert_eq!(cluster.status(1).unwrap().role, "leader");
         cluster.stop(1);

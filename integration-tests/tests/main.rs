@@ -18,6 +18,7 @@ mod conformance;
 mod crash;
 mod embedded;
 mod examples;
+mod far_follower;
 mod floods;
 mod forks;
 mod frozen_disk;

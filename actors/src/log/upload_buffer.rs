@@ -262,7 +262,8 @@ impl Handler<Wanted> for UploadBuffer {
         {
             let leader = self.view.consensus().and_then(|it| it.leader);
             // A fetcher that is down is asked again by consensus.
-            let _ = fetcher.tell(FetchPayloads { wants: wanted.unlikely, leader });
+            let _ =
+                fetcher.tell(FetchPayloads { wants: wanted.unlikely, wanted_from: None, leader });
         }
         self.show_bytes();
     }

@@ -6,7 +6,7 @@
 //! Keeps:  what comes is checked entry by entry before it is passed on (S34).
 //! Never:  decides what is wanted: the gate does, and the upload buffer.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::rc::Rc;
@@ -23,17 +23,16 @@ use loglog_core::payloads::{Want, runs};
 use loglog_core::sources;
 use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::{PeerMessage, Seek};
-use loglog_proto::{LogId, RaftId, crc32c};
+use loglog_proto::peer::PeerMessage;
+use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::Member;
 use serde_json::json;
 use slog::debug;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use super::parts::PeerParts;
 use super::pool::{Heard, Pool};
-use super::traffic::PeerTraffic;
+use super::search::search;
 use super::{pool, socket};
 use crate::messages::{FetchPayloads, Payloads, SeekUpload, ToFetcher};
 use crate::runtime::context::Ctx;
@@ -47,7 +46,8 @@ pub const NAME: &str = "fetcher";
 /// Rounds without a wait before those with one: a batch may be synced between a peer's look at its
 /// log and that at its memory.
 const ROUNDS_AT_ONCE: u32 = 4;
-/// So long one peer is waited for alone: it may be frozen or cut off, while another has the batch.
+/// The fetcher waits this long for one peer, plus its round trips, before it also asks the next.
+/// The peer may be frozen or cut off.
 const HEAD_START: Duration = Duration::from_millis(200);
 /// The same for a peer that is answering, or has sent a part of the batch: packets are lost
 /// and sent again.
@@ -58,16 +58,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
 /// Runs of batches fetched at a time: each has a connection of its own.
 const FETCHES_MAX: u32 = 8;
-/// Bytes fetched at a time, unless one batch alone has more: the peer that serves them has appends
-/// to see to.
-const FETCH_BYTES_MAX: u64 = 1 << 20;
 /// A new batch joins a run only after this wait. A peer serves no run that it has not written.
 const RUN_AFTER: Duration = Duration::from_millis(50);
-/// When all peers are asked for an upload: their clients may be about to bring it.
-const SEEK_AT: [Duration; 3] =
-    [Duration::ZERO, Duration::from_millis(10), Duration::from_millis(50)];
-/// How long a peer may say nothing to that.
-const SEEK_SILENCE_MAX: Duration = Duration::from_secs(1);
 /// Rounds in vain before it is left to the gate to ask again.
 const ROUNDS: u32 = 20;
 
@@ -77,6 +69,9 @@ pub struct Fetcher {
     waiting: BTreeMap<LogId, (Want, Instant)>,
     /// The fetch of each batch. Those of a run have the same.
     running: HashMap<LogId, SpawnHandle>,
+    /// The gate wants no batch before this one. It may be trimmed everywhere, so that a fetch would
+    /// only keep others waiting.
+    wanted_from: Rc<Cell<Index>>,
     /// Searches for uploads that have not ended.
     searches: usize,
     /// From whom, first of all.
@@ -90,6 +85,7 @@ pub struct Fetcher {
 struct Fetch {
     pool: Rc<Pool>,
     transfers: Rc<RefCell<Transfers>>,
+    wanted_from: Rc<Cell<Index>>,
     view: Arc<LogView>,
     peers: Vec<Member>,
     leader: Option<RaftId>,
@@ -104,6 +100,7 @@ impl Fetcher {
             parts,
             waiting: BTreeMap::new(),
             running: HashMap::new(),
+            wanted_from: Rc::default(),
             searches: 0,
             leader: None,
             free_slots: FETCHES_MAX,
@@ -114,7 +111,7 @@ impl Fetcher {
     /// Begins to fetch the first of the waiting batches, as far as there are slots.
     fn dispatch(&mut self, ctx: &mut Ctx<Self>) {
         while let Some((first, _)) = self.waiting.values().next() {
-            let window = self.window_for(first);
+            let window = self.pool.bytes_at_a_time();
             let may_join =
                 |(want, since): &&(Want, Instant)| want.is_old || since.elapsed() >= RUN_AFTER;
             let joining = self.waiting.values().take_while(may_join).map(|(want, _)| want);
@@ -130,13 +127,6 @@ impl Fetcher {
         }
     }
 
-    /// The window of the peer that is asked first for this batch.
-    fn window_for(&self, want: &Want) -> u64 {
-        let (mut peers, is_slow) = (self.parts.identity.others(), |peer| self.pool.is_slow(peer));
-        sources::sort_for_payloads(&mut peers, self.leader, want.is_old, is_slow);
-        peers.first().map_or(FETCH_BYTES_MAX, |peer| self.pool.window(peer.id))
-    }
-
     fn fetch(&mut self, run: Vec<Want>, slots: u32, ctx: &mut Ctx<Self>) {
         self.free_slots -= slots;
         let batches: Vec<LogId> = run.iter().map(|want| want.log_id).collect();
@@ -145,23 +135,24 @@ impl Fetcher {
         let fetch = Fetch {
             pool: Rc::clone(&self.pool),
             transfers: Rc::clone(&self.transfers),
+            wanted_from: Rc::clone(&self.wanted_from),
             view: Arc::clone(&self.parts.view),
             peers: self.parts.identity.others(),
             leader: self.leader,
         };
         let fetching = async move {
-            let old = run.iter().filter(|want| want.is_old && !fetch.is_held(want));
+            let old = run.iter().filter(|want| want.is_old && !fetch.is_needless(want));
             let old_bytes = old.map(|want| want.log_len.get()).sum();
             if old_bytes > 0 {
                 pace.take(old_bytes).await;
             }
             let mut rest = &run[..];
             while let Some(first) = rest.first() {
-                if fetch.is_held(first) {
+                if fetch.is_needless(first) {
                     rest = &rest[1..];
                     continue;
                 }
-                for payloads in fetch.run(rest).await? {
+                for payloads in fetch.prefix(rest).await? {
                     let want = rest[0].clone();
                     rest = &rest[1..];
                     traffic.fetched(payloads.iter().map(Bytes::len).sum());
@@ -190,16 +181,17 @@ impl Fetcher {
 }
 
 impl Fetch {
-    fn is_held(&self, want: &Want) -> bool {
-        self.view.reader().is_some_and(|reader| reader.holds(want.log_id))
+    fn is_needless(&self, want: &Want) -> bool {
+        want.log_id.index < self.wanted_from.get()
+            || self.view.reader().is_some_and(|reader| reader.holds(want.log_id))
     }
 
-    /// Gets the payloads of the first batches of a run, part by part. None if a client has brought
-    /// those of the first.
-    async fn run(&self, run: &[Want]) -> io::Result<Vec<Vec<Bytes>>> {
+    /// Gets the payloads of the first batches of a run. The result is empty if the first batch is
+    /// no longer needed.
+    async fn prefix(&self, run: &[Want]) -> io::Result<Vec<Vec<Bytes>>> {
         let mut in_vain = 0;
-        while !self.is_held(&run[0]) {
-            // Nobody may have written the last batch yet. A single one is served from memory, too.
+        while !self.is_needless(&run[0]) {
+            // Perhaps no peer has written the last batch yet. A single one comes from memory, too.
             match self.part(if in_vain == 0 { run } else { &run[..1] }, in_vain).await {
                 Ok(batches) if batches.is_empty() => in_vain = 0,
                 Ok(batches) => return Ok(batches),
@@ -223,8 +215,8 @@ impl Fetch {
     /// and beside one that is silent. Returns the payloads of the batches that are whole.
     async fn part(&self, run: &[Want], in_vain: u32) -> io::Result<Vec<Vec<Bytes>>> {
         let mut peers = self.peers.clone();
-        let is_slow = |peer| self.pool.is_slow(peer);
-        sources::sort_for_payloads(&mut peers, self.leader, run[0].is_old, is_slow);
+        let failure = |peer| self.pool.failure(peer);
+        sources::sort_for_payloads(&mut peers, self.leader, run[0].is_old, failure);
         let is_begun = self.transfers.borrow().is_begun(run[0].log_id);
         let head_start = if is_begun { PAUSE_MAX } else { HEAD_START };
         let heard = Heard::new();
@@ -238,27 +230,37 @@ impl Fetch {
                 silent.push(peer.id);
                 asked.push(async { (peer.id, self.ask(peer, run, &heard).await) });
             }
+            let allowance =
+                silent.iter().map(|peer| self.pool.allowance(*peer)).max().unwrap_or_default();
             let patience = match next {
-                Some(_) => (head_start, PAUSE_MAX),
+                Some(_) => (allowance + head_start, allowance + PAUSE_MAX),
                 // Those that were silent may answer when they are asked again.
-                None => (head_start * (1 << in_vain.min(5)), pool::SILENCE_MAX),
+                None => (allowance + head_start * (1 << in_vain.min(5)), pool::SILENCE_MAX),
             };
             match heard.while_heard(patience, asked.next()).await {
                 Some(Some((peer, answer))) => {
                     self.pool.set_slow(peer, false);
                     silent.retain(|it| *it != peer);
-                    match answer {
-                        Ok(part) => return Ok(part),
-                        // It is about to have what it sent; another that does not answer would only
-                        // hold this up.
-                        Err(error)
-                            if Some(peer) == self.leader && says(&error, Code::NotUploaded) =>
-                        {
-                            return Err(error);
+                    let error = match answer {
+                        Ok(part) => {
+                            self.pool.note_source(peer);
+                            return Ok(part);
                         }
-                        // Who has it and is busy is asked again, whatever the others say.
-                        Err(error) if !says(&last, Code::Busy) => last = error,
-                        Err(_) => {}
+                        Err(error) => error,
+                    };
+                    // The leader is about to have what it sent, or to send a snapshot. Another peer
+                    // that does not answer would only hold this up.
+                    let is_decisive =
+                        says(&error, Code::NotUploaded) || says(&error, Code::Trimmed);
+                    if Some(peer) == self.leader && is_decisive {
+                        return Err(error);
+                    }
+                    if !says(&error, Code::Busy) {
+                        self.pool.note_refusal(peer);
+                    }
+                    // A busy peer has the batch and is asked again, whatever the others say.
+                    if !says(&last, Code::Busy) {
+                        last = error;
                     }
                 }
                 Some(None) => return Err(last),
@@ -293,62 +295,6 @@ impl Fetch {
     }
 }
 
-/// Asks all `peers` for an upload, until one has it or nobody waits for `found`.
-async fn search(pool: &Pool, peers: &[Member], wanted: SeekUpload, traffic: &PeerTraffic) {
-    let SeekUpload { seek, mut found } = wanted;
-    let (began, ended) = (Instant::now(), CancellationToken::new());
-    let mut answers = FuturesUnordered::new();
-    let asking = async {
-        for at in SEEK_AT {
-            tokio::time::sleep_until(began + at).await;
-            // Appends of that writer wait: for a silent peer no more than once.
-            let asked = peers.iter().filter(|peer| at.is_zero() || !pool.is_slow(peer.id));
-            answers.extend(asked.map(|peer| Box::pin(ask_for(pool, peer, seek, &ended))));
-            while let Some(answer) = answers.next().await {
-                if answer.is_some() {
-                    return answer;
-                }
-            }
-        }
-        None
-    };
-    let upload = tokio::select! {
-        biased;
-        () = found.closed() => None,
-        upload = asking => upload,
-    };
-    ended.cancel();
-    if let Some((payload, crc)) = upload {
-        traffic.fetched(payload.len());
-        let _ = found.send((payload, crc));
-    }
-    // Answers that are on their way are taken, so that their connections can be used again.
-    answers.for_each(|_| std::future::ready(())).await;
-}
-
-/// Asks a peer for an upload; `None` if it has none that will do, or is silent.
-async fn ask_for(
-    pool: &Pool,
-    peer: &Member,
-    seek: Seek,
-    ended: &CancellationToken,
-) -> Option<(Bytes, u32)> {
-    // Ended searches leave the queue. It would grow without bound at the slowest peer.
-    let _turn = ended.run_until_cancelled(pool.turn(peer.id)).await??;
-    let (heard, question) = (Heard::new(), PeerMessage::Seek(seek));
-    let answer =
-        heard.while_heard((SEEK_SILENCE_MAX, SEEK_SILENCE_MAX), pool.ask(peer, &question, &heard));
-    let answer = answer.await;
-    pool.set_slow(peer.id, answer.is_none());
-    match answer?.ok()? {
-        PeerMessage::Sought(payload) => {
-            let crc = crc32c(&payload);
-            Some((payload, crc)).filter(|_| seek.crc.is_none_or(|wanted| wanted == crc))
-        }
-        _ => None,
-    }
-}
-
 /// Whether an error is a peer's refusal with this code.
 fn says(error: &io::Error, code: Code) -> bool {
     let refusal = error.get_ref().and_then(|error| error.downcast_ref::<Refusal>());
@@ -357,7 +303,7 @@ fn says(error: &io::Error, code: Code) -> bool {
 
 /// The bytes of one of the [`FETCHES_MAX`], where a peer is asked for `window` bytes at a time.
 fn slot_bytes(window: u64) -> u64 {
-    FETCH_BYTES_MAX.min(window) / u64::from(FETCHES_MAX)
+    window / u64::from(FETCHES_MAX)
 }
 
 /// How many of the [`FETCHES_MAX`] a run of that many bytes counts for.
@@ -398,6 +344,12 @@ impl Handler<FetchPayloads> for Fetcher {
             self.waiting.clear();
             (self.leader, self.free_slots) = (fetch.leader, FETCHES_MAX);
         }
+        let named = fetch.wants.iter().map(|want| want.log_id.index);
+        let from =
+            fetch.wanted_from.unwrap_or_else(|| named.fold(self.wanted_from.get(), Ord::min));
+        if from > self.wanted_from.replace(from) {
+            self.waiting.retain(|batch, _| batch.index >= from);
+        }
         for want in fetch.wants.into_iter().filter(|it| !self.running.contains_key(&it.log_id)) {
             self.waiting.entry(want.log_id).or_insert((want, Instant::now()));
         }
@@ -435,7 +387,7 @@ mod tests {
             [1, 128 << 10, (128 << 10) + 1, 1 << 20, 16 << 20, u64::MAX]
                 .map(|bytes| slots_for(bytes, window))
         };
-        assert_eq!(slots(16 << 20), [1, 1, 2, 8, 8, 8]);
+        assert_eq!(slots(1 << 20), [1, 1, 2, 8, 8, 8]);
         assert_eq!(slots(256 << 10), [1, 4, 5, 8, 8, 8], "on a thin line less is under way");
     }
 }

@@ -29,6 +29,7 @@ pub mod places;
 mod pool;
 pub(crate) mod port;
 mod receipts;
+mod search;
 pub(crate) mod socket;
 pub mod traffic;
 

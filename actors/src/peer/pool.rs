@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_core::consensus::Flow;
+use loglog_core::payloads::bandwidth_delay::{BandwidthDelay, RateSample};
+use loglog_core::sources::Failure;
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::peer::PeerMessage;
@@ -26,6 +28,13 @@ pub(super) const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// How long searches leave out a peer that was silent.
 const SILENT_PAUSE: Duration = Duration::from_secs(5);
 
+/// How long a peer is asked last after it gave nothing. It may be down, or lag itself.
+const REFUSAL_PAUSE: Duration = Duration::from_secs(5);
+
+/// Bytes that are asked for beyond those that fill the line, unless one batch alone has more. The
+/// peer that serves them has appends to see to.
+const QUEUED_BYTES_MAX: u64 = 1 << 20;
+
 /// Searches that ask one peer at a time, each over a connection of its own. A peer takes 32
 /// connections of this node, those of its link and of copies among them.
 const SEARCHES_MAX: usize = 16;
@@ -38,23 +47,38 @@ pub(super) struct Pool {
     identity: SharedIdentity,
     consensus: ConsensusSlot,
     peers: RefCell<HashMap<RaftId, Peer>>,
+    /// The peer that has given payloads last.
+    source: Cell<Option<RaftId>>,
 }
 
 struct Peer {
     idle: Vec<Socket>,
     turns: Arc<Semaphore>,
     window: Window,
+    line: BandwidthDelay,
     /// When it let a request wait last, if it has answered none since. It is asked
     /// after the others.
     silent: Option<Instant>,
+    /// When it refused a request or a connection last, if it has given nothing since.
+    refused: Option<Instant>,
+    /// How long its newest connection took to open: two round trips or more.
+    opening: Duration,
     /// When consensus was told last that it lives.
     lived: Option<Instant>,
 }
 
 impl Default for Peer {
     fn default() -> Self {
-        let turns = Arc::new(Semaphore::new(SEARCHES_MAX));
-        Self { idle: Vec::new(), turns, window: Window::default(), silent: None, lived: None }
+        Self {
+            idle: Vec::new(),
+            turns: Arc::new(Semaphore::new(SEARCHES_MAX)),
+            window: Window::default(),
+            line: BandwidthDelay::default(),
+            silent: None,
+            refused: None,
+            opening: Duration::ZERO,
+            lived: None,
+        }
     }
 }
 
@@ -66,7 +90,7 @@ pub(super) struct Heard {
 
 impl Pool {
     pub(super) fn new(identity: SharedIdentity, consensus: ConsensusSlot) -> Self {
-        Self { identity, consensus, peers: RefCell::default() }
+        Self { identity, consensus, peers: RefCell::default(), source: Cell::default() }
     }
 
     /// Asks a peer; a connection whose answer came whole is kept.
@@ -80,8 +104,14 @@ impl Pool {
         let idle = idle.filter(|it| it.is_encrypted() || self.identity.access.allows_plain());
         let mut connection = match idle {
             Some(connection) => connection,
-            None => socket::open(&self.identity, peer.id).await?,
+            None => {
+                let began = Instant::now();
+                let connection = socket::open(&self.identity, peer.id).await?;
+                self.of(peer.id, |it| it.opening = began.elapsed());
+                connection
+            }
         };
+        let (began, before) = (Instant::now(), self.of(peer.id, |it| it.line.delivered()));
         let asked = socket::ask_for_much(&mut connection, question, SILENCE_MAX, || {
             heard.now();
             self.lives(peer.id);
@@ -90,11 +120,17 @@ impl Pool {
         self.of(peer.id, |it| match &asked {
             Ok((answer, took)) => {
                 if let PeerMessage::Copied(copied) = answer {
-                    it.window.answered(copied.bytes.len() as u64, *took);
+                    let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
+                    let first_byte = last_byte.saturating_sub(*took);
+                    it.window.answered(bytes, *took);
+                    it.line.answered(RateSample { before, bytes, first_byte, last_byte });
                 }
                 it.idle.push(connection);
             }
-            Err(_) => it.window.broken(),
+            Err(_) => {
+                it.window.broken();
+                it.line.broken();
+            }
         });
         asked.map(|(answer, _)| answer)
     }
@@ -122,9 +158,38 @@ impl Pool {
         }
     }
 
-    /// How many bytes to ask a peer for at a time.
+    /// How many bytes to ask a peer for in one request.
     pub(super) fn window(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.window.bytes())
+        self.of(peer, |it| it.window.bytes() + it.line.bytes())
+    }
+
+    /// How many bytes to ask for in all requests together. The next ones probably go to the peer
+    /// that has given payloads last.
+    pub(super) fn bytes_at_a_time(&self) -> u64 {
+        let of = |it: &mut Peer| it.window.bytes().min(QUEUED_BYTES_MAX) + it.line.bytes();
+        self.source.get().map_or(Window::default().bytes(), |peer| self.of(peer, of))
+    }
+
+    /// A healthy peer may need this long to accept a connection and begin its answer.
+    pub(super) fn allowance(&self, peer: RaftId) -> Duration {
+        self.of(peer, |it| SILENCE_MAX.min(2 * it.opening))
+    }
+
+    /// Why a peer should be asked after the others.
+    pub(super) fn failure(&self, peer: RaftId) -> Option<Failure> {
+        self.of(peer, |it| match it.refused {
+            Some(at) if at.elapsed() < REFUSAL_PAUSE => Some(Failure::Refused),
+            _ => it.silent.map(|_| Failure::Silent),
+        })
+    }
+
+    pub(super) fn note_source(&self, peer: RaftId) {
+        self.source.set(Some(peer));
+        self.of(peer, |it| it.refused = None);
+    }
+
+    pub(super) fn note_refusal(&self, peer: RaftId) {
+        self.of(peer, |it| it.refused = Some(Instant::now()));
     }
 
     pub(super) fn is_slow(&self, peer: RaftId) -> bool {

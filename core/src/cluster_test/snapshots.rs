@@ -212,9 +212,9 @@ fn s17_few_old_batches_are_on_their_way_to_a_peer_that_acknowledges_none() {
     let (leader, peer) = (&cluster.nodes[at].consensus, cluster.nodes[hung].id);
     let lag = committed.index.get() - received.index.get();
     assert!(lag > 1000, "{lag} batches");
-    // 256 messages of new batches, and four reads of five.
+    // 256 messages of new batches, and 25 reads of five.
     let sent = leader.next_for(peer).get() - received.index.get();
-    assert!(sent < 300, "{sent} of {lag} batches");
+    assert!(sent < 400, "{sent} of {lag} batches");
     calm(&mut cluster, 5000);
     assert!(cluster.nodes[hung].committed >= committed.offset);
 }

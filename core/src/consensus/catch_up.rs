@@ -1,17 +1,24 @@
 //! Catching up: old batches are read for a peer only as fast as it acknowledges them (S17).
 //!
-//! raft-rs counts messages, allows 256, and one more for each answered heartbeat. Its link would
-//! drop most of them, and they would be sent again.
+//! raft-rs allows 256 messages in flight, and one more for each answered heartbeat. The link to the
+//! peer would drop most of them, and raft-rs would send them again.
 
 use loglog_proto::Index;
 use raft::eraftpb::{Message, MessageType};
 use raft::{GetEntriesContext, ProgressState, StateRole};
 
 use super::Consensus;
+use super::messages::entry;
+use super::state::SentRead;
+use crate::old_batches::OldBatch;
 
-/// Reads that a peer may leave unacknowledged. Each has about 1 MiB, and its link takes four
-/// with their small payloads.
-const UNACKNOWLEDGED_MAX: usize = 4;
+/// Limits the unacknowledged bytes for one peer. The link queues so many bytes of inline payloads.
+const UNACKNOWLEDGED_MAX: u64 = 4 << 20;
+/// An unfinished read counts as this many bytes, since its size is not known yet.
+const PENDING_READ_BYTES: u64 = 1 << 20;
+/// Payloads outside the message count at an eighth of their size. So a far peer can fetch 32 MiB at
+/// a time, half of its gate's limit.
+const LOG_SHARE: u64 = 8;
 
 impl<T> Consensus<T> {
     /// The reads that raft-rs wants and that may begin now.
@@ -32,13 +39,48 @@ impl<T> Consensus<T> {
         for peer in waiting {
             let matched = progress.get(peer).map_or(0, |it| it.matched);
             let sent = sent.entry(peer).or_default();
-            sent.retain(|it| matched < it.get() && *it < first);
-            if sent.len() < UNACKNOWLEDGED_MAX {
-                sent.push(first);
+            sent.retain(|it| matched < it.first.get() && it.first < first);
+            if sent.iter().map(|it| it.bytes).sum::<u64>() + PENDING_READ_BYTES
+                <= UNACKNOWLEDGED_MAX
+            {
+                sent.push(SentRead { first, bytes: PENDING_READ_BYTES });
                 is_due = true;
             }
         }
         is_due
+    }
+
+    /// Old batches that were asked for by [`Effect::ReadBatches`](crate::Effect::ReadBatches),
+    /// read from the segments, in order, beginning with the one asked for. Empty if they could
+    /// not be read.
+    pub fn fetched(&mut self, fetch: u64, batches: Vec<OldBatch>) {
+        let Some(at) = self.fetching.iter().position(|(number, ..)| *number == fetch) else {
+            return;
+        };
+        let (_, first, context) = self.fetching.swap_remove(at);
+        self.raw.store().end_reading(first);
+        if batches.is_empty() {
+            // raft-rs asks again with the peer's next answer; at once it would get the same.
+            return;
+        }
+        let (mut in_message, mut in_log) = (0, 0);
+        let mut entries = Vec::with_capacity(batches.len());
+        for OldBatch { log_id, content, inline } in batches {
+            let encoded = content.encode();
+            in_message += (encoded.len() + inline.len()) as u64;
+            in_log += content.log_len().get();
+            entries.push(entry(log_id, encoded));
+            if !inline.is_empty() {
+                self.read_inline.insert(log_id, inline);
+            }
+        }
+        let bytes =
+            (in_log.max(PENDING_READ_BYTES) / LOG_SHARE).max(in_message.min(PENDING_READ_BYTES));
+        let reads = self.sent_reads.values_mut().flatten();
+        reads.filter(|it| it.first == first).for_each(|it| it.bytes = bytes);
+        self.raw.store().set_read(entries);
+        self.raw.on_entries_fetched(context);
+        self.raw.store().set_read(Vec::new());
     }
 
     /// The peers whose next batch from this leader is `first`.

@@ -13,7 +13,7 @@ use crate::batch::Content;
 use crate::consensus::ConsensusStatus;
 
 /// Node 1 of three, which follows node 2 and has committed its batch 2 of term 5.
-fn led() -> Shell {
+pub(super) fn led() -> Shell {
     let mut shell = follower();
     shell.consensus.step(1, append(2, 5, batch(5, 2))).unwrap();
     shell.settle();

@@ -4,18 +4,10 @@
 
 use loglog_proto::Offset;
 
-use super::super::elections::tests::{append, batch, follower, id, message, told};
-use super::super::tests::Shell;
+use super::super::elections::tests::{batch, id, message, told};
+use super::tests::led;
 use super::*;
 use crate::effects::Effect;
-
-/// Node 1 of three, which has committed batch 2 of term 5.
-fn led() -> Shell {
-    let mut shell = follower();
-    shell.consensus.step(1, append(2, 5, batch(5, 2))).unwrap();
-    shell.settle();
-    shell
-}
 
 /// So many terms from 5 on, with one batch each from index 2 on.
 fn terms(count: u64) -> TrimmedTerms {
@@ -74,4 +66,15 @@ fn s40_a_snapshot_replaces_a_log_that_it_cannot_be_compared_with_only_if_the_ope
         let trouble = shell.consensus.status().trouble().unwrap_or_default();
         assert_eq!(trouble.contains("too many elections apart"), !installs, "{trouble}");
     }
+}
+
+#[test]
+fn s40_the_bound_of_a_forgotten_term_proves_a_fork() {
+    let mut shell = led();
+    let log = shell.consensus.raw.mut_store();
+    // Only terms from 6 on are left, so batch 0 has none above that.
+    log.trimmed = terms(257);
+    let bound = log.trimmed.displaced_by(Index::ZERO).unwrap().get();
+    let forks = [bound, bound + 1].map(|term| shell.consensus.fork_at(id(3), batch(term, 0)));
+    assert_eq!(forks.map(|it| it.is_some()), [false, true]);
 }

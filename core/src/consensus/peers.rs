@@ -11,11 +11,9 @@ use loglog_proto::peer::{PeerAccepted, RaftEntry, RaftKind, RaftMessage};
 use loglog_proto::{Index, Length, LogId, RaftId, Term};
 use raft::{ProgressState, SnapshotStatus, StateRole};
 
-use super::messages::{self, entry};
-use super::{Consensus, Flow, Role, Turn, own_id, pieces};
+use super::{Consensus, Flow, Role, Turn, messages, own_id, pieces};
 use crate::batch::{Content, Reference, is_content};
 use crate::control::Control;
-use crate::old_batches::OldBatch;
 use crate::payloads::Want;
 use crate::payloads::gate::Pass;
 use crate::write_queue::Truncation;
@@ -265,31 +263,6 @@ impl<T> Consensus<T> {
     pub fn uploaded(&mut self, want: &Want, payloads: Vec<Bytes>) {
         let entries = want.references.iter().zip(payloads).map(|(it, payload)| it.entry(payload));
         self.gate.arrive(want, entries.collect());
-    }
-
-    /// Old batches that were asked for by [`Effect::ReadBatches`](crate::Effect::ReadBatches),
-    /// read from the segments, in order, beginning with the one asked for. Empty if they could
-    /// not be read.
-    pub fn fetched(&mut self, fetch: u64, batches: Vec<OldBatch>) {
-        let Some(at) = self.fetching.iter().position(|(number, ..)| *number == fetch) else {
-            return;
-        };
-        let (_, first, context) = self.fetching.swap_remove(at);
-        self.raw.store().end_reading(first);
-        if batches.is_empty() {
-            // raft-rs asks again with the peer's next answer; at once it would get the same.
-            return;
-        }
-        let mut entries = Vec::with_capacity(batches.len());
-        for OldBatch { log_id, content, inline } in batches {
-            entries.push(entry(log_id, content.encode()));
-            if !inline.is_empty() {
-                self.read_inline.insert(log_id, inline);
-            }
-        }
-        self.raw.store().set_read(entries);
-        self.raw.on_entries_fetched(context);
-        self.raw.store().set_read(Vec::new());
     }
 
     /// Batches whose payloads were missing at the last call already, in the log's order: clients

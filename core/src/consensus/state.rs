@@ -65,8 +65,8 @@ pub struct Consensus<T> {
     /// Old batches that the shell reads for raft-rs.
     pub(super) fetching: Vec<(u64, Index, GetEntriesContext)>,
     pub(super) fetches: u64,
-    /// For each peer, the first batches of the reads that are on their way to it.
-    pub(super) sent_reads: BTreeMap<u64, Vec<Index>>,
+    /// For each peer, the reads that are on their way to it.
+    pub(super) sent_reads: BTreeMap<u64, Vec<SentRead>>,
     /// Reads that wait for an acknowledgement, by their first batches.
     pub(super) deferred_reads: Vec<(Index, GetEntriesContext)>,
     /// Number of the newest `Ready`.
@@ -199,4 +199,12 @@ pub(super) struct HeardStanding {
     pub(super) held_end: Offset,
     /// Whether it lacks an unknown number of bytes.
     pub(super) is_far_behind: bool,
+}
+
+/// Old batches that a peer has not acknowledged yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SentRead {
+    pub(super) first: Index,
+    /// What they count for against the limit.
+    pub(super) bytes: u64,
 }

@@ -13,11 +13,11 @@ use crate::chunk::payloads;
 /// A run may always have so many bytes. Smaller answers say nothing about a line's speed, so its
 /// window would never grow.
 const BYTES_MIN: u64 = 32 << 10;
-/// The bytes between two batches of a run are copied in vain. They may be one in so many of the
-/// run's limit.
+/// A gap between two batches is copied in vain, so it may be at most a quarter of the run's limit.
 const GAP_SHARE: u64 = 4;
 
-/// How many of these batches, in the log's order, make a run of up to `bytes`: one at least.
+/// Counts the leading batches that form one run of up to `bytes`, or 32 KiB if that is more. The
+/// first batch always counts.
 pub fn length<'a>(mut wants: impl Iterator<Item = &'a Want>, bytes: u64) -> usize {
     let Some(first) = wants.next() else { return 0 };
     let (gap, bytes) = (Length::new(bytes / GAP_SHARE), Length::new(bytes.max(BYTES_MIN)));

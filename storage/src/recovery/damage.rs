@@ -133,7 +133,7 @@ impl Recovery<'_> {
         }
         match cut::copy_aside(self, file, segment, next, used) {
             Ok(aside) => self.report.side_files.push(aside),
-            // Only a running node can be trimmed, and nobody was promised these bytes.
+            // The node must start, or nobody can trim its log. These bytes were never acknowledged.
             Err(error) if error.is_disk_full() && !self.report.may_have_been_acknowledged => {}
             Err(error) => return Err(error.into()),
         }

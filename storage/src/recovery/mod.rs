@@ -7,9 +7,9 @@
 //!        ─► write again and sync what lies above the mark
 //! ```
 //!
-//! Bytes from the disk never cause a panic. What is cut is first copied aside, synced, and reported
-//! (S7). What lies above the mark may only have been in the page cache, so it is written again
-//! (S8).
+//! Bytes from the disk never cause a panic. What is cut is reported, and first copied aside and
+//! synced (S7). On a full disk, bytes that were never acknowledged are cut without a copy. What
+//! lies above the mark may only have been in the page cache, so it is written again (S8).
 
 mod context;
 mod copy;

@@ -16,8 +16,9 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, Message, SpawnHandle};
+use loglog_core::payloads::Want;
 use loglog_core::{Consensus as Core, Effect, Moment, Role, old_batches};
-use loglog_proto::{RaftId, Term};
+use loglog_proto::{Index, RaftId, Term};
 use loglog_storage::{LogReader, Meta};
 use serde_json::{Value, json};
 
@@ -166,19 +167,24 @@ impl Consensus {
             return;
         }
         let Some(wants) = self.core.overdue() else { return };
-        if !wants.is_empty() {
-            // A fetcher that is down is asked again at the next look.
-            let _ = self
-                .parts
-                .peers
-                .fetcher
-                .tell(FetchPayloads { wants, leader: self.core.status().leader });
+        if let Some(first) = wants.first() {
+            self.fetch_from(first.log_id.index, wants);
         }
         self.is_looking = true;
         ctx.run_later(MISSING_INTERVAL, |consensus, ctx| {
             consensus.is_looking = false;
             consensus.look_for_missing(ctx);
+            if !consensus.is_looking {
+                // Nothing is missing any more.
+                consensus.fetch_from(Index::new(u64::MAX), Vec::new());
+            }
         });
+    }
+
+    fn fetch_from(&self, first: Index, wants: Vec<Want>) {
+        let (wanted_from, leader) = (Some(first), self.core.status().leader);
+        // A fetcher that is down is asked again at the next look.
+        let _ = self.parts.peers.fetcher.tell(FetchPayloads { wants, wanted_from, leader });
     }
 
     /// Shows how the other members stand.

@@ -1,0 +1,75 @@
+//! A follower that is 100 ms away and lags. All appends wait for it, since the other one is dead.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use bytes::Bytes;
+use loglog_integration_tests::proxy::Cut;
+use loglog_integration_tests::{Appender, Cluster, Layout, Proxies, RawClient, raw};
+use loglog_proto::Offset;
+use loglog_proto::manage::Change;
+use loglog_proto::request::RequestBody;
+use loglog_proto::response::ResponseBody;
+
+/// Each way.
+const DELAY: Duration = Duration::from_millis(50);
+/// Some seconds are expected. The faults that these tests guard against cost minutes.
+const DEADLINE: Duration = Duration::from_secs(40);
+
+struct Site {
+    cluster: Cluster,
+    proxies: Proxies,
+    leader: u32,
+    near: u32,
+    far: u32,
+}
+
+impl Site {
+    fn new() -> Self {
+        let layout = Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3);
+        let proxies = Proxies::new(&layout, Cut::Silent);
+        let cluster = Cluster::form(layout.through(&proxies));
+        let (leader, far) = (cluster.leader().0, cluster.follower());
+        let near = cluster.ids().find(|id| ![leader, far].contains(id)).unwrap();
+        Self { cluster, proxies, leader, near, far }
+    }
+
+    /// Each is a batch of its own. Above 2 KiB, followers have to fetch it.
+    fn append(&self, sequences: RangeInclusive<u64>, bytes: usize) {
+        let mut client = RawClient::connect(self.cluster.client(self.leader));
+        let payload = Bytes::from(vec![7; bytes]);
+        for sequence in sequences {
+            let append = raw::append(sequence, Some(payload.clone()));
+            let answer = client.ask(RequestBody::Append(append));
+            assert!(matches!(answer, ResponseBody::Appended(_)), "{answer:?}");
+        }
+    }
+
+    fn append_without_the_near_follower(&mut self) {
+        self.cluster.kill(self.near);
+        let leader = vec![self.cluster.client(self.leader).to_owned()];
+        Appender::new(1, leader).append(&[Bytes::from(vec![1; 5000])], DEADLINE);
+    }
+}
+
+/// Found by adversaries: it got eight batches in a round trip, and then asked the dead node first.
+#[test]
+fn s34_a_far_follower_copies_many_small_batches_in_few_round_trips() {
+    let mut site = Site::new();
+    site.cluster.kill(site.far);
+    site.append(1..=3000, 4000);
+    site.proxies.move_away(site.far, DELAY);
+    site.cluster.restart(site.far);
+    site.append_without_the_near_follower();
+}
+
+/// Found by an adversary: it went on asking for each of them, and fetched nothing newer.
+#[test]
+fn batches_that_were_trimmed_before_a_follower_got_them_delay_no_later_ones() {
+    let mut site = Site::new();
+    site.proxies.move_away(site.far, DELAY);
+    site.append(1..=60, 500_000);
+    let end = site.cluster.status(site.leader).unwrap().committed;
+    site.cluster.manage(&Change::Trim(Offset::new(end))).unwrap();
+    site.append_without_the_near_follower();
+}
