@@ -14,6 +14,7 @@ pub mod consensus;
 pub mod control;
 pub mod copies;
 pub mod effects;
+pub mod favourite;
 pub mod formation;
 pub mod membership;
 pub mod names;

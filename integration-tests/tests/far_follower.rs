@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_integration_tests::proxy::Cut;
-use loglog_integration_tests::{Appender, Cluster, Layout, Proxies, RawClient, raw};
-use loglog_proto::Offset;
+use loglog_integration_tests::{Appender, Cluster, Layout, Proxies, RawClient, raw, until};
+use loglog_proto::error::Code;
 use loglog_proto::manage::Change;
-use loglog_proto::request::RequestBody;
+use loglog_proto::request::{RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
+use loglog_proto::{Offset, Sequence, WriterId};
 
 /// Each way.
 const DELAY: Duration = Duration::from_millis(50);
@@ -72,4 +73,24 @@ fn batches_that_were_trimmed_before_a_follower_got_them_delay_no_later_ones() {
     let end = site.cluster.status(site.leader).unwrap().committed;
     site.cluster.manage(&Change::Trim(Offset::new(end))).unwrap();
     site.append_without_the_near_follower();
+}
+
+/// Found by an adversary: uploads that expired unused took the line that it needed to catch up.
+#[test]
+fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
+    let site = Site::new();
+    site.proxies.move_away(site.far, 2 * DELAY);
+    // It comes in parts, with at most 64 KiB in each delay.
+    site.append(1..=1, 15_000_000);
+    let mut client = RawClient::connect(site.cluster.client(site.far));
+    let mut refusal = || {
+        let upload = Upload::one(WriterId::new(8), Sequence::new(1), Bytes::from_static(b"x"));
+        match client.ask(RequestBody::Upload(upload)) {
+            ResponseBody::Refused(refusal) => Some(refusal.code),
+            _ => None,
+        }
+    };
+    until("it refuses", DEADLINE, || refusal() == Some(Code::Unavailable));
+    site.proxies.move_away(site.far, Duration::ZERO);
+    until("it takes uploads again", DEADLINE, || refusal().is_none());
 }

@@ -232,6 +232,11 @@ impl Handler<Uploads> for UploadBuffer {
     type Result = ();
 
     fn handle(&mut self, Uploads { client, uploads }: Uploads, ctx: &mut Self::Context) {
+        if self.view.consensus().is_some_and(|it| it.refuses_uploads) {
+            let why = "this node lags, and fetches payloads itself: pause uploads to it";
+            let refused = || Answer::Refused(Refusal::new(Code::Unavailable, why));
+            return answer_all(uploads.into_iter().map(|(ticket, _)| (ticket, refused())));
+        }
         let now = self.now_ms();
         let mut answers = Vec::with_capacity(uploads.len());
         for (ticket, upload) in uploads {

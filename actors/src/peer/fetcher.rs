@@ -19,8 +19,8 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use loglog_core::chunk::payloads;
+use loglog_core::payloads::bandwidth_delay::REQUESTS_MAX;
 use loglog_core::payloads::{Want, runs};
-use loglog_core::sources;
 use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
@@ -56,8 +56,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(2);
 /// Wait before a peer is asked again that sends the batch to another first.
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
-/// Runs of batches fetched at a time: each has a connection of its own.
-const FETCHES_MAX: u32 = 8;
 /// A new batch joins a run only after this wait. A peer serves no run that it has not written.
 const RUN_AFTER: Duration = Duration::from_millis(50);
 /// Rounds in vain before it is left to the gate to ask again.
@@ -76,7 +74,7 @@ pub struct Fetcher {
     searches: usize,
     /// From whom, first of all.
     leader: Option<RaftId>,
-    free_slots: u32,
+    free_slots: u64,
     pool: Rc<Pool>,
     transfers: Rc<RefCell<Transfers>>,
 }
@@ -87,7 +85,6 @@ struct Fetch {
     transfers: Rc<RefCell<Transfers>>,
     wanted_from: Rc<Cell<Index>>,
     view: Arc<LogView>,
-    peers: Vec<Member>,
     leader: Option<RaftId>,
 }
 
@@ -103,7 +100,7 @@ impl Fetcher {
             wanted_from: Rc::default(),
             searches: 0,
             leader: None,
-            free_slots: FETCHES_MAX,
+            free_slots: REQUESTS_MAX,
             transfers: Rc::default(),
         }
     }
@@ -111,7 +108,9 @@ impl Fetcher {
     /// Begins to fetch the first of the waiting batches, as far as there are slots.
     fn dispatch(&mut self, ctx: &mut Ctx<Self>) {
         while let Some((first, _)) = self.waiting.values().next() {
-            let window = self.pool.bytes_at_a_time();
+            let sources = self.pool.sources(self.leader, first.is_old);
+            let Some(source) = sources.first() else { return };
+            let window = self.pool.bytes_at_a_time(source.id);
             let may_join =
                 |(want, since): &&(Want, Instant)| want.is_old || since.elapsed() >= RUN_AFTER;
             let joining = self.waiting.values().take_while(may_join).map(|(want, _)| want);
@@ -127,7 +126,7 @@ impl Fetcher {
         }
     }
 
-    fn fetch(&mut self, run: Vec<Want>, slots: u32, ctx: &mut Ctx<Self>) {
+    fn fetch(&mut self, run: Vec<Want>, slots: u64, ctx: &mut Ctx<Self>) {
         self.free_slots -= slots;
         let batches: Vec<LogId> = run.iter().map(|want| want.log_id).collect();
         let (traffic, pace) = (Arc::clone(&self.parts.traffic), self.parts.pace.clone());
@@ -137,7 +136,6 @@ impl Fetcher {
             transfers: Rc::clone(&self.transfers),
             wanted_from: Rc::clone(&self.wanted_from),
             view: Arc::clone(&self.parts.view),
-            peers: self.parts.identity.others(),
             leader: self.leader,
         };
         let fetching = async move {
@@ -173,7 +171,7 @@ impl Fetcher {
             for batch in &ended {
                 fetcher.running.remove(batch);
             }
-            fetcher.free_slots = FETCHES_MAX.min(fetcher.free_slots + slots);
+            fetcher.free_slots = REQUESTS_MAX.min(fetcher.free_slots + slots);
             fetcher.dispatch(ctx);
         }));
         self.running.extend(batches.into_iter().map(|batch| (batch, fetch)));
@@ -214,9 +212,7 @@ impl Fetch {
     /// Gets the next part, from the first peer that has it. The next one is asked when one refuses,
     /// and beside one that is silent. Returns the payloads of the batches that are whole.
     async fn part(&self, run: &[Want], in_vain: u32) -> io::Result<Vec<Vec<Bytes>>> {
-        let mut peers = self.peers.clone();
-        let failure = |peer| self.pool.failure(peer);
-        sources::sort_for_payloads(&mut peers, self.leader, run[0].is_old, failure);
+        let peers = self.pool.sources(self.leader, run[0].is_old);
         let is_begun = self.transfers.borrow().is_begun(run[0].log_id);
         let head_start = if is_begun { PAUSE_MAX } else { HEAD_START };
         let heard = Heard::new();
@@ -243,7 +239,7 @@ impl Fetch {
                     silent.retain(|it| *it != peer);
                     let error = match answer {
                         Ok(part) => {
-                            self.pool.note_source(peer);
+                            self.pool.set_refused(peer, false);
                             return Ok(part);
                         }
                         Err(error) => error,
@@ -256,7 +252,7 @@ impl Fetch {
                         return Err(error);
                     }
                     if !says(&error, Code::Busy) {
-                        self.pool.note_refusal(peer);
+                        self.pool.set_refused(peer, true);
                     }
                     // A busy peer has the batch and is asked again, whatever the others say.
                     if !says(&last, Code::Busy) {
@@ -301,15 +297,14 @@ fn says(error: &io::Error, code: Code) -> bool {
     refusal.is_some_and(|refusal| refusal.code == code)
 }
 
-/// The bytes of one of the [`FETCHES_MAX`], where a peer is asked for `window` bytes at a time.
+/// The bytes of one of the [`REQUESTS_MAX`], where a peer is asked for `window` bytes at a time.
 fn slot_bytes(window: u64) -> u64 {
-    window / u64::from(FETCHES_MAX)
+    window / REQUESTS_MAX
 }
 
-/// How many of the [`FETCHES_MAX`] a run of that many bytes counts for.
-fn slots_for(bytes: u64, window: u64) -> u32 {
-    let slots = bytes.div_ceil(slot_bytes(window));
-    u32::try_from(slots).map_or(FETCHES_MAX, |slots| slots.clamp(1, FETCHES_MAX))
+/// How many of the [`REQUESTS_MAX`] a run of that many bytes counts for.
+fn slots_for(bytes: u64, window: u64) -> u64 {
+    bytes.div_ceil(slot_bytes(window)).clamp(1, REQUESTS_MAX)
 }
 
 impl ToFetcher for Handle<Fetcher> {}
@@ -342,7 +337,7 @@ impl Handler<FetchPayloads> for Fetcher {
                 ctx.cancel_future(running);
             }
             self.waiting.clear();
-            (self.leader, self.free_slots) = (fetch.leader, FETCHES_MAX);
+            (self.leader, self.free_slots) = (fetch.leader, REQUESTS_MAX);
         }
         let named = fetch.wants.iter().map(|want| want.log_id.index);
         let from =

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_core::consensus::Flow;
+use loglog_core::favourite::Favourite;
 use loglog_core::payloads::bandwidth_delay::{BandwidthDelay, RateSample};
-use loglog_core::sources::Failure;
+use loglog_core::sources::{self, Failure};
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::peer::PeerMessage;
@@ -25,11 +26,8 @@ use crate::messages::{ConsensusSlot, PeerLives};
 /// two, sent again.
 pub(super) const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// How long searches leave out a peer that was silent.
-const SILENT_PAUSE: Duration = Duration::from_secs(5);
-
-/// How long a peer is asked last after it gave nothing. It may be down, or lag itself.
-const REFUSAL_PAUSE: Duration = Duration::from_secs(5);
+/// How long a peer is asked last after it gave nothing. Searches leave a silent one out so long.
+const FAILURE_PAUSE: Duration = Duration::from_secs(5);
 
 /// Bytes that are asked for beyond those that fill the line, unless one batch alone has more. The
 /// peer that serves them has appends to see to.
@@ -47,8 +45,8 @@ pub(super) struct Pool {
     identity: SharedIdentity,
     consensus: ConsensusSlot,
     peers: RefCell<HashMap<RaftId, Peer>>,
-    /// The peer that has given payloads last.
-    source: Cell<Option<RaftId>>,
+    favourite: RefCell<Favourite>,
+    began: Instant,
 }
 
 struct Peer {
@@ -90,7 +88,13 @@ pub(super) struct Heard {
 
 impl Pool {
     pub(super) fn new(identity: SharedIdentity, consensus: ConsensusSlot) -> Self {
-        Self { identity, consensus, peers: RefCell::default(), source: Cell::default() }
+        Self {
+            identity,
+            consensus,
+            peers: RefCell::default(),
+            favourite: RefCell::default(),
+            began: Instant::now(),
+        }
     }
 
     /// Asks a peer; a connection whose answer came whole is kept.
@@ -122,6 +126,7 @@ impl Pool {
                 if let PeerMessage::Copied(copied) = answer {
                     let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
                     let first_byte = last_byte.saturating_sub(*took);
+                    self.favourite.borrow_mut().note(peer.id, bytes);
                     it.window.answered(bytes, *took);
                     it.line.answered(RateSample { before, bytes, first_byte, last_byte });
                 }
@@ -140,7 +145,7 @@ impl Pool {
         let turns = self.of(peer, |it| Arc::clone(&it.turns));
         let turn = turns.acquire_owned().await.ok()?;
         let silent = self.of(peer, |it| it.silent);
-        Some(turn).filter(|_| silent.is_none_or(|at| at.elapsed() >= SILENT_PAUSE))
+        Some(turn).filter(|_| silent.is_none_or(|at| at.elapsed() >= FAILURE_PAUSE))
     }
 
     fn lives(&self, peer: RaftId) {
@@ -163,11 +168,23 @@ impl Pool {
         self.of(peer, |it| it.window.bytes() + it.line.bytes())
     }
 
-    /// How many bytes to ask for in all requests together. The next ones probably go to the peer
-    /// that has given payloads last.
-    pub(super) fn bytes_at_a_time(&self) -> u64 {
-        let of = |it: &mut Peer| it.window.bytes().min(QUEUED_BYTES_MAX) + it.line.bytes();
-        self.source.get().map_or(Window::default().bytes(), |peer| self.of(peer, of))
+    /// How many bytes to ask a peer for in all requests together.
+    pub(super) fn bytes_at_a_time(&self, peer: RaftId) -> u64 {
+        self.of(peer, |it| it.window.bytes().min(QUEUED_BYTES_MAX) + it.line.bytes())
+    }
+
+    /// The other members, in the order in which they are asked for payloads.
+    pub(super) fn sources(&self, leader: Option<RaftId>, is_old: bool) -> Vec<Member> {
+        let mut peers = self.identity.others();
+        sources::sort_for_payloads(&mut peers, leader, is_old, |peer| self.failure(peer));
+        if is_old {
+            let sound = peers.partition_point(|peer| self.failure(peer.id).is_none());
+            let now = self.began.elapsed();
+            if let Some(at) = self.favourite.borrow_mut().choose(&peers[..sound], leader, now) {
+                peers[..=at].rotate_right(1);
+            }
+        }
+        peers
     }
 
     /// A healthy peer may need this long to accept a connection and begin its answer.
@@ -176,20 +193,16 @@ impl Pool {
     }
 
     /// Why a peer should be asked after the others.
-    pub(super) fn failure(&self, peer: RaftId) -> Option<Failure> {
-        self.of(peer, |it| match it.refused {
-            Some(at) if at.elapsed() < REFUSAL_PAUSE => Some(Failure::Refused),
-            _ => it.silent.map(|_| Failure::Silent),
+    fn failure(&self, peer: RaftId) -> Option<Failure> {
+        let is_recent = |at: Option<Instant>| at.is_some_and(|at| at.elapsed() < FAILURE_PAUSE);
+        self.of(peer, |it| match is_recent(it.refused) {
+            true => Some(Failure::Refused),
+            false => is_recent(it.silent).then_some(Failure::Silent),
         })
     }
 
-    pub(super) fn note_source(&self, peer: RaftId) {
-        self.source.set(Some(peer));
-        self.of(peer, |it| it.refused = None);
-    }
-
-    pub(super) fn note_refusal(&self, peer: RaftId) {
-        self.of(peer, |it| it.refused = Some(Instant::now()));
+    pub(super) fn set_refused(&self, peer: RaftId, has_refused: bool) {
+        self.of(peer, |it| it.refused = has_refused.then(Instant::now));
     }
 
     pub(super) fn is_slow(&self, peer: RaftId) -> bool {

@@ -13,12 +13,13 @@
 //! Never:  puts anything in place: the node does, between two lives of the storage group.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message};
 use loglog_core::chunk::Chunk;
 use loglog_core::effects::Install;
+use loglog_core::favourite::Favourite;
 use loglog_core::sources::{self, Failure, Rounds};
 use loglog_core::transfer::Transfer;
 use loglog_proto::{LogId, Offset, RaftId};
@@ -194,16 +195,22 @@ async fn copy(
     }
     let mut transfer = Transfer::new(content.start.index, content.start.offset);
     let (mut next, mut rounds) = (content.start.index, Rounds::default());
+    let (mut favourite, began) = (Favourite::default(), Instant::now());
     while next <= last.index {
         let (before, mut answers) = (transfer.reached(), Vec::new());
         let identity = &parts.identity;
         let (own, others) = (identity.raft_id(), identity.others());
-        for peer in sources::of_snapshot(own, others, &content.membership, leader, failed) {
-            let mut source = BulkSource::new(Arc::clone(identity), peer);
+        let mut peers = sources::of_snapshot(own, others, &content.membership, leader, failed);
+        while next <= last.index
+            && let Some(at) = favourite.choose(&peers, leader, began.elapsed())
+        {
+            let mut source = BulkSource::new(Arc::clone(identity), peers[at].clone());
             let mut reached = transfer.reached();
-            while next <= last.index {
-                match source.chunk(&mut transfer, last).await {
-                    Ok(chunk) => {
+            loop {
+                let from = transfer.reached();
+                match source.part(&mut transfer, last).await {
+                    Ok(None) => {}
+                    Ok(Some(chunk)) => {
                         next = chunk.next;
                         parts.traffic.fetched(chunk.bytes.len());
                         parts.pace.take(chunk.bytes.len() as u64).await;
@@ -217,10 +224,16 @@ async fn copy(
                         // A peer that gave something is asked again: its connection may merely have
                         // broken.
                         if std::mem::replace(&mut reached, transfer.reached()) == reached {
-                            answers.push((source.peer().id, error));
+                            answers.push((peers.remove(at).id, error));
                             break;
                         }
                     }
+                }
+                favourite.note(peers[at].id, transfer.reached().get().saturating_sub(from.get()));
+                if next > last.index
+                    || favourite.choose(&peers, leader, began.elapsed()) != Some(at)
+                {
+                    break;
                 }
             }
         }

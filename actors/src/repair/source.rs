@@ -99,12 +99,21 @@ impl BulkSource {
         last: LogId,
     ) -> Result<Chunk, BulkError> {
         loop {
-            let copy = transfer.request(last, self.window.bytes().min(CHUNK_BYTES));
-            let part = self.copy(copy).await?;
-            if let Some(chunk) = transfer.receive_chunk(&copy, part).map_err(BulkError::Invalid)? {
+            if let Some(chunk) = self.part(transfer, last).await? {
                 return Ok(chunk);
             }
         }
+    }
+
+    /// One request of [`BulkSource::chunk`]. `None`: only a part of a batch has come.
+    pub(crate) async fn part(
+        &mut self,
+        transfer: &mut Transfer,
+        last: LogId,
+    ) -> Result<Option<Chunk>, BulkError> {
+        let copy = transfer.request(last, self.window.bytes().min(CHUNK_BYTES));
+        let part = self.copy(copy).await?;
+        transfer.receive_chunk(&copy, part).map_err(BulkError::Invalid)
     }
 
     /// Makes sure that the peer gives a batch that begins at `offset`: it checks the whole of it

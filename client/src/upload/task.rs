@@ -1,5 +1,5 @@
-//! The task that uploads to one node. It writes all waiting chunks at once and only counts the
-//! answers. What a lost connection had not sent is not sent again.
+//! The task that uploads to one node. It writes all waiting chunks at once, and waits for no
+//! answer. What a lost connection had not sent is not sent again.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use loglog_platform::machine;
+use loglog_proto::error::Code;
 use loglog_proto::frame::{FrameError, split};
 use loglog_proto::limits::FRAME_BYTES_MAX;
-use loglog_proto::response::Welcome;
+use loglog_proto::response::{Response, ResponseBody, Welcome};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
@@ -135,7 +136,7 @@ async fn carry(lane: &Lane, greeted: Greeted, quiet: Duration) {
             }
             read = reader.read_buf(&mut received) => {
                 let Ok(1..) = read else { return };
-                let Ok(answers) = count_answers(&mut received) else { return };
+                let Ok(answers) = take_answers(lane, &mut received) else { return };
                 let Some(left) = owed.checked_sub(answers) else { return };
                 owed = left;
                 heard = Instant::now();
@@ -156,11 +157,16 @@ async fn carry(lane: &Lane, greeted: Greeted, quiet: Duration) {
     }
 }
 
-/// Takes the answers to uploads and returns their number. Nothing depends on what they say.
-fn count_answers(received: &mut BytesMut) -> Result<u64, FrameError> {
+/// Takes the answers to uploads and returns their number.
+fn take_answers(lane: &Lane, received: &mut BytesMut) -> Result<u64, FrameError> {
     let mut count = 0;
-    while split(received, FRAME_BYTES_MAX)?.is_some() {
+    while let Some(frame) = split(received, FRAME_BYTES_MAX)? {
         count += 1;
+        if let Ok(ResponseBody::Refused(refusal)) = Response::decode(&frame).map(|it| it.body)
+            && refusal.code == Code::Unavailable
+        {
+            lane.pause();
+        }
     }
     received.reserve(4096);
     Ok(count)

@@ -41,7 +41,8 @@ impl<T> Consensus<T> {
         if self.raw.raft.leader_id == peer.get() {
             self.to_catch_up.get_or_insert(standing.committed);
             self.is_held_up = standing.is_held_up;
-            self.leader_committed = [self.leader_committed[1], standing.committed];
+            self.leader_committed.rotate_right(1);
+            self.leader_committed[0] = standing.committed;
         }
         let (offset, index, previous_term) = standing.start;
         let start = LogStart { offset, index, previous_term };

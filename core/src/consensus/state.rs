@@ -113,8 +113,9 @@ pub struct Consensus<T> {
     pub(super) out_of_reach: Option<LogStart>,
     /// Whether appends wait until a voter that lags has caught up, as the leader knows or said.
     pub(super) is_held_up: bool,
-    /// What the leader had committed, as it told the last two times: the older first.
-    pub(super) leader_committed: [Index; 2],
+    /// What the leader had committed, as it told the last times: the newest first. It tells that
+    /// about once a second, and uploads wait three times as long as these reach back.
+    pub(super) leader_committed: [Index; 11],
     /// What the leader had committed when this node first heard it say so.
     pub(super) to_catch_up: Option<Index>,
     /// Leaders whose snapshot we could not get.

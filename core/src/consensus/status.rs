@@ -19,6 +19,9 @@ pub struct ConsensusStatus {
     pub is_current: bool,
     /// Whether it has had all that was committed, since it last found its leader.
     pub is_caught_up: bool,
+    /// Whether it lacks what was committed ten seconds ago. Uploads would expire before their turn,
+    /// and take the line that it needs to catch up.
+    pub refuses_uploads: bool,
     /// Whether this node limits its copy rate. It does not while appends wait for a lagging voter,
     /// or once it has caught up as a follower: the log may grow faster than the limit.
     pub is_paced: bool,
@@ -237,6 +240,8 @@ impl<T> Consensus<T> {
             leader,
             is_current: self.is_current(),
             is_caught_up: self.role == Role::Leader || has_caught_up,
+            refuses_uploads: self.role != Role::Leader
+                && self.leader_committed.last().is_some_and(|it| *it > self.committed.index),
             is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),
             committed: self.committed,
             durable: self.write.durable().end,
@@ -274,7 +279,7 @@ impl<T> Consensus<T> {
         let leader = RaftId::from_raw(self.raw.raft.leader_id);
         self.role == Role::Leader
             || leader.is_some_and(|leader| self.is_active(leader))
-                && self.leader_committed[0] <= self.committed.index
+                && self.leader_committed[1] <= self.committed.index
     }
 
     fn place(&self) -> MemberRole {

@@ -1,0 +1,113 @@
+//! The favourite source: finds the peer that gives old bytes fastest, by trying each for a while.
+//!
+//! Any member may be far away or behind a thin line. A node that stayed with it might never catch
+//! up, though a fast peer is next to it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use loglog_proto::RaftId;
+use loglog_proto::marks::millis;
+use loglog_storage::Member;
+
+/// How long a peer is asked before the choice is made anew. It is several answers on any line.
+const TRIAL: Duration = Duration::from_secs(2);
+/// After this time a peer is tried again. So a slow one takes a fifteenth of the time.
+const RATE_VALID: Duration = Duration::from_secs(30);
+/// The leader must be this many times faster than another peer, since all appends use its line.
+const LEADER_HANDICAP: u64 = 2;
+
+/// What one node has measured of its peers. Times are of a steady clock.
+#[derive(Debug, Default)]
+pub struct Favourite {
+    trial: Option<Trial>,
+    rates: BTreeMap<RaftId, Rate>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Trial {
+    peer: RaftId,
+    since: Duration,
+    bytes: u64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Rate {
+    bytes_per_second: u64,
+    at: Duration,
+}
+
+impl Favourite {
+    /// A peer has given so many bytes.
+    pub fn note(&mut self, peer: RaftId, bytes: u64) {
+        if let Some(trial) = self.trial.as_mut().filter(|it| it.peer == peer) {
+            trial.bytes += bytes;
+        }
+    }
+
+    /// The position of the peer to ask `now`. Those without a rate are tried in their order.
+    pub fn choose(
+        &mut self,
+        peers: &[Member],
+        leader: Option<RaftId>,
+        now: Duration,
+    ) -> Option<usize> {
+        if let Some(trial) = self.trial {
+            let position = peers.iter().position(|it| it.id == trial.peer);
+            if position.is_some() && now < trial.since + TRIAL {
+                return position;
+            }
+            self.end(trial, now);
+        }
+        self.rates.retain(|_, rate| now < rate.at + RATE_VALID);
+        let merit = |peer: &Member| match self.rates.get(&peer.id) {
+            Some(rate) if Some(peer.id) == leader => rate.bytes_per_second / LEADER_HANDICAP,
+            Some(rate) => rate.bytes_per_second,
+            None => u64::MAX,
+        };
+        // Of equal peers, `max_by_key` takes the last.
+        let best = peers.iter().enumerate().rev().max_by_key(|(_, peer)| merit(peer));
+        self.trial = best.map(|(_, peer)| Trial { peer: peer.id, since: now, bytes: 0 });
+        best.map(|(position, _)| position)
+    }
+
+    fn end(&mut self, trial: Trial, now: Duration) {
+        // Beyond the trial's time, nothing was asked for.
+        let took = now.saturating_sub(trial.since).min(TRIAL);
+        let bytes_per_second = trial.bytes * 1000 / millis(took).max(1);
+        // A trial that a broken connection has cut short says less than the one before.
+        if took == TRIAL || !self.rates.contains_key(&trial.peer) {
+            self.rates.insert(trial.peer, Rate { bytes_per_second, at: trial.since });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// For how many of 60 seconds each peer is asked. The last one leads.
+    fn shares(rates: [u64; 3]) -> [u64; 3] {
+        let peers = [1, 2, 3].map(|node| Member {
+            id: RaftId::from_raw(7 << 32 | node).unwrap(),
+            peer_address: String::new(),
+            client_address: String::new(),
+        });
+        let (mut favourite, mut shares) = (Favourite::default(), [0; 3]);
+        for second in 0..60 {
+            let now = Duration::from_secs(second);
+            let chosen = favourite.choose(&peers, Some(peers[2].id), now).unwrap();
+            favourite.note(peers[chosen].id, rates[chosen]);
+            shares[chosen] += 1;
+        }
+        shares
+    }
+
+    /// Found by an adversary: a node copied from a far learner, and its leader was next to it.
+    #[test]
+    fn the_fastest_peer_is_asked_most_and_the_leader_only_if_it_is_much_faster() {
+        assert_eq!(shares([10, 0, 1000]), [4, 4, 52]);
+        assert_eq!(shares([10, 1000, 1500]), [4, 52, 4]);
+        assert_eq!(shares([1000, 1000, 1000]), [52, 4, 4]);
+    }
+}
