@@ -49,6 +49,8 @@ pub struct Admission {
     was_copy: bool,
     /// See [`Admission::claimed`].
     claimed: Index,
+    /// The same without a proof. A sole voter forgets it once it leads.
+    unproven_claim: Index,
     witness: Option<evidence::Witness>,
     /// Members of a receipt from before this directory was restored. Its holder has newer members
     /// than this node, and a majority of them.
@@ -119,6 +121,7 @@ impl Admission {
             is_removed: false,
             was_copy: false,
             claimed: Index::ZERO,
+            unproven_claim: Index::ZERO,
             witness: None,
             lost_by_restore: None,
             unconfirmed_loss: None,
@@ -217,8 +220,8 @@ impl Admission {
     /// to a copy. They may lack this node. It is a reason to doubt, and no more (S39). Once this
     /// node has had a leader, only [`Admission::note_proven_claim`] raises it.
     #[must_use]
-    pub const fn claimed(&self) -> Index {
-        self.claimed
+    pub fn claimed(&self) -> Index {
+        self.claimed.max(self.unproven_claim)
     }
 
     /// Whose place this node has taken, if somebody has called it by that. Anybody can, so this
@@ -304,7 +307,7 @@ impl Admission {
                 );
                 // Anybody can say this, so it must not stop a node that has begun to serve.
                 if !self.has_been_led() {
-                    self.claimed = self.claimed.max(hello.membership);
+                    self.unproven_claim = self.unproven_claim.max(hello.membership);
                 }
                 Err(Refusal::new(Code::Forbidden, message))
             }

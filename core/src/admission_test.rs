@@ -398,6 +398,8 @@ fn s39_a_copy_doubts_its_members_once_a_member_names_newer_ones_without_it() {
 #[test]
 fn s39_a_claim_needs_a_proof_once_the_node_has_had_a_leader() {
     let (mut node, claim) = (admission(1, &[1]), hello(2, 9, 9));
+    node.judge(&claim, true).unwrap_err();
+    assert_eq!(node.claimed(), Index::new(9));
     node.set_leadership(Leadership::Known);
     node.judge(&claim, true).unwrap_err();
     assert_eq!(node.claimed(), Index::ZERO);

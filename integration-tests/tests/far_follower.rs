@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::Bytes;
+use loglog_integration_tests::http::get;
 use loglog_integration_tests::proxy::Cut;
 use loglog_integration_tests::{Appender, Cluster, Layout, Proxies, RawClient, raw, until};
 use loglog_proto::error::Code;
@@ -91,6 +92,7 @@ fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
         }
     };
     until("it refuses", DEADLINE, || refusal() == Some(Code::Unavailable));
+    assert_eq!(get(&site.cluster.admin(site.far), "/health/ready").status, 503);
     site.proxies.move_away(site.far, Duration::ZERO);
     until("it takes uploads again", DEADLINE, || refusal().is_none());
 }

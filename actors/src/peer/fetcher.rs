@@ -271,6 +271,8 @@ impl Fetch {
     }
 
     async fn ask(&self, peer: &Member, run: &[Want], heard: &Heard) -> io::Result<Vec<Vec<Bytes>>> {
+        // The line may have become thinner since the run was made, or this is another peer.
+        let run = &run[..runs::length(run.iter(), self.pool.window(peer.id))];
         let want = &run[0];
         let copy = match run {
             [_, .., last] => runs::request(want, last),

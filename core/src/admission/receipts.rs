@@ -162,7 +162,7 @@ impl Admission {
     /// a mere claim of newer members. `None` once led, or with `data.accept_loss`.
     pub(crate) fn suspected_loss(&self) -> Option<LogId> {
         let is_reported = self.is_waiting_copy() && !self.history.accepts_loss;
-        let claim = LogId { term: Term::ZERO, index: self.claimed };
+        let claim = LogId { term: Term::ZERO, index: self.claimed() };
         self.unconfirmed_loss.into_iter().chain([claim]).find(|it| is_reported && self.lacks(*it))
     }
 

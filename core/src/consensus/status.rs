@@ -17,7 +17,8 @@ pub struct ConsensusStatus {
     /// Whether it leads, or heard the leader lately and has all that was committed a second ago.
     /// Otherwise its readers would wait in vain for new entries.
     pub is_current: bool,
-    /// Whether it has had all that was committed, since it last found its leader.
+    /// Whether it has had all that was committed, since it last found its leader, and has not
+    /// fallen ten seconds behind.
     pub is_caught_up: bool,
     /// Whether it lacks what was committed ten seconds ago. Uploads would expire before their turn,
     /// and take the line that it needs to catch up.
@@ -234,14 +235,15 @@ impl<T> Consensus<T> {
         let awaited = self.awaited();
         let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
         let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
+        let is_far_behind = self.role != Role::Leader
+            && self.leader_committed.last().is_some_and(|it| *it > self.committed.index);
         ConsensusStatus {
             role: self.role,
             term: Term::new(self.raw.raft.term),
             leader,
             is_current: self.is_current(),
-            is_caught_up: self.role == Role::Leader || has_caught_up,
-            refuses_uploads: self.role != Role::Leader
-                && self.leader_committed.last().is_some_and(|it| *it > self.committed.index),
+            is_caught_up: self.role == Role::Leader || has_caught_up && !is_far_behind,
+            refuses_uploads: is_far_behind,
             is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),
             committed: self.committed,
             durable: self.write.durable().end,
