@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use loglog_proto::RaftId;
 use loglog_proto::marks::millis;
-use loglog_storage::Member;
 
 /// How long a peer is asked before the choice is made anew. It is several answers on any line.
 const TRIAL: Duration = Duration::from_secs(2);
@@ -48,26 +47,26 @@ impl Favourite {
     /// The position of the peer to ask `now`. Those without a rate are tried in their order.
     pub fn choose(
         &mut self,
-        peers: &[Member],
+        peers: &[RaftId],
         leader: Option<RaftId>,
         now: Duration,
     ) -> Option<usize> {
         if let Some(trial) = self.trial {
-            let position = peers.iter().position(|it| it.id == trial.peer);
+            let position = peers.iter().position(|it| *it == trial.peer);
             if position.is_some() && now < trial.since + TRIAL {
                 return position;
             }
             self.end(trial, now);
         }
         self.rates.retain(|_, rate| now < rate.at + RATE_VALID);
-        let merit = |peer: &Member| match self.rates.get(&peer.id) {
-            Some(rate) if Some(peer.id) == leader => rate.bytes_per_second / LEADER_HANDICAP,
+        let merit = |peer: &RaftId| match self.rates.get(peer) {
+            Some(rate) if Some(*peer) == leader => rate.bytes_per_second / LEADER_HANDICAP,
             Some(rate) => rate.bytes_per_second,
             None => u64::MAX,
         };
         // Of equal peers, `max_by_key` takes the last.
         let best = peers.iter().enumerate().rev().max_by_key(|(_, peer)| merit(peer));
-        self.trial = best.map(|(_, peer)| Trial { peer: peer.id, since: now, bytes: 0 });
+        self.trial = best.map(|(_, peer)| Trial { peer: *peer, since: now, bytes: 0 });
         best.map(|(position, _)| position)
     }
 
@@ -88,16 +87,12 @@ mod tests {
 
     /// For how many of 60 seconds each peer is asked. The last one leads.
     fn shares(rates: [u64; 3]) -> [u64; 3] {
-        let peers = [1, 2, 3].map(|node| Member {
-            id: RaftId::from_raw(7 << 32 | node).unwrap(),
-            peer_address: String::new(),
-            client_address: String::new(),
-        });
+        let peers = [1, 2, 3].map(|node| RaftId::from_raw(7 << 32 | node).unwrap());
         let (mut favourite, mut shares) = (Favourite::default(), [0; 3]);
         for second in 0..60 {
             let now = Duration::from_secs(second);
-            let chosen = favourite.choose(&peers, Some(peers[2].id), now).unwrap();
-            favourite.note(peers[chosen].id, rates[chosen]);
+            let chosen = favourite.choose(&peers, Some(peers[2]), now).unwrap();
+            favourite.note(peers[chosen], rates[chosen]);
             shares[chosen] += 1;
         }
         shares

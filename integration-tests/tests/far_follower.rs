@@ -80,7 +80,7 @@ fn batches_that_were_trimmed_before_a_follower_got_them_delay_no_later_ones() {
 #[test]
 fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
     let site = Site::new();
-    site.proxies.move_away(site.far, 2 * DELAY);
+    site.proxies.move_away(site.far, 3 * DELAY);
     // It comes in parts, with at most 64 KiB in each delay.
     site.append(1..=1, 15_000_000);
     let mut client = RawClient::connect(site.cluster.client(site.far));

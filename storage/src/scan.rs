@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use loglog_proto::entry::{EntryError, EntryRef, PREFIX, Prefix};
+use loglog_proto::entry::{EntryError, EntryRef, PREFIX, Prefix, SUFFIX};
 use loglog_proto::header::HEADER;
 use loglog_proto::{Length, Offset};
 
@@ -40,6 +40,12 @@ pub(crate) fn used_end(
         at += found as u64;
     }
     Ok(used)
+}
+
+/// No valid entry reaches beyond this position, in a file of `len` bytes that has only zeros from
+/// `used` on. The last entry may end with zeros, since its CRC may.
+pub(crate) fn entries_end(used: u64, len: u64) -> u64 {
+    len.min(used + SUFFIX as u64)
 }
 
 pub(crate) enum Step<'a> {

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use loglog_core::chunk::payloads;
-use loglog_core::payloads::bandwidth_delay::REQUESTS_MAX;
+use loglog_core::line::REQUESTS_MAX;
 use loglog_core::payloads::{Want, runs};
 use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};

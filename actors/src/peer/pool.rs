@@ -9,12 +9,11 @@ use std::time::{Duration, Instant};
 
 use loglog_core::consensus::Flow;
 use loglog_core::favourite::Favourite;
-use loglog_core::payloads::bandwidth_delay::{BandwidthDelay, RateSample};
+use loglog_core::line::{LineEstimate, RateSample};
 use loglog_core::sources::{self, Failure};
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::peer::PeerMessage;
-use loglog_proto::window::Window;
 use loglog_storage::Member;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
@@ -52,8 +51,7 @@ pub(super) struct Pool {
 struct Peer {
     idle: Vec<Socket>,
     turns: Arc<Semaphore>,
-    window: Window,
-    line: BandwidthDelay,
+    line: LineEstimate,
     /// When it let a request wait last, if it has answered none since. It is asked
     /// after the others.
     silent: Option<Instant>,
@@ -70,8 +68,7 @@ impl Default for Peer {
         Self {
             idle: Vec::new(),
             turns: Arc::new(Semaphore::new(SEARCHES_MAX)),
-            window: Window::default(),
-            line: BandwidthDelay::default(),
+            line: LineEstimate::default(),
             silent: None,
             refused: None,
             opening: Duration::ZERO,
@@ -127,15 +124,11 @@ impl Pool {
                     let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
                     let first_byte = last_byte.saturating_sub(*took);
                     self.favourite.borrow_mut().note(peer.id, bytes);
-                    it.window.answered(bytes, *took);
                     it.line.answered(RateSample { before, bytes, first_byte, last_byte });
                 }
                 it.idle.push(connection);
             }
-            Err(_) => {
-                it.window.broken();
-                it.line.broken();
-            }
+            Err(_) => it.line.broken(),
         });
         asked.map(|(answer, _)| answer)
     }
@@ -165,12 +158,12 @@ impl Pool {
 
     /// How many bytes to ask a peer for in one request.
     pub(super) fn window(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.window.bytes() + it.line.bytes())
+        self.of(peer, |it| it.line.bytes(u64::MAX))
     }
 
     /// How many bytes to ask a peer for in all requests together.
     pub(super) fn bytes_at_a_time(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.window.bytes().min(QUEUED_BYTES_MAX) + it.line.bytes())
+        self.of(peer, |it| it.line.bytes(QUEUED_BYTES_MAX))
     }
 
     /// The other members, in the order in which they are asked for payloads.
@@ -178,9 +171,10 @@ impl Pool {
         let mut peers = self.identity.others();
         sources::sort_for_payloads(&mut peers, leader, is_old, |peer| self.failure(peer));
         if is_old {
-            let sound = peers.partition_point(|peer| self.failure(peer.id).is_none());
+            let ids = peers.iter().map(|peer| peer.id);
+            let sound: Vec<RaftId> = ids.take_while(|id| self.failure(*id).is_none()).collect();
             let now = self.began.elapsed();
-            if let Some(at) = self.favourite.borrow_mut().choose(&peers[..sound], leader, now) {
+            if let Some(at) = self.favourite.borrow_mut().choose(&sound, leader, now) {
                 peers[..=at].rotate_right(1);
             }
         }

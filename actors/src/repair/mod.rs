@@ -5,3 +5,4 @@ pub(crate) mod online;
 pub(crate) mod repairer;
 pub(crate) mod snapshot;
 pub(crate) mod source;
+mod sources;

@@ -18,7 +18,7 @@ use slog::{Logger, error, info, warn};
 use tokio::sync::oneshot;
 
 use super::check::Lease;
-use super::source::BulkSource;
+use super::sources::BulkSources;
 use crate::failure::Fatal;
 use crate::log::segment_keeper::{PutInPlace, SegmentKeeper};
 use crate::measures::Measures;
@@ -73,9 +73,7 @@ impl OnlineRepairer {
         let (dir, reader) = (Arc::clone(&self.dir), self.reader.clone());
         let begun = workers::run(move || reader.repair(dir, offset, committed)).await??;
         let mut repair = begun.ok_or(OnlineError::Outrun)?;
-        let others = self.identity.others().into_iter();
-        let mut peers: Vec<_> =
-            others.map(|peer| BulkSource::new(Arc::clone(&self.identity), peer)).collect();
+        let mut peers = BulkSources::new(&self.identity, None);
         let mut copied = 0;
         loop {
             let missing;
@@ -85,7 +83,7 @@ impl OnlineRepairer {
             })
             .await??;
             let Some((first, at)) = missing else { break };
-            let chunk = fetch(&mut peers, Transfer::new(first, at), repair.last()).await;
+            let chunk = self.fetch(&mut peers, Transfer::new(first, at), repair.last()).await;
             let chunk = chunk.map_err(|said| OnlineError::Peers(first, said))?;
             copied += chunk.bytes.len();
             repair = add(repair, chunk).await?;
@@ -103,35 +101,33 @@ impl OnlineRepairer {
             "offset" => offset.get(), "copied_bytes" => copied, "kept_aside" => aside);
         Ok(())
     }
+
+    /// The next batches, none after `last`. The error says what the peers said.
+    async fn fetch(
+        &self,
+        peers: &mut BulkSources,
+        mut transfer: Transfer,
+        last: LogId,
+    ) -> Result<Chunk, String> {
+        let mut rounds = Rounds::default();
+        loop {
+            let before = transfer.reached();
+            peers.begin_round(self.identity.others());
+            if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
+                return Ok(chunk);
+            }
+            if transfer.reached() != before {
+                rounds = Rounds::default();
+            } else if rounds.are_long() {
+                let said = peers.failures.iter();
+                return Err(said.map(|(id, why)| format!("; node {}: {why}", id.node())).collect());
+            }
+            actix_rt::time::sleep(rounds.wait()).await;
+        }
+    }
 }
 
 async fn add(mut repair: OnlineRepair, chunk: Chunk) -> Result<OnlineRepair, OnlineError> {
     let adding = workers::run(move || repair.append(&chunk.bytes).map(|()| repair));
     Ok(adding.await??)
-}
-
-/// The next batches, none behind `last`. The error says what the peers said.
-async fn fetch(
-    peers: &mut [BulkSource],
-    mut transfer: Transfer,
-    last: LogId,
-) -> Result<Chunk, String> {
-    let mut rounds = Rounds::default();
-    loop {
-        let (before, mut said) = (transfer.reached(), String::new());
-        for _ in 0..peers.len() {
-            match peers[0].chunk(&mut transfer, last).await {
-                Ok(chunk) => return Ok(chunk),
-                Err(error) => said += &format!("; node {}: {error}", peers[0].peer().id.node()),
-            }
-            // The next chunk does not wait for a silent peer again.
-            peers.rotate_left(1);
-        }
-        if transfer.reached() != before {
-            rounds = Rounds::default();
-        } else if rounds.are_long() {
-            return Err(said);
-        }
-        actix_rt::time::sleep(rounds.wait()).await;
-    }
 }

@@ -22,13 +22,14 @@ use loglog_core::repair::{self, PeerAnswer, Step};
 use loglog_core::sources::Rounds;
 use loglog_core::transfer::Transfer;
 use loglog_proto::error::Code;
-use loglog_proto::{Index, LogId, Offset};
+use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_storage::{
     DataDir, Gap, IoFailure, OpenError, OpenOptions, Repair, RepairError, ScanError,
 };
 use slog::{Logger, info, warn};
 
 use super::source::{BulkError, BulkSource};
+use super::sources::BulkSources;
 use crate::failure::RecoveryError;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
@@ -57,7 +58,9 @@ pub(crate) struct Repairer {
     options: OpenOptions,
     alternative: Alternative,
     identity: SharedIdentity,
+    /// These are asked what they hold.
     peers: Vec<BulkSource>,
+    sources: BulkSources,
     measures: Arc<Measures>,
     /// Another node has trimmed what lies before.
     trimmed: Offset,
@@ -120,6 +123,7 @@ impl Repairer {
             alternative,
             identity: Arc::clone(identity),
             peers,
+            sources: BulkSources::new(identity, None),
             measures,
             trimmed: Offset::ZERO,
             transfer,
@@ -224,12 +228,24 @@ impl Repairer {
             let Step::Copy { peer, last } = step else {
                 return self.without_a_copy(step, gap, failed + &silent).await;
             };
-            match self.copy(peer, gap, last).await {
-                // It says from memory what it holds, and may be damaged there as we are: in this
-                // round it is not asked again.
+            // Whoever else holds that batch has the same bytes, and may be much nearer.
+            let holds = |at: &usize| {
+                let alone = [answers[*at]];
+                matches!(repair::decide(gap, &alone), Step::Copy { last: it, .. }
+                    if it.term == last.term && it.index >= last.index)
+            };
+            let holders: Vec<usize> =
+                (0..answers.len()).filter(|at| *at == peer || holds(at)).collect();
+            let members = holders.iter().map(|at| self.peers[*at].peer.clone());
+            self.sources.begin_round(members.collect());
+            match self.copy(gap, last).await {
+                // They say from memory what they hold, and may be damaged there as we are: in this
+                // round they are not asked again.
                 Err(Failed::Later(why)) => {
                     failed += &format!("; {why}");
-                    answers[peer] = answers[peer].map(PeerAnswer::without_what_it_holds);
+                    for at in holders {
+                        answers[at] = answers[at].map(PeerAnswer::without_what_it_holds);
+                    }
                 }
                 done => return done,
             }
@@ -285,25 +301,18 @@ impl Repairer {
 
     /// Copies the gap, or what of it lies in its first segment, and puts it in place. `Later` where
     /// nothing of it came.
-    async fn copy(&mut self, peer: usize, gap: &Gap, last: LogId) -> Result<(), Failed> {
-        let source = &mut self.peers[peer];
-        let node = source.peer().id.node();
+    async fn copy(&mut self, gap: &Gap, last: LogId) -> Result<(), Failed> {
         let wanted = gap.until.map_or(gap.used.max(gap.mark.offset), |until| until.offset);
         if !self.transfer.begins_at(gap.first, gap.offset) {
             self.transfer = Transfer::new(gap.first, gap.offset);
         }
-        let mut repair = None::<Repair>;
-        let broken_off = loop {
-            let chunk = match source.chunk(&mut self.transfer, last).await {
-                Ok(chunk) => chunk,
-                // What has come so far is kept: the rest is the next gap, and may come from another
-                // peer.
-                Err(error) if repair.is_some() => break Some(error),
-                Err(error) => return Err(Failed::Later(format!("node {node}: {}", words(&error)))),
-            };
+        let (mut repair, mut node) = (None::<Repair>, 0);
+        // If all peers fail, what has come so far is kept. The rest is the next gap.
+        while let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await {
             if repair.as_ref().is_some_and(|repair| repair.header() != chunk.header) {
-                break None;
+                break;
             }
+            node = peer.node().get();
             let (next, end) = (chunk.next, chunk.end());
             let (dir, from) = (Arc::clone(&self.dir), gap.offset);
             let adding = blocking(move || {
@@ -316,10 +325,13 @@ impl Repairer {
             });
             repair = Some(adding.await.map_err(Failed::Final)??);
             if next > last.index || end >= wanted {
-                break None;
+                break;
             }
-        };
-        let Some(repair) = repair else { return Ok(()) };
+        }
+        let why =
+            |(peer, error): &(RaftId, BulkError)| format!("node {}: {}", peer.node(), words(error));
+        let failures = self.sources.failures.iter().map(why).collect::<Vec<_>>().join("; ");
+        let Some(repair) = repair else { return Err(Failed::Later(failures)) };
         let (base, end_offset) = (repair.header().base_offset, repair.end());
         let dir = Arc::clone(&self.dir);
         let finishing = blocking(move || {
@@ -332,11 +344,10 @@ impl Repairer {
         let aside = finishing.await.map_err(Failed::Final)??;
         self.measures.repaired();
         warn!(self.log, "repaired a range of the log from another node";
-            "node" => node.get(), "segment" => %base,
+            "node" => node, "segment" => %base,
             "from" => gap.offset.get(), "to" => end_offset.get(), "kept_aside" => ?aside);
-        if let Some(error) = broken_off {
-            warn!(self.log, "copying from another node failed: trying again";
-                "node" => node.get(), "why" => words(&error));
+        if !failures.is_empty() {
+            warn!(self.log, "copying from another node failed: trying again"; "why" => failures);
         }
         Ok(())
     }

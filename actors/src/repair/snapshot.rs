@@ -13,13 +13,12 @@
 //! Never:  puts anything in place: the node does, between two lives of the storage group.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message};
 use loglog_core::chunk::Chunk;
 use loglog_core::effects::Install;
-use loglog_core::favourite::Favourite;
 use loglog_core::sources::{self, Failure, Rounds};
 use loglog_core::transfer::Transfer;
 use loglog_proto::{LogId, Offset, RaftId};
@@ -28,7 +27,8 @@ use serde_json::json;
 use slog::{Logger, debug, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::source::{BulkError, BulkSource};
+use super::source::BulkError;
+use super::sources::BulkSources;
 use crate::failure::Fatal;
 use crate::messages::{ConsensusSlot, InstallFailed};
 use crate::peer::SharedIdentity;
@@ -134,7 +134,8 @@ impl SnapshotReceiver {
             Err(error) => {
                 let hint = match &error {
                     ReceiveError::Peers { error: BulkError::Trimmed { .. }, .. } => {
-                        ": if trims overtake it again, raise peers.bulk_bytes_per_second"
+                        ": if trims overtake it again, keep more of the log, or raise \
+                         peers.bulk_bytes_per_second if the line is faster"
                     }
                     _ => "",
                 };
@@ -172,7 +173,7 @@ async fn receive(
     received
 }
 
-/// Copies from one peer for as long as that goes well, then from the next, round and round.
+/// Copies from the peers, round after round, for as long as that helps.
 async fn copy(
     parts: ReceiverParts,
     receive: Receive,
@@ -195,55 +196,31 @@ async fn copy(
     }
     let mut transfer = Transfer::new(content.start.index, content.start.offset);
     let (mut next, mut rounds) = (content.start.index, Rounds::default());
-    let (mut favourite, began) = (Favourite::default(), Instant::now());
+    let mut peers = BulkSources::new(&parts.identity, leader);
     while next <= last.index {
-        let (before, mut answers) = (transfer.reached(), Vec::new());
-        let identity = &parts.identity;
-        let (own, others) = (identity.raft_id(), identity.others());
-        let mut peers = sources::of_snapshot(own, others, &content.membership, leader, failed);
+        let before = transfer.reached();
+        let (own, others) = (parts.identity.raft_id(), parts.identity.others());
+        peers.begin_round(sources::of_snapshot(own, others, &content.membership, leader, failed));
         while next <= last.index
-            && let Some(at) = favourite.choose(&peers, leader, began.elapsed())
+            && let Some((_, chunk)) = peers.chunk(&mut transfer, last).await
         {
-            let mut source = BulkSource::new(Arc::clone(identity), peers[at].clone());
-            let mut reached = transfer.reached();
-            loop {
-                let from = transfer.reached();
-                match source.part(&mut transfer, last).await {
-                    Ok(None) => {}
-                    Ok(Some(chunk)) => {
-                        next = chunk.next;
-                        parts.traffic.fetched(chunk.bytes.len());
-                        parts.pace.take(chunk.bytes.len() as u64).await;
-                        let dir = Arc::clone(&parts.dir);
-                        installer = blocking(move || put(&dir, installer, &chunk)).await??;
-                    }
-                    Err(error) => {
-                        debug!(log, "copying a snapshot from a peer failed";
-                            "node" => %source.peer().id,
-                            "reached" => transfer.reached().get(), "error" => %error);
-                        // A peer that gave something is asked again: its connection may merely have
-                        // broken.
-                        if std::mem::replace(&mut reached, transfer.reached()) == reached {
-                            answers.push((peers.remove(at).id, error));
-                            break;
-                        }
-                    }
-                }
-                favourite.note(peers[at].id, transfer.reached().get().saturating_sub(from.get()));
-                if next > last.index
-                    || favourite.choose(&peers, leader, began.elapsed()) != Some(at)
-                {
-                    break;
-                }
-            }
+            next = chunk.next;
+            parts.traffic.fetched(chunk.bytes.len());
+            parts.pace.take(chunk.bytes.len() as u64).await;
+            let dir = Arc::clone(&parts.dir);
+            installer = blocking(move || put(&dir, installer, &chunk)).await??;
+        }
+        for (node, error) in &peers.failures {
+            debug!(log, "copying a snapshot from a peer failed";
+                "node" => %node, "reached" => transfer.reached().get(), "error" => %error);
         }
         if transfer.reached() != before {
             rounds = Rounds::default();
             continue;
         }
-        let failures: Vec<Failure> = answers.iter().map(|(_, error)| error.kind()).collect();
+        let failures: Vec<Failure> = peers.failures.iter().map(|(_, error)| error.kind()).collect();
         if rounds.are_over(&failures) {
-            let (node, error) = answers.pop().ok_or(ReceiveError::Nobody)?;
+            let (node, error) = peers.failures.pop().ok_or(ReceiveError::Nobody)?;
             return Err(ReceiveError::Peers { reached: before, node, error });
         }
         tokio::time::sleep(rounds.wait()).await;

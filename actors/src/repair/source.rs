@@ -10,21 +10,21 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use loglog_core::chunk::Chunk;
+use loglog_core::line::{LineEstimate, RateSample};
 use loglog_core::sources::Failure;
 use loglog_core::transfer::Transfer;
 use loglog_platform::Socket;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerMessage};
-use loglog_proto::window::Window;
 use loglog_proto::{Index, LogId, Offset, RequestId};
 use loglog_storage::Member;
 
 use crate::peer::{SharedIdentity, socket};
 
-/// The most bytes of a chunk, but for a single larger batch.
+/// The most bytes of a chunk beyond those that fill the line, but for a single larger batch.
 const CHUNK_BYTES: u64 = 4 << 20;
 
 /// How long a peer may send nothing while it owes an answer: as long as a slow disk may take behind
@@ -37,7 +37,7 @@ pub(crate) struct BulkSource {
     identity: SharedIdentity,
     pub(super) peer: Member,
     connection: Option<Socket>,
-    window: Window,
+    line: LineEstimate,
 }
 
 /// Why there is no chunk.
@@ -79,7 +79,7 @@ impl BulkSource {
     /// The source that `peer` is; nothing is opened yet.
     #[must_use]
     pub(crate) fn new(identity: SharedIdentity, peer: Member) -> Self {
-        Self { identity, peer, connection: None, window: Window::default() }
+        Self { identity, peer, connection: None, line: LineEstimate::default() }
     }
 
     /// Who it is.
@@ -88,30 +88,17 @@ impl BulkSource {
         &self.peer
     }
 
-    /// Copies the next batches of a transfer, none behind `last`: about 4 MiB at most, all of one
-    /// segment. The transfer stands behind them then.
+    /// Asks once for the next batches of a transfer, all of one segment and none after `last`.
+    /// `None`: only a part of a batch has come.
     ///
     /// # Errors
     /// [`BulkError`]. Ask again for what may pass, another peer for the rest.
-    pub(crate) async fn chunk(
-        &mut self,
-        transfer: &mut Transfer,
-        last: LogId,
-    ) -> Result<Chunk, BulkError> {
-        loop {
-            if let Some(chunk) = self.part(transfer, last).await? {
-                return Ok(chunk);
-            }
-        }
-    }
-
-    /// One request of [`BulkSource::chunk`]. `None`: only a part of a batch has come.
     pub(crate) async fn part(
         &mut self,
         transfer: &mut Transfer,
         last: LogId,
     ) -> Result<Option<Chunk>, BulkError> {
-        let copy = transfer.request(last, self.window.bytes().min(CHUNK_BYTES));
+        let copy = transfer.request(last, self.line.bytes(CHUNK_BYTES));
         let part = self.copy(copy).await?;
         transfer.receive_chunk(&copy, part).map_err(BulkError::Invalid)
     }
@@ -130,7 +117,7 @@ impl BulkSource {
     /// # Errors
     /// [`BulkError`].
     pub(crate) async fn locate(&mut self, index: Index) -> Result<Located, BulkError> {
-        match self.ask(&PeerMessage::Locate(Locate { id: RequestId::new(1), index })).await?.0 {
+        match self.ask(&PeerMessage::Locate(Locate { id: RequestId::new(1), index })).await? {
             PeerMessage::Located(located) => Ok(located),
             other => Err(socket::unexpected(other).into()),
         }
@@ -138,22 +125,25 @@ impl BulkSource {
 
     async fn copy(&mut self, copy: Copy) -> Result<Copied, BulkError> {
         match self.ask(&PeerMessage::Copy(copy)).await? {
-            (PeerMessage::Copied(copied), took) => {
-                self.window.answered(copied.bytes.len() as u64, took);
-                Ok(copied)
-            }
-            (other, _) => Err(socket::unexpected(other).into()),
+            PeerMessage::Copied(copied) => Ok(copied),
+            other => Err(socket::unexpected(other).into()),
         }
     }
 
-    /// One question, one answer, and how long that took to arrive.
-    async fn ask(&mut self, question: &PeerMessage) -> Result<(PeerMessage, Duration), BulkError> {
+    /// One question, one answer.
+    async fn ask(&mut self, question: &PeerMessage) -> Result<PeerMessage, BulkError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => socket::open(&self.identity, self.peer.id).await?,
         };
+        let (began, before) = (Instant::now(), self.line.delivered());
         let asked = socket::ask_for_much(&mut connection, question, SILENCE_MAX, || ()).await;
-        let (answer, took) = asked.inspect_err(|_| self.window.broken())?;
+        let (answer, took) = asked.inspect_err(|_| self.line.broken())?;
+        if let PeerMessage::Copied(copied) = &answer {
+            let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
+            let first_byte = last_byte.saturating_sub(took);
+            self.line.answered(RateSample { before, bytes, first_byte, last_byte });
+        }
         // An answer that came whole leaves the connection good for the next question.
         self.connection = Some(connection);
         match answer {
@@ -163,7 +153,7 @@ impl BulkSource {
                 ..
             }) => Err(BulkError::Trimmed { start: Offset::new(start) }),
             PeerMessage::Refused(refusal) => Err(BulkError::Refused(refusal)),
-            answer => Ok((answer, took)),
+            answer => Ok(answer),
         }
     }
 }

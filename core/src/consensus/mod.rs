@@ -20,6 +20,7 @@ mod disk;
 mod elections;
 mod forks;
 mod hand_over;
+mod leader_commits;
 mod line;
 mod log_store;
 mod manage;

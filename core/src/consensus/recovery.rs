@@ -139,7 +139,7 @@ impl<T> Consensus<T> {
             clocks: Clocks::default(),
             standing: None,
             is_held_up: false,
-            leader_committed: Default::default(),
+            leader_commits: Default::default(),
             to_catch_up: None,
             heard_start: None,
             out_of_reach: None,

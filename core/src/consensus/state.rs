@@ -12,6 +12,7 @@ use rand::rngs::StdRng;
 
 use super::clocks::Clocks;
 use super::disk::Disk;
+use super::leader_commits::LeaderCommits;
 use super::line::Line;
 use super::log_store::LogStore;
 use super::order::{Order, Ordered, Trial};
@@ -113,9 +114,7 @@ pub struct Consensus<T> {
     pub(super) out_of_reach: Option<LogStart>,
     /// Whether appends wait until a voter that lags has caught up, as the leader knows or said.
     pub(super) is_held_up: bool,
-    /// What the leader had committed, as it told the last times: the newest first. It tells that
-    /// about once a second, and uploads wait three times as long as these reach back.
-    pub(super) leader_committed: [Index; 11],
+    pub(super) leader_commits: LeaderCommits,
     /// What the leader had committed when this node first heard it say so.
     pub(super) to_catch_up: Option<Index>,
     /// Leaders whose snapshot we could not get.

@@ -235,8 +235,8 @@ impl<T> Consensus<T> {
         let awaited = self.awaited();
         let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
         let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
-        let is_far_behind = self.role != Role::Leader
-            && self.leader_committed.last().is_some_and(|it| *it > self.committed.index);
+        let is_far_behind =
+            self.role != Role::Leader && self.leader_commits.overdue() > self.committed.index;
         ConsensusStatus {
             role: self.role,
             term: Term::new(self.raw.raft.term),
@@ -281,7 +281,7 @@ impl<T> Consensus<T> {
         let leader = RaftId::from_raw(self.raw.raft.leader_id);
         self.role == Role::Leader
             || leader.is_some_and(|leader| self.is_active(leader))
-                && self.leader_committed[1] <= self.committed.index
+                && self.leader_commits.previous() <= self.committed.index
     }
 
     fn place(&self) -> MemberRole {

@@ -5,7 +5,6 @@
 //!                 └───────────► gate: a batch waits for its payloads ─► consensus    at a follower
 //! ```
 
-pub mod bandwidth_delay;
 mod batches;
 pub mod fingerprint;
 pub(crate) mod gate;

@@ -11,21 +11,22 @@ use super::segment::Found;
 use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::names;
-use crate::scan::position;
+use crate::scan::{entries_end, position};
 use crate::vfs::{OpenMode, VfsFile, read_exact_at, read_full_at};
 
 /// Bytes copied at once.
 const CHUNK: u64 = 1 << 20;
 
-/// Copies what lies behind the segment's last whole batch, up to position `to` of its file, into a
-/// side file, durably. That is a segment file, too, which begins with batch `next`.
+/// Copies what follows the segment's last whole batch into a side file, durably. That is a segment
+/// file, too, which begins with batch `next`. From position `used` on there are only zeros.
 pub(super) fn copy_aside(
     recovery: &Recovery<'_>,
     file: &dyn VfsFile,
     segment: &Found,
     next: Index,
-    to: u64,
+    used: u64,
 ) -> Result<PathBuf, IoFailure> {
+    let to = entries_end(used, segment.len);
     let header = SegmentHeader { base_offset: segment.end, base_index: next, ..segment.header };
     let from = position(segment.header.base_offset, segment.end);
     let path = free_name(recovery, |number| names::torn(segment.end, number))?;

@@ -18,7 +18,7 @@ use super::survey::Chain;
 use crate::error::{IoFailure, Meant};
 use crate::meta::MetaState;
 use crate::names;
-use crate::scan::{Scanner, Step, used_end};
+use crate::scan::{Scanner, Step, entries_end, used_end};
 use crate::vfs::OpenMode;
 
 /// Describes the gap after the part of the log that is kept.
@@ -80,7 +80,8 @@ fn look(
     let len = file.len().meant("ask the length of", path)?;
     let used = used_end(&*file, path, HEADER as u64, len)?;
     let end = base + Length::new(used.saturating_sub(HEADER as u64));
-    let term = match Scanner::new(&*file, base, base, end).step().meant("read", path)? {
+    let limit = base + Length::new(entries_end(used, len).saturating_sub(HEADER as u64));
+    let term = match Scanner::new(&*file, base, base, limit).step().meant("read", path)? {
         Step::Entry(entry) => Some(entry.prefix.term),
         Step::Invalid(_) | Step::End => None,
     };

@@ -10,7 +10,7 @@ use super::sound::Kept;
 use super::survey::Chain;
 use crate::error::Meant;
 use crate::meta::{Mark, Meta};
-use crate::scan::{position, used_end};
+use crate::scan::{entries_end, position, used_end};
 use crate::vfs::{OpenMode, check_readable};
 
 impl Recovery<'_> {
@@ -40,7 +40,7 @@ impl Recovery<'_> {
             let cut = position(last.header.base_offset, last.end);
             let used = used_end(&*file, &last.path, cut, last.len)?;
             if used > cut {
-                let is_readable = check_readable(&*file, cut..used).is_ok();
+                let is_readable = check_readable(&*file, cut..entries_end(used, last.len)).is_ok();
                 if is_readable {
                     let aside = cut::copy_aside(self, &*file, last, kept.last.index.next(), used)?;
                     self.report.side_files.push(aside);

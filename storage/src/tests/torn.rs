@@ -3,15 +3,22 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use loglog_proto::entry::SUFFIX;
 use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::{NodeId, Offset, RaftId};
 
 use super::kit::{Chain, D, G, corrupt, framed, log, lose, open, reopen, segment};
 use crate::vfs::{OpenMode, SimVfs};
-use crate::{DataDir, OpenError, OpenOptions, OsVfs, Vfs};
+use crate::{DataDir, NewBatch, OpenError, OpenOptions, OsVfs, Vfs};
 
 /// The file's second sector, which holds the last 52 bytes of batch 6.
 const SECOND_SECTOR: std::ops::Range<usize> = 512..1024;
+
+fn fill_disk(sim: &SimVfs) {
+    let files = sim.list(Path::new(D)).unwrap();
+    let size = |name| sim.contents(&Path::new(D).join(name)).map_or(0, |it| it.len() as u64);
+    sim.set_space(Some(files.iter().map(size).sum()));
+}
 
 #[test]
 fn s09_an_unfinished_write_is_kept_aside_and_cut() {
@@ -26,7 +33,7 @@ fn s09_an_unfinished_write_is_kept_aside_and_cut() {
     let aside = sim.contents(&found.report.side_files[0]).unwrap();
     let header = SegmentHeader::decode(&aside).unwrap();
     assert_eq!((header.base_offset.get(), header.base_index.get()), (400, 6));
-    assert_eq!(aside[HEADER..], framed(&batches[4])[..48]);
+    assert_eq!(aside[HEADER..], [&framed(&batches[4])[..48], &[0; SUFFIX]].concat());
     assert!(
         sim.contents(&segment(0)).unwrap()[464..].iter().all(|byte| *byte == 0),
         "zeros behind the cut"
@@ -36,18 +43,64 @@ fn s09_an_unfinished_write_is_kept_aside_and_cut() {
     assert_eq!(again.report.torn_bytes, 0);
 }
 
+/// Found by chance: one side file in 256 lacked the end of its last entry.
+#[test]
+fn s07_an_entry_whose_crc_ends_with_a_zero_is_kept_aside_whole() {
+    let ends_with_zero = |size| {
+        let mut chain = Chain::new();
+        let batches = [chain.next(1, &[100]), chain.next(1, &[100]), chain.next(1, &[size])];
+        framed(&batches[2]).ends_with(&[0]).then_some(batches)
+    };
+    let batches = (1..5000).find_map(ends_with_zero).unwrap();
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    log.writer.write(&batches).unwrap();
+    drop((dir, log));
+    let [first, second, third] = batches.each_ref().map(framed);
+    sim.corrupt(&segment(0), (HEADER + first.len() + 50) as u64, 1).unwrap();
+    let aside = reopen(&sim, true).unwrap().report.side_files;
+    assert!(sim.contents(&aside[0]).unwrap()[HEADER + second.len()..].starts_with(&third));
+}
+
 /// Found by an adversary: the node did not start, so nobody could trim its log.
 #[test]
 fn s09_a_full_disk_does_not_keep_an_unfinished_write_from_being_cut() {
     let (sim, _) = log(10_000, &[1; 7], 3);
     let len = sim.contents(&segment(0)).unwrap().len();
     lose(&sim, &segment(0), SECOND_SECTOR.start..SECOND_SECTOR.end.min(len));
-    let files = sim.list(Path::new(D)).unwrap();
-    let size = |name| sim.contents(&Path::new(D).join(name)).map_or(0, |it| it.len() as u64);
-    sim.set_space(Some(files.iter().map(size).sum()));
+    fill_disk(&sim);
     let found = reopen(&sim, false).unwrap();
     assert_eq!((found.end.get(), found.report.torn_bytes), (400, 48));
     assert!(found.report.side_files.is_empty());
+}
+
+#[test]
+fn s07_what_may_have_been_acknowledged_is_not_cut_while_there_is_no_space_for_a_copy() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    log.writer.write(&[sparse_batch()]).unwrap();
+    drop((dir, log));
+    sim.corrupt(&segment(0), 64 + 24 + 1000, 1).unwrap();
+    let before = sim.contents(&segment(0)).unwrap();
+    fill_disk(&sim);
+    let refused = reopen(&sim, false).unwrap_err();
+    assert!(matches!(&refused, OpenError::Io(it) if it.is_disk_full()), "{refused}");
+    assert_eq!(sim.contents(&segment(0)).unwrap(), before);
+    sim.set_space(None);
+    let report = reopen(&sim, false).unwrap().report;
+    assert!(report.may_have_been_acknowledged && report.side_files.len() == 1);
+}
+
+/// The first batch of a log. Its payload has one bit set, in byte 1,000.
+fn sparse_batch() -> NewBatch {
+    let mut batch = Chain::new().next(1, &[2000]);
+    let mut sparse = vec![0; 2000];
+    sparse[1000] = 1;
+    batch.entries[0].payload_crc = loglog_proto::crc32c(&sparse);
+    batch.entries[0].payload = sparse.into();
+    batch
 }
 
 /// At any place, whatever zeros the payloads have. If the bit is all that a torn sector would lack,
@@ -94,12 +147,7 @@ fn s39_a_member_that_cuts_an_entry_for_one_missing_bit_is_in_doubt() {
     other.id = RaftId::new(NodeId::new(2).unwrap(), other.id.incarnation());
     state.membership.voters.push(other);
     log.meta.save(state).unwrap();
-    let mut batch = Chain::new().next(1, &[2000]);
-    let mut sparse = vec![0; 2000];
-    sparse[1000] = 1;
-    batch.entries[0].payload_crc = loglog_proto::crc32c(&sparse);
-    batch.entries[0].payload = sparse.into();
-    log.writer.write(&[batch]).unwrap();
+    log.writer.write(&[sparse_batch()]).unwrap();
     drop((dir, log));
     sim.corrupt(&segment(0), 64 + 24 + 1000, 1).unwrap();
     let found = reopen(&sim, false).unwrap();

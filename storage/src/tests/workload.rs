@@ -348,8 +348,9 @@ impl Model {
             .iter()
             .map(|path| (path, sim.contents(path).unwrap()))
             .collect();
+        let used = |bytes: &[u8]| bytes.iter().rposition(|it| *it != 0).map_or(0, |at| at + 1);
         assert_eq!(
-            aside.iter().map(|(_, bytes)| (bytes.len() - HEADER) as u64).sum::<u64>(),
+            aside.iter().map(|(_, bytes)| used(&bytes[HEADER..]) as u64).sum::<u64>(),
             found.report.torn_bytes
         );
         drop((found.writer, found.reader, dir));

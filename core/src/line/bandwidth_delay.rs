@@ -18,9 +18,8 @@ const GAIN: u128 = 2;
 /// together understates the rate.
 const DECAY: u64 = 8;
 
-/// The estimate for one peer, over all connections to it.
 #[derive(Clone, Copy, Debug)]
-pub struct BandwidthDelay {
+pub(super) struct BandwidthDelay {
     round_trip: Duration,
     delivered: u64,
     bytes: u64,
@@ -29,7 +28,7 @@ pub struct BandwidthDelay {
 /// One request and its answer. The times count from the request.
 #[derive(Clone, Copy, Debug)]
 pub struct RateSample {
-    /// [`BandwidthDelay::delivered`] at the time of the request.
+    /// What the line had delivered at the time of the request.
     pub before: u64,
     pub bytes: u64,
     pub first_byte: Duration,
@@ -44,19 +43,17 @@ impl Default for BandwidthDelay {
 
 impl BandwidthDelay {
     /// Bytes to ask for beyond those for a near peer.
-    #[must_use]
-    pub const fn bytes(&self) -> u64 {
+    pub(super) const fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// What all answers so far have counted for.
-    #[must_use]
-    pub const fn delivered(&self) -> u64 {
+    pub(super) const fn delivered(&self) -> u64 {
         self.delivered
     }
 
     /// A whole answer has arrived.
-    pub fn answered(&mut self, answer: RateSample) {
+    pub(super) fn answered(&mut self, answer: RateSample) {
         // A small answer took the place of a full one. Otherwise the estimate would never grow to
         // where scattered batches join in a run.
         self.delivered += answer.bytes.max(self.bytes / REQUESTS_MAX);
@@ -69,7 +66,7 @@ impl BandwidthDelay {
     }
 
     /// A connection broke or fell silent before its answer was whole.
-    pub const fn broken(&mut self) {
+    pub(super) const fn broken(&mut self) {
         self.bytes /= 2;
     }
 }
