@@ -163,6 +163,7 @@ impl Server {
             name: None,
             may: None,
             writer_prefix: None,
+            refuses_uploads: false,
         }
     }
 }

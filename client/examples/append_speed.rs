@@ -143,5 +143,6 @@ fn welcome(node: NodeId, members: &[MemberAddress]) -> Welcome {
         name: None,
         may: None,
         writer_prefix: None,
+        refuses_uploads: false,
     }
 }

@@ -193,6 +193,30 @@ async fn a_follower_that_comes_back_gets_uploads_again() {
     assert_eq!(uploaded.payloads, numbered(7));
 }
 
+/// Found by an adversary: each of many clients tried again with a whole payload every two seconds.
+#[tokio::test]
+async fn a_follower_that_is_far_behind_gets_no_uploads_until_its_welcome_allows_them() {
+    let cluster = FakeCluster::start().await;
+    let (client, behind) = (client(&cluster, 0).await, &cluster.nodes[2]);
+    upload_to(&client, &cluster, behind).await;
+    behind.set(|behaviour| behaviour.is_far_behind = true);
+    upload_to(&client, &cluster, behind).await;
+    let deadline = Instant::now() + LONG;
+    while counts(&client, 3).skipped == 0 {
+        assert!(Instant::now() < deadline, "the lane takes uploads");
+        upload_to(&client, &cluster, &cluster.nodes[1]).await;
+    }
+    let newcomer = self::client(&cluster, 0).await;
+    while counts(&newcomer, 3).skipped == 0 {
+        assert!(Instant::now() < deadline, "a new lane takes uploads");
+        upload_to(&newcomer, &cluster, &cluster.nodes[1]).await;
+    }
+    assert_eq!(counts(&newcomer, 3).connections, 0);
+    behind.set(|behaviour| behaviour.is_far_behind = false);
+    until("the lane", || counts(&client, 3).connections == 2).await;
+    upload_to(&client, &cluster, behind).await;
+}
+
 #[tokio::test]
 async fn reads_see_what_was_acknowledged_on_a_node_that_lags() {
     let cluster = FakeCluster::start().await;

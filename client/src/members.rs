@@ -236,6 +236,7 @@ mod tests {
             name: None,
             may: None,
             writer_prefix: None,
+            refuses_uploads: false,
         }
     }
 

@@ -1,4 +1,4 @@
-//! A follower that is 100 ms away and lags. All appends wait for it, since the other one is dead.
+//! A follower that is far away: it lags while appends wait for it, or another node copies from it.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -12,6 +12,8 @@ use loglog_proto::manage::Change;
 use loglog_proto::request::{RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, Sequence, WriterId};
+
+use crate::repair::{full_segments, has_repaired};
 
 /// Each way.
 const DELAY: Duration = Duration::from_millis(50);
@@ -95,4 +97,35 @@ fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
     assert_eq!(get(&site.cluster.admin(site.far), "/health/ready").status, 503);
     site.proxies.move_away(site.far, Duration::ZERO);
     until("it takes uploads again", DEADLINE, || refusal().is_none());
+}
+
+/// Found by an adversary: `members replace` took over a minute beside an idle leader.
+#[test]
+fn s25_a_snapshot_leaves_a_slow_source_for_a_fast_one() {
+    let mut site = Site::new();
+    site.cluster.stop(site.near);
+    site.append(1..=44, 500_000);
+    let end = site.cluster.status(site.leader).unwrap().committed;
+    site.cluster.manage(&Change::Trim(Offset::new(2_000_000))).unwrap();
+    // It alone would need more than a minute.
+    site.proxies.move_away(site.far, 4 * DELAY);
+    site.cluster.launch(site.near);
+    let is_whole = || site.cluster.status(site.near).is_some_and(|it| it.committed >= end);
+    until("it has the log", DEADLINE, is_whole);
+    assert!(site.cluster.says(site.near, "received a snapshot"));
+}
+
+#[test]
+fn s10_a_repair_leaves_a_slow_source_for_a_fast_one() {
+    let mut site = Site::new();
+    site.append(1..=44, 500_000);
+    let _ = site.cluster.converge();
+    site.cluster.stop(3);
+    for (_, path) in full_segments(&site.cluster, 3) {
+        std::fs::remove_file(path).unwrap();
+    }
+    // It is asked first, and alone would need more than a minute.
+    site.proxies.move_away(1, 4 * DELAY);
+    site.cluster.launch(3);
+    until("it is repaired", DEADLINE, || has_repaired(&site.cluster, 3));
 }

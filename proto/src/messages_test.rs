@@ -124,6 +124,7 @@ fn welcome() -> Welcome {
         name: None,
         may: None,
         writer_prefix: None,
+        refuses_uploads: false,
     }
 }
 

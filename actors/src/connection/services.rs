@@ -149,7 +149,8 @@ impl Services {
     }
 
     pub(crate) fn welcome(&self, version: u32) -> Welcome {
-        let leader = self.state.view.consensus().and_then(|consensus| consensus.leader);
+        let consensus = self.state.view.consensus();
+        let leader = consensus.as_ref().and_then(|it| it.leader);
         Welcome {
             version,
             cluster: self.identity.cluster,
@@ -162,6 +163,7 @@ impl Services {
             name: None,
             may: None,
             writer_prefix: None,
+            refuses_uploads: consensus.is_some_and(|it| it.refuses_uploads),
         }
     }
 

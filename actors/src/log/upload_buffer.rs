@@ -232,18 +232,19 @@ impl Handler<Uploads> for UploadBuffer {
     type Result = ();
 
     fn handle(&mut self, Uploads { client, uploads }: Uploads, ctx: &mut Self::Context) {
-        if self.view.consensus().is_some_and(|it| it.refuses_uploads) {
-            let why = "this node lags, and fetches payloads itself: pause uploads to it";
-            let refused = || Answer::Refused(Refusal::new(Code::Unavailable, why));
-            return answer_all(uploads.into_iter().map(|(ticket, _)| (ticket, refused())));
-        }
+        let refuses = self.view.consensus().is_some_and(|it| it.refuses_uploads);
         let now = self.now_ms();
         let mut answers = Vec::with_capacity(uploads.len());
         for (ticket, upload) in uploads {
             let answer = match self.payloads.upload(client, upload, now) {
                 Ok(deliveries) => {
                     self.deliver(deliveries);
-                    Answer::Uploaded
+                    // These have crossed the line, so they are kept. The refusal stops later ones.
+                    let why = "this node is far behind: upload no more while its welcome says so";
+                    match refuses {
+                        true => Answer::Refused(Refusal::new(Code::Unavailable, why)),
+                        false => Answer::Uploaded,
+                    }
                 }
                 Err(refusal) => Answer::Refused(refusal),
             };

@@ -158,12 +158,12 @@ impl Pool {
 
     /// How many bytes to ask a peer for in one request.
     pub(super) fn window(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.line.bytes(u64::MAX))
+        self.of(peer, |it| it.line.request_bytes(u64::MAX))
     }
 
     /// How many bytes to ask a peer for in all requests together.
     pub(super) fn bytes_at_a_time(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.line.bytes(QUEUED_BYTES_MAX))
+        self.of(peer, |it| it.line.total_bytes(QUEUED_BYTES_MAX))
     }
 
     /// The other members, in the order in which they are asked for payloads.

@@ -98,7 +98,7 @@ impl BulkSource {
         transfer: &mut Transfer,
         last: LogId,
     ) -> Result<Option<Chunk>, BulkError> {
-        let copy = transfer.request(last, self.line.bytes(CHUNK_BYTES));
+        let copy = transfer.request(last, self.line.request_bytes(CHUNK_BYTES));
         let part = self.copy(copy).await?;
         transfer.receive_chunk(&copy, part).map_err(BulkError::Invalid)
     }

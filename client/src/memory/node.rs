@@ -190,6 +190,7 @@ impl MemoryState {
             name: None,
             may: None,
             writer_prefix: None,
+            refuses_uploads: false,
         }
     }
 

@@ -41,6 +41,8 @@ pub(crate) struct Behaviour {
     pub(crate) crash_every: Option<u64>,
     /// Refuses so many appends with this.
     pub(crate) refuse: Option<(u64, Refusal)>,
+    /// Refuses uploads, as a node does that is far behind.
+    pub(crate) is_far_behind: bool,
     /// Receives requests and never answers.
     pub(crate) silent: bool,
     /// Accepts connections, but reads nothing from the first so many.
@@ -82,6 +84,7 @@ impl Default for Behaviour {
             commits: true,
             crash_every: None,
             refuse: None,
+            is_far_behind: false,
             silent: false,
             deaf: 0,
             read_bytes_max: 4 << 20,
@@ -272,7 +275,7 @@ impl Shared {
         inner.drop_connections();
     }
 
-    fn welcome(&self, cluster: ClusterId, end: Offset) -> Welcome {
+    fn welcome(&self, behaviour: &Behaviour, end: Offset) -> Welcome {
         let (members, leader) = (self.log.members(), self.log.leader());
         let limits = WireLimits {
             payload_bytes_max: 1 << 24,
@@ -285,7 +288,7 @@ impl Shared {
         let start = self.log.lock().model.start();
         Welcome {
             version: PROTOCOL.newest,
-            cluster,
+            cluster: behaviour.cluster,
             node: self.node,
             leader,
             members,
@@ -295,6 +298,7 @@ impl Shared {
             name: None,
             may: None,
             writer_prefix: None,
+            refuses_uploads: behaviour.is_far_behind,
         }
     }
 }
@@ -387,7 +391,7 @@ fn handle(
             Some(cluster) if cluster != inner.behaviour.cluster => {
                 ResponseBody::Refused(Refusal::new(Code::WrongCluster, "another cluster"))
             }
-            _ => ResponseBody::Welcome(Box::new(shared.welcome(inner.behaviour.cluster, end))),
+            _ => ResponseBody::Welcome(Box::new(shared.welcome(&inner.behaviour, end))),
         },
         RequestBody::Append(append) => {
             if let Some((left, refusal)) = inner.behaviour.refuse.take() {
@@ -424,7 +428,10 @@ fn handle(
                     payloads: payload,
                 });
             }
-            ResponseBody::Uploaded
+            match inner.behaviour.is_far_behind {
+                true => ResponseBody::Refused(Refusal::new(Code::Unavailable, "far behind")),
+                false => ResponseBody::Uploaded,
+            }
         }
         RequestBody::Manage(manage) => shared.log.manage(shared.node, &manage),
         RequestBody::Check { offset } => {

@@ -18,8 +18,6 @@ const SEARCH_FROM: usize = 64 << 10;
 pub(super) const SLOW_BYTES_MAX: usize = 64 << 10;
 /// How long a line counts as slow.
 const SLOW_FOR: Duration = Duration::from_secs(60);
-/// How long a node that lags gets no uploads. It needs its line to catch up.
-const PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Lane {
@@ -41,15 +39,7 @@ struct Queue {
     search_at: usize,
     /// When the line was last too slow for a large payload.
     slow_since: Option<Instant>,
-    /// When the node last said that it lags.
-    paused_since: Option<Instant>,
     counts: Counts,
-}
-
-impl Queue {
-    fn takes(&self) -> bool {
-        self.open && self.paused_since.is_none_or(|since| since.elapsed() > PAUSE)
-    }
 }
 
 /// What became of uploads.
@@ -68,7 +58,7 @@ impl Lane {
     pub(super) fn new(member: Member) -> Self {
         let chunks = VecDeque::new();
         let (search_at, slow_since, counts) = (SEARCH_FROM, None, Counts::default());
-        let queue = Queue { chunks, open: true, search_at, slow_since, paused_since: None, counts };
+        let queue = Queue { chunks, open: true, search_at, slow_since, counts };
         let (queued, unwritten) = (AtomicUsize::new(0), AtomicUsize::new(0));
         Self { member, queue: Mutex::new(queue), queued, unwritten, wake: Notify::new() }
     }
@@ -79,7 +69,7 @@ impl Lane {
 
     /// Whether it may take any chunks now.
     pub(super) fn takes(&self) -> bool {
-        self.lock().takes()
+        self.lock().open
     }
 
     /// Takes the chunks that fit and skips the others.
@@ -88,9 +78,8 @@ impl Lane {
         let mut wake = false;
         queue.slow_since.take_if(|since| since.elapsed() > SLOW_FOR);
         let bytes_max = if queue.slow_since.is_some() { SLOW_BYTES_MAX } else { usize::MAX };
-        let takes = queue.takes();
         for chunk in chunks {
-            let may_be_taken = takes && chunk.bytes() <= bytes_max;
+            let may_be_taken = queue.open && chunk.bytes() <= bytes_max;
             if may_be_taken && !self.has_room(chunk, limit) {
                 self.search(&mut queue);
             }
@@ -173,11 +162,6 @@ impl Lane {
     /// A large payload took too long, so the nodes fetch such payloads from each other for a while.
     pub(super) fn note_slow(&self) {
         self.lock().slow_since = Some(Instant::now());
-    }
-
-    /// The node lags, and has no use for uploads now.
-    pub(super) fn pause(&self) {
-        self.lock().paused_since = Some(Instant::now());
     }
 
     /// Bytes that wait for the node.

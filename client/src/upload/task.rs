@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::{Buf, BytesMut};
 use loglog_platform::machine;
 use loglog_proto::error::Code;
-use loglog_proto::frame::{FrameError, split};
+use loglog_proto::frame::split;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::response::{Response, ResponseBody, Welcome};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -77,35 +77,52 @@ impl Drop for OpenLane {
     }
 }
 
+/// Why a connection carries no more uploads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ending {
+    Lost,
+    /// The node is far behind, and needs its line to catch up.
+    Refused,
+}
+
 /// Uploads until it is cancelled.
 async fn run(lane: Arc<Lane>, client: Weak<dyn Greeter>) {
-    let mut failures = 0;
+    let (mut failures, mut refusals) = (0, 0_u32);
     loop {
         let Some(terms) = client.upgrade().map(|client| client.terms()) else { return };
         let member = lane.member();
+        let mut ending = Ending::Lost;
         if let Ok(greeted) = greet(&member.endpoint, &terms.greeting).await
             && greeted.welcome.node == member.node
         {
             let began = Instant::now();
-            lane.opened();
             if let Some(client) = client.upgrade() {
                 client.learn(&member.endpoint, &greeted.welcome);
             }
-            carry(&lane, greeted, terms.quiet).await;
+            if greeted.welcome.refuses_uploads {
+                ending = Ending::Refused;
+            } else {
+                lane.opened();
+                ending = carry(&lane, greeted, terms.quiet).await;
+            }
             if began.elapsed() >= GOOD {
-                failures = 0;
+                (failures, refusals) = (0, 0);
             }
         }
         lane.closed();
-        let pause = backoff::seek(failures, &mut rand::rng());
+        let pause = match ending {
+            Ending::Lost => backoff::seek(failures, &mut rand::rng()),
+            Ending::Refused => backoff::uploads(refusals, &mut rand::rng()),
+        };
         sleep(pause).await;
         failures = failures.saturating_add(1);
+        refusals = refusals.saturating_add(u32::from(ending == Ending::Refused));
     }
 }
 
-/// Runs until the socket breaks, or until the node is silent for twice `quiet` while
-/// answers are due.
-async fn carry(lane: &Lane, greeted: Greeted, quiet: Duration) {
+/// Runs until the socket breaks, the node refuses uploads, or it is silent for three times `quiet`
+/// while answers are due.
+async fn carry(lane: &Lane, greeted: Greeted, quiet: Duration) -> Ending {
     let Greeted { mut reader, mut writer, mut received, .. } = greeted;
     let (mut outbox, mut taken, mut owed) = (Outbox::default(), Vec::new(), 0_u64);
     let mut looks = interval(LOOK_EVERY.min(quiet));
@@ -129,45 +146,45 @@ async fn carry(lane: &Lane, greeted: Greeted, quiet: Duration) {
         tokio::select! {
             biased;
             result = writer.write_buf(&mut outbox), if outbox.has_remaining() => {
-                let Ok(bytes @ 1..) = result else { return };
+                let Ok(bytes @ 1..) = result else { return Ending::Lost };
                 written += bytes;
                 while large.pop_front_if(|end| *end <= written).is_some() {}
                 lane.set_unwritten(outbox.len());
             }
             read = reader.read_buf(&mut received) => {
-                let Ok(1..) = read else { return };
-                let Ok(answers) = take_answers(lane, &mut received) else { return };
-                let Some(left) = owed.checked_sub(answers) else { return };
-                owed = left;
+                let Ok(1..) = read else { return Ending::Lost };
+                if let Err(ending) = take_answers(&mut received, &mut owed) {
+                    return ending;
+                }
                 heard = Instant::now();
             }
             () = lane.offered() => {}
             _ = looks.tick() => {
                 if large.front().is_some() && large.front() == stuck.as_ref() {
-                    return lane.note_slow();
+                    lane.note_slow();
+                    return Ending::Lost;
                 }
                 stuck = large.front().copied();
                 if owed == 0 {
                     heard = Instant::now();
                 } else if heard.elapsed() > 3 * quiet {
-                    return;
+                    return Ending::Lost;
                 }
             }
         }
     }
 }
 
-/// Takes the answers to uploads and returns their number.
-fn take_answers(lane: &Lane, received: &mut BytesMut) -> Result<u64, FrameError> {
-    let mut count = 0;
-    while let Some(frame) = split(received, FRAME_BYTES_MAX)? {
-        count += 1;
+/// Takes the answers to uploads, and subtracts their number from `owed`.
+fn take_answers(received: &mut BytesMut, owed: &mut u64) -> Result<(), Ending> {
+    while let Some(frame) = split(received, FRAME_BYTES_MAX).map_err(|_| Ending::Lost)? {
+        *owed = owed.checked_sub(1).ok_or(Ending::Lost)?;
         if let Ok(ResponseBody::Refused(refusal)) = Response::decode(&frame).map(|it| it.body)
             && refusal.code == Code::Unavailable
         {
-            lane.pause();
+            return Err(Ending::Refused);
         }
     }
     received.reserve(4096);
-    Ok(count)
+    Ok(())
 }

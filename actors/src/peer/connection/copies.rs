@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::{Arc, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{ActorContext, ActorFutureExt, AsyncContext};
@@ -23,6 +23,12 @@ use crate::log::upload_buffer::Lend;
 use crate::messages::{ConsensusSlot, PeerLives, Unsynced};
 use crate::runtime::context::Ctx;
 use crate::runtime::workers;
+
+/// A copy is written in pieces, so that its progress shows: two seconds at 1 Mbit/s.
+const PIECE_BYTES: usize = 256 << 10;
+/// Consensus hears of progress at most this often. Pieces that only fill the socket's buffer take
+/// less time, and prove nothing.
+const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 
 impl PeerConnection {
     /// Answers from what is known in memory. A node that may have forked names no commit (S40).
@@ -124,7 +130,17 @@ impl PeerConnection {
             let bytes =
                 if let PeerMessage::Copied(copied) = &answer { copied.bytes.len() } else { 0 };
             let out = encode(answer, bytes).await?;
-            send.lock().await.write_all(&out).await?;
+            let (mut send, mut told) = (send.lock().await, Instant::now());
+            for piece in out.chunks(PIECE_BYTES) {
+                send.write_all(piece).await?;
+                if told.elapsed() >= PROGRESS_EVERY
+                    && let Some(consensus) = consensus.get()
+                {
+                    told = Instant::now();
+                    // The next piece says it again.
+                    let _ = consensus.tell(PeerLives { peer: id, flow: Flow::To });
+                }
+            }
             traffic.served(bytes);
             Ok(())
         };
