@@ -195,11 +195,11 @@ async fn a_follower_that_comes_back_gets_uploads_again() {
 
 /// Found by an adversary: each of many clients tried again with a whole payload every two seconds.
 #[tokio::test]
-async fn a_follower_that_is_far_behind_gets_no_uploads_until_its_welcome_allows_them() {
+async fn a_follower_that_lags_gets_no_uploads_until_its_welcome_allows_them() {
     let cluster = FakeCluster::start().await;
     let (client, behind) = (client(&cluster, 0).await, &cluster.nodes[2]);
     upload_to(&client, &cluster, behind).await;
-    behind.set(|behaviour| behaviour.is_far_behind = true);
+    behind.set(|behaviour| behaviour.refuses_uploads = true);
     upload_to(&client, &cluster, behind).await;
     let deadline = Instant::now() + LONG;
     while counts(&client, 3).skipped == 0 {
@@ -212,7 +212,7 @@ async fn a_follower_that_is_far_behind_gets_no_uploads_until_its_welcome_allows_
         upload_to(&newcomer, &cluster, &cluster.nodes[1]).await;
     }
     assert_eq!(counts(&newcomer, 3).connections, 0);
-    behind.set(|behaviour| behaviour.is_far_behind = false);
+    behind.set(|behaviour| behaviour.refuses_uploads = false);
     until("the lane", || counts(&client, 3).connections == 2).await;
     upload_to(&client, &cluster, behind).await;
 }

@@ -11,8 +11,9 @@ use loglog_proto::marks::millis;
 
 /// How long a peer is asked before the choice is made anew. It is several answers on any line.
 const TRIAL: Duration = Duration::from_secs(2);
-/// After this time a peer is tried again. So a slow one takes a fifteenth of the time.
-const RATE_VALID: Duration = Duration::from_secs(30);
+/// A peer is tried again after so many times as long as its trial took. So a slow one
+/// takes a fifteenth of the time, and one that refuses at once is soon asked again.
+const REST_FACTOR: u32 = 15;
 /// The leader must be this many times faster than another peer, since all appends use its line.
 const LEADER_HANDICAP: u64 = 2;
 
@@ -33,7 +34,7 @@ struct Trial {
 #[derive(Clone, Copy, Debug)]
 struct Rate {
     bytes_per_second: u64,
-    at: Duration,
+    valid_until: Duration,
 }
 
 impl Favourite {
@@ -58,7 +59,7 @@ impl Favourite {
             }
             self.end(trial, now);
         }
-        self.rates.retain(|_, rate| now < rate.at + RATE_VALID);
+        self.rates.retain(|_, rate| now < rate.valid_until);
         let merit = |peer: &RaftId| match self.rates.get(peer) {
             Some(rate) if Some(*peer) == leader => rate.bytes_per_second / LEADER_HANDICAP,
             Some(rate) => rate.bytes_per_second,
@@ -74,9 +75,10 @@ impl Favourite {
         // Beyond the trial's time, nothing was asked for.
         let took = now.saturating_sub(trial.since).min(TRIAL);
         let bytes_per_second = trial.bytes * 1000 / millis(took).max(1);
+        let valid_until = trial.since + took * REST_FACTOR;
         // A trial that a broken connection has cut short says less than the one before.
         if took == TRIAL || !self.rates.contains_key(&trial.peer) {
-            self.rates.insert(trial.peer, Rate { bytes_per_second, at: trial.since });
+            self.rates.insert(trial.peer, Rate { bytes_per_second, valid_until });
         }
     }
 }
@@ -96,6 +98,23 @@ mod tests {
             shares[chosen] += 1;
         }
         shares
+    }
+
+    /// Found by an adversary: after a blip of the near peer, a whole snapshot came from a far one.
+    #[test]
+    fn a_peer_that_gave_nothing_rests_the_longer_the_more_time_it_has_cost() {
+        let peers = [1, 2].map(|node| RaftId::from_raw(7 << 32 | node).unwrap());
+        let asked_again_at = |cost_ms: u64| {
+            let mut favourite = Favourite::default();
+            assert_eq!(favourite.choose(&peers, None, Duration::ZERO), Some(0));
+            favourite.choose(&peers[1..], None, Duration::from_millis(cost_ms));
+            (cost_ms.div_ceil(1000)..200).find(|second| {
+                favourite.note(peers[1], 1000);
+                favourite.choose(&peers, None, Duration::from_secs(*second)) == Some(0)
+            })
+        };
+        assert_eq!(asked_again_at(10), Some(3));
+        assert!(asked_again_at(5000).is_some_and(|second| (30..34).contains(&second)));
     }
 
     /// Found by an adversary: a node copied from a far learner, and its leader was next to it.

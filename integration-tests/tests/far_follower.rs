@@ -94,7 +94,8 @@ fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
         }
     };
     until("it refuses", DEADLINE, || refusal() == Some(Code::Unavailable));
-    assert_eq!(get(&site.cluster.admin(site.far), "/health/ready").status, 503);
+    let readiness = || get(&site.cluster.admin(site.far), "/health/ready").status;
+    until("it is not ready", DEADLINE, || readiness() == 503);
     site.proxies.move_away(site.far, Duration::ZERO);
     until("it takes uploads again", DEADLINE, || refusal().is_none());
 }

@@ -12,7 +12,7 @@ use loglog_integration_tests::{Cluster, Layout, RawClient, until};
 use loglog_proto::header::HEADER;
 use loglog_proto::manage::Change;
 use loglog_proto::request::{Append, RequestBody};
-use loglog_proto::{Offset, Sequence, WriterId};
+use loglog_proto::{NodeId, Offset, Sequence, WriterId};
 use loglog_storage::verify;
 
 use crate::cluster::same_logs;
@@ -399,4 +399,26 @@ fn s10_what_the_others_disproved_is_cut() {
     fill(&mut appender, 1, 50, 50_000);
     check(&cluster, &[appender]);
     verify_compare(&mut cluster);
+}
+
+/// Found by an adversary: the follower stayed behind until a client read that part.
+#[test]
+fn s10_a_leader_repairs_damage_that_keeps_a_follower_from_catching_up() {
+    let mut cluster = start();
+    let (leader, behind) = (cluster.leader().0, cluster.follower());
+    cluster.stop(behind);
+    let mut appender = Appender::new(1, cluster.clients());
+    fill(&mut appender, 1, 200, 4 << 20);
+    // From now on, it reads old batches from its disk.
+    cluster.stop(leader);
+    cluster.restart(leader);
+    let node = NodeId::new(leader).unwrap();
+    until("it leads again", DEADLINE, || {
+        let _ = cluster.manage(&Change::Lead(node));
+        cluster.leader().0 == leader
+    });
+    flip(&full_segments(&cluster, leader)[0].1, 500_000);
+    cluster.restart(behind);
+    check(&cluster, std::slice::from_ref(&appender));
+    assert!(cluster.says(leader, "cannot read old entries"));
 }

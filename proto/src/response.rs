@@ -72,7 +72,7 @@ pub struct Welcome {
     /// The top 16 bits of the writer ids that belong to that name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_prefix: Option<u16>,
-    /// Whether the node is far behind, and needs its line to catch up.
+    /// Whether the node lags, and needs its line to catch up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refuses_uploads: bool,
 }

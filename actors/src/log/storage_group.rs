@@ -36,6 +36,7 @@ use crate::log::upload_buffer::UploadBuffer;
 use crate::measures::Measures;
 use crate::messages::ConsensusSlot;
 use crate::peer::SharedIdentity;
+use crate::repair::check::DamageCheck;
 use crate::repair::online::OnlineRepairer;
 use crate::repair::repairer::{Alternative, Repairer};
 use crate::runtime::backoff::Restart;
@@ -67,8 +68,8 @@ pub(crate) struct GroupParts {
     pub(crate) uploads: Handle<UploadBuffer>,
     /// Bytes that the upload buffer holds.
     pub(crate) upload_bytes: Arc<AtomicUsize>,
-    /// Who the peers are, once that is known.
-    pub(crate) peers: Option<Peers>,
+    /// Who the peers are, once that is known, and what has damage repaired from them.
+    pub(crate) peers: Option<(Peers, Arc<DamageCheck>)>,
     /// Where this node is reached by peers and clients, if that is not as its
     /// cluster was configured.
     pub(crate) here: Option<(Reached, Reached)>,
@@ -278,14 +279,19 @@ impl StorageGroup {
     fn tell_down(&self) {
         self.parts.slot.set(None);
         self.parts.view.publish_down();
-        if let Some(peers) = &self.parts.peers {
+        if let Some((peers, _)) = &self.parts.peers {
             peers.links.set_life(0);
         }
     }
 
     /// Who the peers are, once that is known, and where they find this node.
-    pub(crate) fn set_peers(&mut self, peers: Peers, here: Option<(Reached, Reached)>) {
-        (self.parts.peers, self.parts.here) = (Some(peers), here);
+    pub(crate) fn set_peers(
+        &mut self,
+        peers: Peers,
+        damage_check: Arc<DamageCheck>,
+        here: Option<(Reached, Reached)>,
+    ) {
+        (self.parts.peers, self.parts.here) = (Some((peers, damage_check)), here);
     }
 
     /// Starts the generation that was recovered.
@@ -297,7 +303,7 @@ impl StorageGroup {
         let torn_bytes = recovered.report.torn_bytes;
         let Recovered { meta, writer, keeper, reader, tail, .. } = recovered;
         let parts = &self.parts;
-        let peers = parts.peers.clone().expect("the peers are known");
+        let (peers, damage_check) = parts.peers.clone().expect("the peers are known");
         // A snapshot may have changed them.
         peers.links.follow(&meta.state().membership);
         let here = parts.here.clone();
@@ -354,6 +360,7 @@ impl StorageGroup {
             uploads: parts.uploads.clone(),
             upload_bytes: Arc::clone(&parts.upload_bytes),
             peers,
+            damage_check,
             keeper: keeper.clone(),
             reader: reader.clone(),
             view: Arc::clone(&parts.view),

@@ -240,7 +240,8 @@ impl Handler<Uploads> for UploadBuffer {
                 Ok(deliveries) => {
                     self.deliver(deliveries);
                     // These have crossed the line, so they are kept. The refusal stops later ones.
-                    let why = "this node is far behind: upload no more while its welcome says so";
+                    let why =
+                        "this node lags: upload no more while its welcome has refuses_uploads";
                     match refuses {
                         true => Answer::Refused(Refusal::new(Code::Unavailable, why)),
                         false => Answer::Uploaded,

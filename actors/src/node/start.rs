@@ -322,7 +322,16 @@ impl Node {
                 Reached { address: client, is_told: settings.advertise.client.is_some() },
             )
         });
-        group.set_peers(peers.start(&meta.membership, receiver), here.clone());
+        let (found, suspects) = unbounded_channel();
+        let damage_check = Arc::new(DamageCheck::new(
+            Arc::clone(&view),
+            Arc::clone(&identity),
+            Arc::clone(&measures),
+            found,
+            log.clone(),
+        ));
+        let reached = peers.start(&meta.membership, receiver);
+        group.set_peers(reached, Arc::clone(&damage_check), here.clone());
         group.run();
         // From here on there is a writer: who gives this start up must not leave the directory to
         // another node while that one may write (S13).
@@ -341,14 +350,6 @@ impl Node {
             actix_rt::time::sleep(Duration::from_millis(1)).await;
         }
 
-        let (found, suspects) = unbounded_channel();
-        let damage_check = Arc::new(DamageCheck::new(
-            Arc::clone(&view),
-            Arc::clone(&identity),
-            Arc::clone(&measures),
-            found,
-            log.clone(),
-        ));
         let services = Arc::new(Services {
             state: Arc::clone(&state),
             identity,

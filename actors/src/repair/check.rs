@@ -47,6 +47,9 @@ const REST_MAX: Duration = Duration::from_secs(30);
 /// How long a check waits for those of other owners: half of what a client waits for its answer.
 const TURN_WAIT: Duration = Duration::from_secs(5);
 
+/// The owner of checks that the node makes by itself.
+const OWN: u64 = 0;
+
 /// What checks work with.
 #[derive(Debug)]
 pub(crate) struct DamageCheck {
@@ -136,6 +139,12 @@ impl DamageCheck {
             this.judge(read, offset, generation, lease).await
         });
         Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
+    }
+
+    /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
+    /// refused now is made later.
+    pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) {
+        drop(self.check(OWN, offset));
     }
 
     /// The log, if it has committed `offset` and still keeps it.

@@ -112,7 +112,7 @@ impl OnlineRepairer {
         let mut rounds = Rounds::default();
         loop {
             let before = transfer.reached();
-            peers.begin_round(self.identity.others());
+            peers.set_peers(self.identity.others());
             if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
                 return Ok(chunk);
             }

@@ -237,7 +237,7 @@ impl Repairer {
             let holders: Vec<usize> =
                 (0..answers.len()).filter(|at| *at == peer || holds(at)).collect();
             let members = holders.iter().map(|at| self.peers[*at].peer.clone());
-            self.sources.begin_round(members.collect());
+            self.sources.set_peers(members.collect());
             match self.copy(gap, last).await {
                 // They say from memory what they hold, and may be damaged there as we are: in this
                 // round they are not asked again.

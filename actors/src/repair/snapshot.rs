@@ -200,7 +200,7 @@ async fn copy(
     while next <= last.index {
         let before = transfer.reached();
         let (own, others) = (parts.identity.raft_id(), parts.identity.others());
-        peers.begin_round(sources::of_snapshot(own, others, &content.membership, leader, failed));
+        peers.set_peers(sources::of_snapshot(own, others, &content.membership, leader, failed));
         while next <= last.index
             && let Some((_, chunk)) = peers.chunk(&mut transfer, last).await
         {

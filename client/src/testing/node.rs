@@ -41,8 +41,8 @@ pub(crate) struct Behaviour {
     pub(crate) crash_every: Option<u64>,
     /// Refuses so many appends with this.
     pub(crate) refuse: Option<(u64, Refusal)>,
-    /// Refuses uploads, as a node does that is far behind.
-    pub(crate) is_far_behind: bool,
+    /// As a node does that lags.
+    pub(crate) refuses_uploads: bool,
     /// Receives requests and never answers.
     pub(crate) silent: bool,
     /// Accepts connections, but reads nothing from the first so many.
@@ -84,7 +84,7 @@ impl Default for Behaviour {
             commits: true,
             crash_every: None,
             refuse: None,
-            is_far_behind: false,
+            refuses_uploads: false,
             silent: false,
             deaf: 0,
             read_bytes_max: 4 << 20,
@@ -298,7 +298,7 @@ impl Shared {
             name: None,
             may: None,
             writer_prefix: None,
-            refuses_uploads: behaviour.is_far_behind,
+            refuses_uploads: behaviour.refuses_uploads,
         }
     }
 }
@@ -428,8 +428,8 @@ fn handle(
                     payloads: payload,
                 });
             }
-            match inner.behaviour.is_far_behind {
-                true => ResponseBody::Refused(Refusal::new(Code::Unavailable, "far behind")),
+            match inner.behaviour.refuses_uploads {
+                true => ResponseBody::Refused(Refusal::new(Code::Unavailable, "it lags")),
                 false => ResponseBody::Uploaded,
             }
         }

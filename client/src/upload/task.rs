@@ -81,7 +81,7 @@ impl Drop for OpenLane {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
     Lost,
-    /// The node is far behind, and needs its line to catch up.
+    /// The node lags, and needs its line to catch up.
     Refused,
 }
 

@@ -4,36 +4,51 @@ use std::collections::VecDeque;
 
 use loglog_proto::Index;
 
-/// A node is far behind if it lacks what was committed this long ago. An upload waits three times
-/// as long for its append, so it would soon expire unused there.
+/// A node that lacks what was committed this long ago is not ready.
 const FAR_BEHIND_MS: u64 = 10_000;
-/// More than the leader tells in that time at the shortest tick.
+/// From this lag on a node refuses uploads. On a full line they come too late, the node fetches the
+/// same bytes, and the line stays full.
+const REFUSE_FROM_MS: u64 = 3000;
+/// It refuses them until its lag is less than this.
+const REFUSE_UNTIL_MS: u64 = 1000;
+/// More than the leader tells in ten seconds at the shortest tick.
 const TOLD_MAX: usize = 128;
 
-/// Indexes and the steady time at which each was told, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct LeaderCommits(VecDeque<(Index, u64)>);
+pub(super) struct LeaderCommits {
+    /// Indexes and the steady time at which each was told, the oldest first.
+    told: VecDeque<(Index, u64)>,
+    is_refusing: bool,
+}
 
 impl LeaderCommits {
-    pub(super) fn note(&mut self, committed: Index, steady_ms: u64) {
-        self.0.push_back((committed, steady_ms));
+    /// The leader has committed up to `leaders`, and this node up to `own`.
+    pub(super) fn note(&mut self, leaders: Index, own: Index, steady_ms: u64) {
+        self.told.push_back((leaders, steady_ms));
         let is_old = |(_, at): &(Index, u64)| at + FAR_BEHIND_MS <= steady_ms;
-        while self.0.len() > TOLD_MAX || self.0.get(1).is_some_and(is_old) {
-            self.0.pop_front();
+        while self.told.len() > TOLD_MAX || self.told.get(1).is_some_and(is_old) {
+            self.told.pop_front();
         }
+        self.is_refusing = self.refuses_uploads(own) || self.lags(own, REFUSE_FROM_MS);
     }
 
     /// What it told the time before the last.
     pub(super) fn previous(&self) -> Index {
-        self.0.iter().nth_back(1).map_or(Index::ZERO, |(index, _)| *index)
+        self.told.iter().nth_back(1).map_or(Index::ZERO, |(index, _)| *index)
     }
 
-    /// A node that has committed less than this is far behind.
-    pub(super) fn overdue(&self) -> Index {
-        match (self.0.front(), self.0.back()) {
-            (Some((index, then)), Some((_, now))) if then + FAR_BEHIND_MS <= *now => *index,
-            _ => Index::ZERO,
-        }
+    pub(super) fn is_far_behind(&self, own: Index) -> bool {
+        self.lags(own, FAR_BEHIND_MS)
+    }
+
+    pub(super) fn refuses_uploads(&self, own: Index) -> bool {
+        self.is_refusing && self.lags(own, REFUSE_UNTIL_MS)
+    }
+
+    /// Whether `own` lacks what the leader had told so long before its last word.
+    fn lags(&self, own: Index, ms: u64) -> bool {
+        let Some((_, now)) = self.told.back() else { return false };
+        self.told.iter().rfind(|(_, at)| at + ms <= *now).is_some_and(|(index, _)| *index > own)
     }
 }
 
@@ -42,15 +57,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_commit_is_overdue_after_ten_seconds_however_often_the_leader_tells() {
+    fn a_node_is_far_behind_after_ten_seconds_however_often_the_leader_tells() {
         for every_ms in [100, 1000, 5000] {
-            let mut told = LeaderCommits::default();
+            let mut commits = LeaderCommits::default();
             for now in (1000..=61_000).step_by(every_ms) {
-                told.note(Index::new(now), now);
-                let overdue = if now < 11_000 { 0 } else { now - 10_000 };
-                assert_eq!(told.overdue().get(), overdue, "every {every_ms} ms");
+                commits.note(Index::new(now), Index::ZERO, now);
+                assert_eq!(commits.is_far_behind(Index::ZERO), now >= 11_000, "{every_ms} ms");
             }
-            assert_eq!(told.previous().get(), 61_000 - every_ms as u64);
+            let is_far_behind = [50_999, 51_000].map(|it| commits.is_far_behind(Index::new(it)));
+            assert_eq!(is_far_behind, [true, false]);
+            assert_eq!(commits.previous().get(), 61_000 - every_ms as u64);
         }
+    }
+
+    /// With one threshold, a node stayed just below it for ever.
+    #[test]
+    fn uploads_are_refused_from_three_seconds_of_lag_until_the_node_has_caught_up() {
+        let mut commits = LeaderCommits::default();
+        let lags_in_seconds = [0, 1, 2, 3, 4, 3, 2, 1, 2, 3];
+        let refusals = lags_in_seconds.into_iter().zip(10..).map(|(lag, second)| {
+            let own = Index::new(second - lag);
+            commits.note(Index::new(second), own, second * 1000);
+            u8::from(commits.refuses_uploads(own))
+        });
+        assert_eq!(refusals.collect::<Vec<_>>(), [0, 0, 0, 0, 1, 1, 1, 0, 0, 0]);
     }
 }

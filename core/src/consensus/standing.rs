@@ -41,7 +41,7 @@ impl<T> Consensus<T> {
         if self.raw.raft.leader_id == peer.get() {
             self.to_catch_up.get_or_insert(standing.committed);
             self.is_held_up = standing.is_held_up;
-            self.leader_commits.note(standing.committed, now.steady_ms);
+            self.leader_commits.note(standing.committed, self.committed.index, now.steady_ms);
         }
         let (offset, index, previous_term) = standing.start;
         let start = LogStart { offset, index, previous_term };

@@ -20,8 +20,7 @@ pub struct ConsensusStatus {
     /// Whether it has had all that was committed, since it last found its leader, and has not
     /// fallen ten seconds behind.
     pub is_caught_up: bool,
-    /// Whether it lacks what was committed ten seconds ago. Uploads would expire before their turn,
-    /// and take the line that it needs to catch up.
+    /// Whether it lags by some seconds. Uploads would take the line that it needs to catch up.
     pub refuses_uploads: bool,
     /// Whether this node limits its copy rate. It does not while appends wait for a lagging voter,
     /// or once it has caught up as a follower: the log may grow faster than the limit.
@@ -235,15 +234,15 @@ impl<T> Consensus<T> {
         let awaited = self.awaited();
         let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
         let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
-        let is_far_behind =
-            self.role != Role::Leader && self.leader_commits.overdue() > self.committed.index;
+        let is_far_behind = self.leader_commits.is_far_behind(self.committed.index);
         ConsensusStatus {
             role: self.role,
             term: Term::new(self.raw.raft.term),
             leader,
             is_current: self.is_current(),
             is_caught_up: self.role == Role::Leader || has_caught_up && !is_far_behind,
-            refuses_uploads: is_far_behind,
+            refuses_uploads: self.role != Role::Leader
+                && self.leader_commits.refuses_uploads(self.committed.index),
             is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),
             committed: self.committed,
             durable: self.write.durable().end,

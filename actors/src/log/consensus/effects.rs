@@ -11,7 +11,7 @@ use loglog_core::effects::Fetch;
 use loglog_core::{Effect, WriteGroup, old_batches};
 use loglog_proto::RaftId;
 use loglog_proto::peer::RaftMessage;
-use loglog_storage::{LogStart, Member, Meta, MetaError};
+use loglog_storage::{LogStart, Member, Meta, MetaError, ScanError};
 use slog::{info, warn};
 
 use super::{Consensus, moment};
@@ -159,6 +159,9 @@ impl Consensus {
                 Ok(Err(error)) => {
                     warn!(ctx.log(), "cannot read old entries for a peer that lacks them";
                         "first" => fetch.first.get(), "error" => %error);
+                    if let ScanError::Corrupt { offset, .. } = error {
+                        consensus.parts.damage_check.check_for_a_peer(offset);
+                    }
                     Vec::new()
                 }
                 Err(_) => Vec::new(),

@@ -32,6 +32,7 @@ use crate::messages::{ConsensusSlot, FetchPayloads, Synced};
 use crate::peer::fetcher::Fetcher;
 use crate::peer::links::Links;
 use crate::peer::pace::Pace;
+use crate::repair::check::DamageCheck;
 use crate::repair::snapshot::SnapshotReceiver;
 use crate::runtime::clock::{since_boot_ms, unix_ms};
 use crate::runtime::context::Ctx;
@@ -91,6 +92,8 @@ pub struct ConsensusParts {
     pub peers: Peers,
     /// Reads old batches for far-behind peers.
     pub reader: LogReader,
+    /// Has them repaired if they are damaged.
+    pub(crate) damage_check: Arc<DamageCheck>,
     /// Where watermarks are published.
     pub view: Arc<LogView>,
     /// What is counted and timed.
