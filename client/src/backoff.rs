@@ -23,8 +23,8 @@ pub(crate) fn seek(failures: u32, rng: &mut impl Rng) -> Duration {
     Duration::from_millis(STEPS[step]).mul_f64(rng.random_range(0.5..=1.0))
 }
 
-/// The wait before a node is greeted again that has refused uploads `refusals` times before: half to
-/// all of 4, 8, 16, 32 s. Meanwhile the node fetches the payloads itself.
+/// The wait before the next hello to a node that has refused uploads `refusals` times before: half
+/// to all of 4, 8, 16, 32 s. Meanwhile the node fetches the payloads itself.
 pub(crate) fn uploads(refusals: u32, rng: &mut impl Rng) -> Duration {
     Duration::from_secs(4 << refusals.min(3)).mul_f64(rng.random_range(0.5..=1.0))
 }

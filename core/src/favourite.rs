@@ -10,7 +10,7 @@ use loglog_proto::RaftId;
 use loglog_proto::marks::millis;
 
 /// How long a peer is asked before the choice is made anew. It is several answers on any line.
-const TRIAL: Duration = Duration::from_secs(2);
+const TRIAL_TIME: Duration = Duration::from_secs(2);
 /// A peer is tried again after so many times as long as its trial took. So a slow one
 /// takes a fifteenth of the time, and one that refuses at once is soon asked again.
 const REST_FACTOR: u32 = 15;
@@ -20,12 +20,12 @@ const LEADER_HANDICAP: u64 = 2;
 /// What one node has measured of its peers. Times are of a steady clock.
 #[derive(Debug, Default)]
 pub struct Favourite {
-    trial: Option<Trial>,
+    trial: Option<SourceTrial>,
     rates: BTreeMap<RaftId, Rate>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Trial {
+struct SourceTrial {
     peer: RaftId,
     since: Duration,
     bytes: u64,
@@ -45,6 +45,15 @@ impl Favourite {
         }
     }
 
+    /// A request has failed `now`, after `took`. A long wait earns the peer a long rest.
+    pub fn note_failure(&mut self, peer: RaftId, took: Duration, now: Duration) {
+        if took > TRIAL_TIME {
+            self.trial = None;
+            let valid_until = now + took * REST_FACTOR;
+            self.rates.insert(peer, Rate { bytes_per_second: 0, valid_until });
+        }
+    }
+
     /// The position of the peer to ask `now`. Those without a rate are tried in their order.
     pub fn choose(
         &mut self,
@@ -54,7 +63,7 @@ impl Favourite {
     ) -> Option<usize> {
         if let Some(trial) = self.trial {
             let position = peers.iter().position(|it| *it == trial.peer);
-            if position.is_some() && now < trial.since + TRIAL {
+            if position.is_some() && now < trial.since + TRIAL_TIME {
                 return position;
             }
             self.end(trial, now);
@@ -67,17 +76,17 @@ impl Favourite {
         };
         // Of equal peers, `max_by_key` takes the last.
         let best = peers.iter().enumerate().rev().max_by_key(|(_, peer)| merit(peer));
-        self.trial = best.map(|(_, peer)| Trial { peer: *peer, since: now, bytes: 0 });
+        self.trial = best.map(|(_, peer)| SourceTrial { peer: *peer, since: now, bytes: 0 });
         best.map(|(position, _)| position)
     }
 
-    fn end(&mut self, trial: Trial, now: Duration) {
-        // Beyond the trial's time, nothing was asked for.
-        let took = now.saturating_sub(trial.since).min(TRIAL);
+    fn end(&mut self, trial: SourceTrial, now: Duration) {
+        // The caller may have been idle since the trial's end: that time does not count.
+        let took = now.saturating_sub(trial.since).min(TRIAL_TIME);
         let bytes_per_second = trial.bytes * 1000 / millis(took).max(1);
         let valid_until = trial.since + took * REST_FACTOR;
         // A trial that a broken connection has cut short says less than the one before.
-        if took == TRIAL || !self.rates.contains_key(&trial.peer) {
+        if took == TRIAL_TIME || !self.rates.contains_key(&trial.peer) {
             self.rates.insert(trial.peer, Rate { bytes_per_second, valid_until });
         }
     }
@@ -107,14 +116,16 @@ mod tests {
         let asked_again_at = |cost_ms: u64| {
             let mut favourite = Favourite::default();
             assert_eq!(favourite.choose(&peers, None, Duration::ZERO), Some(0));
-            favourite.choose(&peers[1..], None, Duration::from_millis(cost_ms));
+            let cost = Duration::from_millis(cost_ms);
+            favourite.note_failure(peers[0], cost, cost);
+            favourite.choose(&peers[1..], None, cost);
             (cost_ms.div_ceil(1000)..200).find(|second| {
                 favourite.note(peers[1], 1000);
                 favourite.choose(&peers, None, Duration::from_secs(*second)) == Some(0)
             })
         };
         assert_eq!(asked_again_at(10), Some(3));
-        assert!(asked_again_at(5000).is_some_and(|second| (30..34).contains(&second)));
+        assert!(asked_again_at(5000).is_some_and(|second| (80..84).contains(&second)));
     }
 
     /// Found by an adversary: a node copied from a far learner, and its leader was next to it.

@@ -151,6 +151,22 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
     }
 }
 
+/// The peers that hold `last`, with the `chosen` one. They have the same bytes, and one may be much
+/// nearer.
+#[must_use]
+pub fn holders(
+    gap: &Gap,
+    answers: &[Option<PeerAnswer>],
+    chosen: usize,
+    last: LogId,
+) -> Vec<usize> {
+    let holds = |at: &usize| match decide(gap, &[answers[*at]]) {
+        Step::Copy { last: held, .. } => held.term == last.term && held.index >= last.index,
+        _ => false,
+    };
+    (0..answers.len()).filter(|at| *at == chosen || holds(at)).collect()
+}
+
 /// How far the log of a peer that holds a gap's first batch, of this term, is surely ours: as far
 /// as our own log had batches of that term. Behind them a peer may hold more of the term that were
 /// never committed, where we hold what a later leader wrote.

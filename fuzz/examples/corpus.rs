@@ -141,7 +141,7 @@ fn responses() {
         name: None,
         may: None,
         writer_prefix: None,
-refuses_uploads: false,
+        refuses_uploads: false,
     };
     let appended =
         Appended { offset: Offset::new(32), end: Offset::new(69), term: TermTag::new(2) };

@@ -68,7 +68,7 @@ pub(crate) struct GroupParts {
     pub(crate) uploads: Handle<UploadBuffer>,
     /// Bytes that the upload buffer holds.
     pub(crate) upload_bytes: Arc<AtomicUsize>,
-    /// Who the peers are, once that is known, and what has damage repaired from them.
+    /// The peers, once they are known, and the check that starts repairs from them.
     pub(crate) peers: Option<(Peers, Arc<DamageCheck>)>,
     /// Where this node is reached by peers and clients, if that is not as its
     /// cluster was configured.

@@ -299,7 +299,7 @@ fn says(error: &io::Error, code: Code) -> bool {
     refusal.is_some_and(|refusal| refusal.code == code)
 }
 
-/// The bytes of one of the [`REQUESTS_MAX`], where a peer is asked for `window` bytes at a time.
+/// The bytes of one request, if [`REQUESTS_MAX`] requests share `window`.
 fn slot_bytes(window: u64) -> u64 {
     window / REQUESTS_MAX
 }

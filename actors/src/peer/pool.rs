@@ -52,8 +52,7 @@ struct Peer {
     idle: Vec<Socket>,
     turns: Arc<Semaphore>,
     line: LineEstimate,
-    /// When it let a request wait last, if it has answered none since. It is asked
-    /// after the others.
+    /// When it last let a request wait, if it has answered none since. See [`FAILURE_PAUSE`].
     silent: Option<Instant>,
     /// When it refused a request or a connection last, if it has given nothing since.
     refused: Option<Instant>,

@@ -1,4 +1,4 @@
-//! Damage check: a client reports damage, and the node looks for itself and has it repaired.
+//! Damage check: a client or a read for a peer reports damage; the node checks and repairs it.
 //!
 //! ```text
 //!   Check ─► refused at once: trimmed, beyond the end, busy, no log
@@ -48,7 +48,7 @@ const REST_MAX: Duration = Duration::from_secs(30);
 const TURN_WAIT: Duration = Duration::from_secs(5);
 
 /// The owner of checks that the node makes by itself.
-const OWN: u64 = 0;
+const NODE_AS_OWNER: u64 = 0;
 
 /// What checks work with.
 #[derive(Debug)]
@@ -144,7 +144,7 @@ impl DamageCheck {
     /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
     /// refused now is made later.
     pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) {
-        drop(self.check(OWN, offset));
+        drop(self.check(NODE_AS_OWNER, offset));
     }
 
     /// The log, if it has committed `offset` and still keeps it.

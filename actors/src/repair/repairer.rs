@@ -3,7 +3,7 @@
 //! ```text
 //!   open ─► a gap ─► ask every peer ─► core::repair decides ─┬─► copy ─┐
 //!     ▲                                ▲                     ├─► cut ──┤
-//!     │                                └─ without that peer ─┤ failed  │
+//!     │                                └─ without the peers ─┤ failed  │
 //!     │                                                      └─► wait  │ 0.2 s … 2 s
 //!     └────────────────────────────────────────────────────────────────┘
 //! ```
@@ -228,14 +228,7 @@ impl Repairer {
             let Step::Copy { peer, last } = step else {
                 return self.without_a_copy(step, gap, failed + &silent).await;
             };
-            // Whoever else holds that batch has the same bytes, and may be much nearer.
-            let holds = |at: &usize| {
-                let alone = [answers[*at]];
-                matches!(repair::decide(gap, &alone), Step::Copy { last: it, .. }
-                    if it.term == last.term && it.index >= last.index)
-            };
-            let holders: Vec<usize> =
-                (0..answers.len()).filter(|at| *at == peer || holds(at)).collect();
+            let holders = repair::holders(gap, &answers, peer, last);
             let members = holders.iter().map(|at| self.peers[*at].peer.clone());
             self.sources.set_peers(members.collect());
             match self.copy(gap, last).await {
@@ -306,7 +299,8 @@ impl Repairer {
         if !self.transfer.begins_at(gap.first, gap.offset) {
             self.transfer = Transfer::new(gap.first, gap.offset);
         }
-        let (mut repair, mut node) = (None::<Repair>, 0);
+        let mut repair = None::<Repair>;
+        let mut node = 0;
         // If all peers fail, what has come so far is kept. The rest is the next gap.
         while let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await {
             if repair.as_ref().is_some_and(|repair| repair.header() != chunk.header) {
@@ -347,7 +341,7 @@ impl Repairer {
             "node" => node, "segment" => %base,
             "from" => gap.offset.get(), "to" => end_offset.get(), "kept_aside" => ?aside);
         if !failures.is_empty() {
-            warn!(self.log, "copying from another node failed: trying again"; "why" => failures);
+            warn!(self.log, "some nodes gave no copy during this repair"; "why" => failures);
         }
         Ok(())
     }

@@ -52,7 +52,7 @@ impl BulkSources {
         last: LogId,
     ) -> Option<(RaftId, Chunk)> {
         self.failures.clear();
-        // Who is asked, and how far the transfer was when that began or failed last.
+        // The peer that is asked, and the transfer's position at its first request or last failure.
         let mut asked = None;
         let mut left: Vec<&mut BulkSource> = self.peers.iter_mut().collect();
         loop {
@@ -60,6 +60,7 @@ impl BulkSources {
             let at = self.favourite.choose(&ids, self.leader, self.began.elapsed())?;
             let (peer, from) = (ids[at], transfer.reached());
             asked = asked.filter(|(id, _)| *id == peer).or(Some((peer, from)));
+            let asked_at = Instant::now();
             let part = left[at].part(transfer, last).await;
             let now = (peer, transfer.reached());
             self.favourite.note(peer, now.1.get().saturating_sub(from.get()));
@@ -69,6 +70,7 @@ impl BulkSources {
                 // A peer that gave something is asked again: its connection may merely have broken.
                 Err(_) if asked.replace(now) != Some(now) => {}
                 Err(error) => {
+                    self.favourite.note_failure(peer, asked_at.elapsed(), self.began.elapsed());
                     left.remove(at);
                     self.failures.push((peer, error));
                 }

@@ -41,7 +41,7 @@ pub(crate) struct Behaviour {
     pub(crate) crash_every: Option<u64>,
     /// Refuses so many appends with this.
     pub(crate) refuse: Option<(u64, Refusal)>,
-    /// As a node does that lags.
+    /// Refuses uploads, like a node that lags.
     pub(crate) refuses_uploads: bool,
     /// Receives requests and never answers.
     pub(crate) silent: bool,

@@ -108,7 +108,7 @@ impl Admission {
     pub(crate) fn set_leadership(&mut self, now: Leadership) {
         let is_sole_voter = |it: &Membership| it.voters.iter().map(|it| it.id).eq([self.own]);
         if now >= Leadership::Known && self.members().is_some_and(is_sole_voter) {
-            // It may have come after the election, and before this call.
+            // An unproven claim may have arrived between the election and this call.
             self.unproven_claim = Index::ZERO;
         }
         if self.has_been_led() || now > Leadership::Lost {

@@ -5,11 +5,11 @@ use std::collections::VecDeque;
 use loglog_proto::Index;
 
 /// A node that lacks what was committed this long ago is not ready.
-const FAR_BEHIND_MS: u64 = 10_000;
-/// From this lag on a node refuses uploads. On a full line they come too late, the node fetches the
-/// same bytes, and the line stays full.
+const READY_LAG_MAX_MS: u64 = 10_000;
+/// A node that lags by more than this refuses uploads. On a full line they come too late, the node
+/// fetches the same bytes, and the line stays full.
 const REFUSE_FROM_MS: u64 = 3000;
-/// It refuses them until its lag is less than this.
+/// It refuses them until it lags by at most this.
 const REFUSE_UNTIL_MS: u64 = 1000;
 /// More than the leader tells in ten seconds at the shortest tick.
 const TOLD_MAX: usize = 128;
@@ -25,7 +25,7 @@ impl LeaderCommits {
     /// The leader has committed up to `leaders`, and this node up to `own`.
     pub(super) fn note(&mut self, leaders: Index, own: Index, steady_ms: u64) {
         self.told.push_back((leaders, steady_ms));
-        let is_old = |(_, at): &(Index, u64)| at + FAR_BEHIND_MS <= steady_ms;
+        let is_old = |(_, at): &(Index, u64)| at + READY_LAG_MAX_MS <= steady_ms;
         while self.told.len() > TOLD_MAX || self.told.get(1).is_some_and(is_old) {
             self.told.pop_front();
         }
@@ -37,15 +37,15 @@ impl LeaderCommits {
         self.told.iter().nth_back(1).map_or(Index::ZERO, |(index, _)| *index)
     }
 
-    pub(super) fn is_far_behind(&self, own: Index) -> bool {
-        self.lags(own, FAR_BEHIND_MS)
+    pub(super) fn lags_too_long(&self, own: Index) -> bool {
+        self.lags(own, READY_LAG_MAX_MS)
     }
 
     pub(super) fn refuses_uploads(&self, own: Index) -> bool {
         self.is_refusing && self.lags(own, REFUSE_UNTIL_MS)
     }
 
-    /// Whether `own` lacks what the leader had told so long before its last word.
+    /// Whether `own` lacks an index that the leader told at least `ms` before its latest message.
     fn lags(&self, own: Index, ms: u64) -> bool {
         let Some((_, now)) = self.told.back() else { return false };
         self.told.iter().rfind(|(_, at)| at + ms <= *now).is_some_and(|(index, _)| *index > own)
@@ -57,22 +57,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_far_behind_after_ten_seconds_however_often_the_leader_tells() {
+    fn a_node_lags_too_long_after_ten_seconds_however_often_the_leader_tells() {
         for every_ms in [100, 1000, 5000] {
             let mut commits = LeaderCommits::default();
             for now in (1000..=61_000).step_by(every_ms) {
                 commits.note(Index::new(now), Index::ZERO, now);
-                assert_eq!(commits.is_far_behind(Index::ZERO), now >= 11_000, "{every_ms} ms");
+                assert_eq!(commits.lags_too_long(Index::ZERO), now >= 11_000, "{every_ms} ms");
             }
-            let is_far_behind = [50_999, 51_000].map(|it| commits.is_far_behind(Index::new(it)));
-            assert_eq!(is_far_behind, [true, false]);
+            let lags_too_long = [50_999, 51_000].map(|it| commits.lags_too_long(Index::new(it)));
+            assert_eq!(lags_too_long, [true, false]);
             assert_eq!(commits.previous().get(), 61_000 - every_ms as u64);
         }
     }
 
     /// With one threshold, a node stayed just below it for ever.
     #[test]
-    fn uploads_are_refused_from_three_seconds_of_lag_until_the_node_has_caught_up() {
+    fn uploads_are_refused_above_three_seconds_of_lag_until_the_node_has_caught_up() {
         let mut commits = LeaderCommits::default();
         let lags_in_seconds = [0, 1, 2, 3, 4, 3, 2, 1, 2, 3];
         let refusals = lags_in_seconds.into_iter().zip(10..).map(|(lag, second)| {

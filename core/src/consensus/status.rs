@@ -234,13 +234,13 @@ impl<T> Consensus<T> {
         let awaited = self.awaited();
         let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
         let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
-        let is_far_behind = self.leader_commits.is_far_behind(self.committed.index);
+        let lags_too_long = self.leader_commits.lags_too_long(self.committed.index);
         ConsensusStatus {
             role: self.role,
             term: Term::new(self.raw.raft.term),
             leader,
             is_current: self.is_current(),
-            is_caught_up: self.role == Role::Leader || has_caught_up && !is_far_behind,
+            is_caught_up: self.role == Role::Leader || has_caught_up && !lags_too_long,
             refuses_uploads: self.role != Role::Leader
                 && self.leader_commits.refuses_uploads(self.committed.index),
             is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),

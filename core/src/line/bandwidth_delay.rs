@@ -47,15 +47,15 @@ impl BandwidthDelay {
         self.bytes
     }
 
-    /// What all answers so far have counted for.
+    /// Bytes of all answers so far. A small answer counts as a full one.
     pub(super) const fn delivered(&self) -> u64 {
         self.delivered
     }
 
     /// A whole answer has arrived.
     pub(super) fn answered(&mut self, answer: RateSample) {
-        // A small answer took the place of a full one. Otherwise the estimate would never grow to
-        // where scattered batches join in a run.
+        // A small answer counts as a full one, since it used one of the requests. Otherwise the
+        // estimate would never grow enough for scattered batches to join in a run.
         self.delivered += answer.bytes.max(self.bytes / REQUESTS_MAX);
         self.round_trip = self.round_trip.min(answer.first_byte);
         let meanwhile = u128::from(self.delivered - answer.before);

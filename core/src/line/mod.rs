@@ -7,8 +7,8 @@ use loglog_proto::window::Window;
 use self::bandwidth_delay::BandwidthDelay;
 pub use self::bandwidth_delay::{REQUESTS_MAX, RateSample};
 
-/// A request is at most so many windows: a second at the measured speed. The product is only a
-/// guess while answers are small, and a request that breaks is lost as a whole.
+/// A request is at most this many windows: a second at the measured speed. The bandwidth-delay
+/// product is only a guess while answers are small, and a broken request is lost as a whole.
 const WINDOWS_MAX: u64 = 4;
 
 /// The estimate for one peer, over all connections to it.

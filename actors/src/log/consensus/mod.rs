@@ -92,7 +92,7 @@ pub struct ConsensusParts {
     pub peers: Peers,
     /// Reads old batches for far-behind peers.
     pub reader: LogReader,
-    /// Has them repaired if they are damaged.
+    /// Starts a repair if old batches are damaged.
     pub(crate) damage_check: Arc<DamageCheck>,
     /// Where watermarks are published.
     pub view: Arc<LogView>,

@@ -130,7 +130,8 @@ impl PeerConnection {
             let bytes =
                 if let PeerMessage::Copied(copied) = &answer { copied.bytes.len() } else { 0 };
             let out = encode(answer, bytes).await?;
-            let (mut send, mut told) = (send.lock().await, Instant::now());
+            let mut send = send.lock().await;
+            let mut told = Instant::now();
             for piece in out.chunks(PIECE_BYTES) {
                 send.write_all(piece).await?;
                 if told.elapsed() >= PROGRESS_EVERY
