@@ -19,11 +19,10 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use loglog_core::chunk::payloads;
-use loglog_core::line::REQUESTS_MAX;
 use loglog_core::payloads::{Want, runs};
 use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::PeerMessage;
+use loglog_proto::peer::{Copied, Copy, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
 use loglog_storage::Member;
 use serde_json::json;
@@ -43,6 +42,8 @@ use crate::view::LogView;
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "fetcher";
 
+/// Runs that are fetched at a time. Each has a connection of its own.
+const SLOTS: u64 = 8;
 /// Rounds without a wait before those with one: a batch may be synced between a peer's look at its
 /// log and that at its memory.
 const ROUNDS_AT_ONCE: u32 = 4;
@@ -100,7 +101,7 @@ impl Fetcher {
             wanted_from: Rc::default(),
             searches: 0,
             leader: None,
-            free_slots: REQUESTS_MAX,
+            free_slots: SLOTS,
             transfers: Rc::default(),
         }
     }
@@ -115,8 +116,8 @@ impl Fetcher {
                 |(want, since): &&(Want, Instant)| want.is_old || since.elapsed() >= RUN_AFTER;
             let joining = self.waiting.values().take_while(may_join).map(|(want, _)| want);
             let count = runs::length(joining, slot_bytes(window)).max(1);
-            let last = self.waiting.values().nth(count - 1).map_or(first, |(want, _)| want);
-            let slots = slots_for((last.end() - first.offset).get(), window);
+            let bytes = self.waiting.values().take(count).map(|(want, _)| want.log_len.get());
+            let slots = slots_for(bytes.sum(), window);
             if slots > self.free_slots {
                 return;
             }
@@ -171,7 +172,7 @@ impl Fetcher {
             for batch in &ended {
                 fetcher.running.remove(batch);
             }
-            fetcher.free_slots = REQUESTS_MAX.min(fetcher.free_slots + slots);
+            fetcher.free_slots = SLOTS.min(fetcher.free_slots + slots);
             fetcher.dispatch(ctx);
         }));
         self.running.extend(batches.into_iter().map(|batch| (batch, fetch)));
@@ -274,22 +275,34 @@ impl Fetch {
         // The line may have become thinner since the run was made, or this is another peer.
         let run = &run[..runs::length(run.iter(), self.pool.window(peer.id))];
         let want = &run[0];
-        let copy = match run {
-            [_, .., last] => runs::request(want, last),
-            _ => {
-                let limit = self.pool.window(peer.id).min(want.log_len.get());
-                self.transfers.borrow().request(want.log_id, want.offset, limit)
-            }
-        };
-        let part = match self.pool.ask(peer, &PeerMessage::Copy(copy), heard).await? {
-            PeerMessage::Copied(part) => part,
-            other => return Err(socket::unexpected(other)),
-        };
         if run.len() > 1 {
-            return runs::receive(run, &part).map_err(io::Error::other);
+            let parts = self.copy(peer, runs::requests(run), heard).await?;
+            return runs::receive(run, &parts).map_err(io::Error::other);
         }
+        let limit = self.pool.window(peer.id).min(want.log_len.get());
+        let copy = self.transfers.borrow().request(want.log_id, want.offset, limit);
+        let part = self.copy(peer, [copy], heard).await?.remove(0);
         let whole = self.transfers.borrow_mut().receive(&copy, part).map_err(io::Error::other)?;
         whole.iter().map(|whole| payloads(want, &whole.bytes).map_err(io::Error::other)).collect()
+    }
+
+    /// The answers before the first refusal. If there are none, that refusal is the error.
+    async fn copy(
+        &self,
+        peer: &Member,
+        copies: impl IntoIterator<Item = Copy>,
+        heard: &Heard,
+    ) -> io::Result<Vec<Copied>> {
+        let questions: Vec<_> = copies.into_iter().map(PeerMessage::Copy).collect();
+        let mut parts = Vec::new();
+        for answer in self.pool.ask(peer, &questions, heard).await? {
+            match answer {
+                PeerMessage::Copied(part) => parts.push(part),
+                other if parts.is_empty() => return Err(socket::unexpected(other)),
+                _ => break,
+            }
+        }
+        Ok(parts)
     }
 }
 
@@ -299,14 +312,14 @@ fn says(error: &io::Error, code: Code) -> bool {
     refusal.is_some_and(|refusal| refusal.code == code)
 }
 
-/// The bytes of one request, if [`REQUESTS_MAX`] requests share `window`.
+/// The bytes of one slot, if all [`SLOTS`] share `window`.
 fn slot_bytes(window: u64) -> u64 {
-    window / REQUESTS_MAX
+    window / SLOTS
 }
 
-/// How many of the [`REQUESTS_MAX`] a run of that many bytes counts for.
+/// How many of the [`SLOTS`] a run of that many bytes counts for.
 fn slots_for(bytes: u64, window: u64) -> u64 {
-    bytes.div_ceil(slot_bytes(window)).clamp(1, REQUESTS_MAX)
+    bytes.div_ceil(slot_bytes(window)).clamp(1, SLOTS)
 }
 
 impl ToFetcher for Handle<Fetcher> {}
@@ -339,7 +352,7 @@ impl Handler<FetchPayloads> for Fetcher {
                 ctx.cancel_future(running);
             }
             self.waiting.clear();
-            (self.leader, self.free_slots) = (fetch.leader, REQUESTS_MAX);
+            (self.leader, self.free_slots) = (fetch.leader, SLOTS);
         }
         let named = fetch.wants.iter().map(|want| want.log_id.index);
         let from =

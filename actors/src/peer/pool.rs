@@ -93,13 +93,14 @@ impl Pool {
         }
     }
 
-    /// Asks a peer; a connection whose answer came whole is kept.
+    /// Asks a peer, and returns an answer for each question. A connection whose answers came whole
+    /// is kept.
     pub(super) async fn ask(
         &self,
         peer: &Member,
-        question: &PeerMessage,
+        questions: &[PeerMessage],
         heard: &Heard,
-    ) -> io::Result<PeerMessage> {
+    ) -> io::Result<Vec<PeerMessage>> {
         let idle = self.of(peer.id, |it| it.idle.pop());
         let idle = idle.filter(|it| it.is_encrypted() || self.identity.access.allows_plain());
         let mut connection = match idle {
@@ -112,15 +113,16 @@ impl Pool {
             }
         };
         let (began, before) = (Instant::now(), self.of(peer.id, |it| it.line.delivered()));
-        let asked = socket::ask_for_much(&mut connection, question, SILENCE_MAX, || {
+        let asked = socket::ask_for_much(&mut connection, questions, SILENCE_MAX, || {
             heard.now();
             self.lives(peer.id);
         })
         .await;
         self.of(peer.id, |it| match &asked {
-            Ok((answer, took)) => {
-                if let PeerMessage::Copied(copied) = answer {
-                    let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
+            Ok((answers, took)) => {
+                let bytes = answers.iter().map(copied_bytes).sum();
+                if bytes > 0 {
+                    let last_byte = began.elapsed();
                     let first_byte = last_byte.saturating_sub(*took);
                     self.favourite.borrow_mut().note(peer.id, bytes);
                     it.line.answered(RateSample { before, bytes, first_byte, last_byte });
@@ -129,7 +131,7 @@ impl Pool {
             }
             Err(_) => it.line.broken(),
         });
-        asked.map(|(answer, _)| answer)
+        asked.map(|(answers, _)| answers)
     }
 
     /// Waits until a search may ask this peer. `None`: it was silent a moment ago.
@@ -157,12 +159,12 @@ impl Pool {
 
     /// How many bytes to ask a peer for in one request.
     pub(super) fn window(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.line.request_bytes(u64::MAX))
+        self.of(peer, |it| it.line.bytes(u64::MAX))
     }
 
     /// How many bytes to ask a peer for in all requests together.
     pub(super) fn bytes_at_a_time(&self, peer: RaftId) -> u64 {
-        self.of(peer, |it| it.line.total_bytes(QUEUED_BYTES_MAX))
+        self.of(peer, |it| it.line.bytes(QUEUED_BYTES_MAX))
     }
 
     /// The other members, in the order in which they are asked for payloads.
@@ -209,6 +211,10 @@ impl Pool {
     fn of<T>(&self, peer: RaftId, look: impl FnOnce(&mut Peer) -> T) -> T {
         look(self.peers.borrow_mut().entry(peer).or_default())
     }
+}
+
+fn copied_bytes(answer: &PeerMessage) -> u64 {
+    if let PeerMessage::Copied(copied) = answer { copied.bytes.len() as u64 } else { 0 }
 }
 
 impl Heard {

@@ -68,11 +68,11 @@ async fn ask_for(
 ) -> Option<(Bytes, u32)> {
     // Ended searches leave the queue. It would grow without bound at the slowest peer.
     let _turn = ended.run_until_cancelled(pool.turn(peer.id)).await??;
-    let (heard, question) = (Heard::new(), PeerMessage::Seek(seek));
+    let (heard, questions) = (Heard::new(), [PeerMessage::Seek(seek)]);
     let patience = (pool.allowance(peer.id) + SEEK_SILENCE_MAX, SEEK_SILENCE_MAX);
-    let answer = heard.while_heard(patience, pool.ask(peer, &question, &heard)).await;
+    let answer = heard.while_heard(patience, pool.ask(peer, &questions, &heard)).await;
     pool.set_slow(peer.id, answer.is_none());
-    match answer?.ok()? {
+    match answer?.ok()?.pop()? {
         PeerMessage::Sought(payload) => {
             let crc = crc32c(&payload);
             Some((payload, crc)).filter(|_| seek.crc.is_none_or(|wanted| wanted == crc))

@@ -192,21 +192,26 @@ async fn ask(
     socket.next().await.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()))
 }
 
-/// Asks for something large, and waits for as long as bytes of it come: `patience` is what may pass
-/// without. `heard` is called now and then while they do. Returns the answer, and how long its
-/// bytes took from the first to the last.
+/// Asks for something large, with all questions at once, and waits for as long as bytes of it come:
+/// `patience` is what may pass without. `heard` is called now and then while they do. Returns an
+/// answer for each question, and how long their bytes took from the first to the last.
 pub(crate) async fn ask_for_much(
     socket: &mut Socket,
-    message: &PeerMessage,
+    questions: &[PeerMessage],
     patience: Duration,
     mut heard: impl FnMut(),
-) -> io::Result<(PeerMessage, Duration)> {
-    let (mut out, mut received) = (BytesMut::new(), BytesMut::with_capacity(FIRST_READ_BYTES));
+) -> io::Result<(Vec<PeerMessage>, Duration)> {
+    let (mut out, mut received) = (BytesMut::new(), BytesMut::new());
     let mut codec = Codec::new(PEER_FRAME_BYTES_MAX);
-    message.encode(&mut out);
+    questions.iter().for_each(|question| question.encode(&mut out));
     within(patience, socket.write_all(&out)).await?;
+    let mut answers = Vec::with_capacity(questions.len());
+    let mut total = 0;
     let (began, mut silence, mut first) = (Instant::now(), Silence::new(patience), None::<Instant>);
     loop {
+        if received.capacity() == received.len() {
+            received.reserve(FIRST_READ_BYTES);
+        }
         let reading = tokio::time::timeout_at(
             (began + silence.deadline()).into(),
             socket.read_buf(&mut received),
@@ -216,24 +221,36 @@ pub(crate) async fn ask_for_much(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let now = Instant::now();
-        let mut answer = codec.decode(&mut received)?;
+        total += read;
+        if total > PEER_FRAME_BYTES_MAX + FIRST_READ_BYTES {
+            return Err(io::Error::other("the peer answers with more than was asked for"));
+        }
+        while answers.len() < questions.len()
+            && let Some(answer) = codec.decode(&mut received)?
+        {
+            answers.push(detached(answer));
+        }
         // A leader that has lost its log refuses at once, and must not prevent an election by it.
-        let lacks_it = matches!(&answer, Some(PeerMessage::Refused(it)) if it.code != Code::Busy);
+        let lacks_it =
+            matches!(answers.first(), Some(PeerMessage::Refused(it)) if it.code != Code::Busy);
         if (silence.heard(read, now - began) || first.is_none()) && !lacks_it {
             heard();
         }
         let first = first.get_or_insert(now);
-        if let Some(PeerMessage::Sought(bytes) | PeerMessage::Copied(Copied { bytes, .. })) =
-            &mut answer
-            && bytes.len() < FIRST_READ_BYTES / 2
-        {
-            // These bytes are accounted for, and would keep the whole buffer.
-            *bytes = Bytes::copy_from_slice(bytes);
-        }
-        if let Some(answer) = answer {
-            return Ok((answer, first.elapsed()));
+        if answers.len() == questions.len() {
+            return Ok((answers, first.elapsed()));
         }
     }
+}
+
+/// Copies the bytes of a small answer. They are accounted for, and would keep the whole buffer.
+fn detached(mut answer: PeerMessage) -> PeerMessage {
+    if let PeerMessage::Sought(bytes) | PeerMessage::Copied(Copied { bytes, .. }) = &mut answer
+        && bytes.len() < FIRST_READ_BYTES / 2
+    {
+        *bytes = Bytes::copy_from_slice(bytes);
+    }
+    answer
 }
 
 /// Why one of two nodes refuses the other, by a message or in the TLS handshake.
@@ -278,7 +295,7 @@ mod tests {
             refusal.encode(&mut out);
             theirs.write_all(&out).await.unwrap();
             let mut was_heard = false;
-            ask_for_much(&mut ours, &refusal, WAIT, || was_heard = true).await.unwrap();
+            ask_for_much(&mut ours, &[refusal], WAIT, || was_heard = true).await.unwrap();
             assert_eq!(was_heard, is_heard, "{code:?}");
         }
     }
@@ -307,16 +324,21 @@ mod tests {
 
     /// Found by an adversary: payloads of one byte made a leader hold 2.8 GiB.
     #[tokio::test]
-    async fn a_small_answer_keeps_no_large_buffer() {
+    async fn small_answers_keep_no_large_buffer() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let asker = tokio::net::TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (mut peer, _) = listener.accept().await.unwrap();
         let (sought, mut frame) = (PeerMessage::Sought(Bytes::from_static(b"x")), BytesMut::new());
         sought.encode(&mut frame);
         peer.write_all(&frame).await.unwrap();
-        let answer = ask_for_much(&mut asker.into(), &sought, 10 * WAIT, || {}).await.unwrap();
-        let (PeerMessage::Sought(payload), _) = answer else { panic!("{answer:?}") };
-        assert_eq!(payload.try_into_mut().unwrap().capacity(), 1);
+        peer.write_all(&frame).await.unwrap();
+        let (mut asker, questions) = (asker.into(), [sought.clone(), sought]);
+        let (answers, _) = ask_for_much(&mut asker, &questions, 10 * WAIT, || {}).await.unwrap();
+        assert_eq!(answers.len(), 2);
+        for answer in answers {
+            let PeerMessage::Sought(payload) = answer else { panic!("{answer:?}") };
+            assert_eq!(payload.try_into_mut().unwrap().capacity(), 1);
+        }
     }
 
     #[test]

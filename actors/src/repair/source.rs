@@ -98,7 +98,7 @@ impl BulkSource {
         transfer: &mut Transfer,
         last: LogId,
     ) -> Result<Option<Chunk>, BulkError> {
-        let copy = transfer.request(last, self.line.request_bytes(CHUNK_BYTES));
+        let copy = transfer.request(last, self.line.bytes(CHUNK_BYTES));
         let part = self.copy(copy).await?;
         transfer.receive_chunk(&copy, part).map_err(BulkError::Invalid)
     }
@@ -137,8 +137,10 @@ impl BulkSource {
             None => socket::open(&self.identity, self.peer.id).await?,
         };
         let (began, before) = (Instant::now(), self.line.delivered());
-        let asked = socket::ask_for_much(&mut connection, question, SILENCE_MAX, || ()).await;
-        let (answer, took) = asked.inspect_err(|_| self.line.broken())?;
+        let questions = std::slice::from_ref(question);
+        let asked = socket::ask_for_much(&mut connection, questions, SILENCE_MAX, || ()).await;
+        let (mut answers, took) = asked.inspect_err(|_| self.line.broken())?;
+        let answer = answers.remove(0);
         if let PeerMessage::Copied(copied) = &answer {
             let (bytes, last_byte) = (copied.bytes.len() as u64, began.elapsed());
             let first_byte = last_byte.saturating_sub(took);

@@ -6,8 +6,6 @@
 
 use std::time::Duration;
 
-/// Requests at a time, which share the estimate. Each has a connection of its own.
-pub const REQUESTS_MAX: u64 = 8;
 /// Limits the memory for answers, here and at the peer. It fills 400 Mbit/s at 250 ms.
 const BYTES_MAX: u64 = 15 << 20;
 /// A longer round trip was probably measured behind a queue, which more requests would lengthen.
@@ -47,16 +45,14 @@ impl BandwidthDelay {
         self.bytes
     }
 
-    /// Bytes of all answers so far. A small answer counts as a full one.
+    /// Bytes of all answers so far.
     pub(super) const fn delivered(&self) -> u64 {
         self.delivered
     }
 
     /// A whole answer has arrived.
     pub(super) fn answered(&mut self, answer: RateSample) {
-        // A small answer counts as a full one, since it used one of the requests. Otherwise the
-        // estimate would never grow enough for scattered batches to join in a run.
-        self.delivered += answer.bytes.max(self.bytes / REQUESTS_MAX);
+        self.delivered += answer.bytes;
         self.round_trip = self.round_trip.min(answer.first_byte);
         let meanwhile = u128::from(self.delivered - answer.before);
         let measured =
@@ -93,20 +89,5 @@ mod tests {
         assert!((2_500_000..=5_000_000).contains(&far), "{far}");
         assert!(estimate(125_000, Duration::from_millis(1)) < 1000);
         assert_eq!(estimate(1 << 30, Duration::from_millis(200)), BYTES_MAX);
-    }
-
-    /// Found by an adversary: with small entries between the wanted ones, no runs ever formed.
-    #[test]
-    fn small_answers_raise_it_only_while_they_use_all_requests() {
-        let after = |at_a_time| {
-            let (mut line, took) = (BandwidthDelay::default(), Duration::from_millis(100));
-            for _ in 0..8 {
-                let before = line.delivered();
-                let answer = RateSample { before, bytes: 3000, first_byte: took, last_byte: took };
-                (0..at_a_time).for_each(|_| line.answered(answer));
-            }
-            line.bytes()
-        };
-        assert!(after(1) < 10_000 && after(REQUESTS_MAX) > 1 << 20);
     }
 }

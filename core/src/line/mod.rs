@@ -5,11 +5,7 @@ mod bandwidth_delay;
 use loglog_proto::window::Window;
 
 use self::bandwidth_delay::BandwidthDelay;
-pub use self::bandwidth_delay::{REQUESTS_MAX, RateSample};
-
-/// A request is at most this many windows: a second at the measured speed. The bandwidth-delay
-/// product is only a guess while answers are small, and a broken request is lost as a whole.
-const WINDOWS_MAX: u64 = 4;
+pub use self::bandwidth_delay::RateSample;
 
 /// The estimate for one peer, over all connections to it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -19,21 +15,10 @@ pub struct LineEstimate {
 }
 
 impl LineEstimate {
-    /// Bytes to ask for in one request: those that fill the line, and at most `queued_max` more.
+    /// Bytes to ask for: those that fill the line, and at most `queued_max` that wait at the peer.
     #[must_use]
-    pub fn request_bytes(&self, queued_max: u64) -> u64 {
-        self.bytes(queued_max, 1)
-    }
-
-    /// The same for all requests that are under way together.
-    #[must_use]
-    pub fn total_bytes(&self, queued_max: u64) -> u64 {
-        self.bytes(queued_max, REQUESTS_MAX)
-    }
-
-    fn bytes(&self, queued_max: u64, requests: u64) -> u64 {
-        let window = self.window.bytes();
-        (window.min(queued_max) + self.product.bytes()).min(requests * WINDOWS_MAX * window)
+    pub fn bytes(&self, queued_max: u64) -> u64 {
+        self.window.bytes().min(queued_max) + self.product.bytes()
     }
 
     /// The value for [`RateSample::before`] of a request that is sent now.
@@ -68,9 +53,8 @@ mod tests {
         for _ in 0..50 {
             let before = line.delivered();
             let answer = RateSample { before, bytes: 2100, first_byte: took, last_byte: took };
-            (0..REQUESTS_MAX).for_each(|_| line.answered(answer));
+            (0..8).for_each(|_| line.answered(answer));
         }
-        assert_eq!(line.request_bytes(u64::MAX), 256 << 10);
-        assert_eq!(line.total_bytes(1 << 20), 2 << 20);
+        assert_eq!(line.bytes(u64::MAX), (64 << 10) + 2 * 8 * 2100);
     }
 }

@@ -1,11 +1,11 @@
-//! Runs: small batches that are copied from a peer with one request (S34).
+//! Runs: small batches that are copied from a peer in one round trip (S34).
 //!
-//! With a request for each, a far node would get only a few batches in a round trip, and might
-//! never catch up.
+//! With a round trip for each, a far node might never catch up. Adjacent batches share a request,
+//! and all requests of a run are sent at once.
 
 use bytes::Bytes;
+use loglog_proto::RequestId;
 use loglog_proto::peer::{Copied, Copy};
-use loglog_proto::{Length, RequestId};
 
 use super::Want;
 use crate::chunk::payloads;
@@ -13,50 +13,58 @@ use crate::chunk::payloads;
 /// A run may always have so many bytes. Smaller answers say nothing about a line's speed, so its
 /// window would never grow.
 const BYTES_MIN: u64 = 32 << 10;
-/// A gap between two batches is copied in vain, so it may be at most a quarter of the run's limit.
-const GAP_SHARE: u64 = 4;
+/// Requests of a run. They must fit into the socket's buffers, since no answer is read before all
+/// are written.
+const REQUESTS_MAX: usize = 256;
 
 /// Counts the leading batches that form one run of up to `bytes`, or 32 KiB if that is more. The
 /// first batch always counts.
 pub fn length<'a>(mut wants: impl Iterator<Item = &'a Want>, bytes: u64) -> usize {
-    let Some(first) = wants.next() else { return 0 };
-    let (gap, bytes) = (Length::new(bytes / GAP_SHARE), Length::new(bytes.max(BYTES_MIN)));
-    let mut end = first.end();
-    let follows = |want: &&Want| {
-        let begins = std::mem::replace(&mut end, want.end());
-        want.log_id.term == first.log_id.term
-            && (begins..=begins + gap).contains(&want.offset)
-            && want.end() <= first.offset + bytes
+    let Some(mut previous) = wants.next() else { return 0 };
+    let mut total = previous.log_len.get();
+    let mut requests = 1;
+    let fits = |want: &&'a Want| {
+        total += want.log_len.get();
+        requests += usize::from(!are_adjacent(std::mem::replace(&mut previous, want), want));
+        total <= bytes.max(BYTES_MIN) && requests <= REQUESTS_MAX
     };
-    1 + wants.take_while(follows).count()
+    1 + wants.take_while(fits).count()
 }
 
-/// The request for all batches from `first` to `last`.
-#[must_use]
-pub fn request(first: &Want, last: &Want) -> Copy {
-    let (offset, limit) = (first.offset, (last.end() - first.offset).get());
-    let (first, last) = (first.log_id.index, last.log_id);
-    Copy { id: RequestId::new(1), first, last, offset, skip: 0, limit }
+/// The requests for all batches of a run, in their order.
+pub fn requests(run: &[Want]) -> impl Iterator<Item = Copy> {
+    run.chunk_by(are_adjacent).map(|adjacent| {
+        let (first, last) = (&adjacent[0], &adjacent[adjacent.len() - 1]);
+        let (offset, limit) = (first.offset, (last.end() - first.offset).get());
+        let (first, last) = (first.log_id.index, last.log_id);
+        Copy { id: RequestId::new(1), first, last, offset, skip: 0, limit }
+    })
 }
 
-/// The missing payloads of the first batches of a run. An answer ends with its segment.
+/// The missing payloads of the first batches of a run, from the answers to its first requests. An
+/// answer ends with its segment.
 ///
 /// # Errors
-/// In words: the answer lacks the first batch, or has other bytes than are wanted.
-pub fn receive(run: &[Want], answer: &Copied) -> Result<Vec<Vec<Bytes>>, String> {
-    let Copied { offset, bytes, .. } = answer;
-    let of = |want: &Want| {
+/// In words: the first batch is not there, or an answer has other bytes than are wanted.
+pub fn receive(run: &[Want], answers: &[Copied]) -> Result<Vec<Vec<Bytes>>, String> {
+    let of = |(want, Copied { offset, bytes, .. }): (&Want, &Copied)| {
         let begin = usize::try_from(want.offset.get().checked_sub(offset.get())?).ok()?;
         let batch = bytes.get(begin..)?.get(..want.log_len.as_usize())?;
         Some(payloads(want, &bytes.slice_ref(batch)))
     };
-    let found: Vec<_> = run.iter().map_while(of).collect::<Result<_, _>>()?;
-    Some(found).filter(|it| !it.is_empty()).ok_or_else(|| format!("no whole batch at {offset}"))
+    let asked = run.chunk_by(are_adjacent).zip(answers);
+    let pairs = asked.flat_map(|(wants, answer)| wants.iter().map(move |want| (want, answer)));
+    let found: Vec<_> = pairs.map_while(of).collect::<Result<_, _>>()?;
+    Some(found).filter(|it| !it.is_empty()).ok_or_else(|| "the first batch is not whole".to_owned())
+}
+
+fn are_adjacent(one: &Want, next: &Want) -> bool {
+    one.log_id.term == next.log_id.term && one.end() == next.offset
 }
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{Index, LogId, Offset, Term};
+    use loglog_proto::{Index, Length, LogId, Offset, Term};
 
     use super::*;
 
@@ -72,19 +80,21 @@ mod tests {
         }
     }
 
+    /// Found by adversaries: batches with wide gaps between them formed no runs.
     #[test]
-    fn a_run_ends_at_its_limit_at_a_large_gap_and_with_its_term() {
-        let row: Vec<Want> = (0..100).map(|at| want(2, at * 4000, 4000)).collect();
-        assert_eq!([1000, 128_000].map(|bytes| length(row.iter(), bytes)), [8, 32]);
-        for (next, count) in [
-            (want(2, 36_000, 9), 2),
-            (want(2, 36_001, 9), 1),
-            (want(2, 3999, 9), 1),
-            (want(3, 4000, 9), 1),
-        ] {
-            assert_eq!(length([&row[0], &next].into_iter(), 128_000), count);
-        }
+    fn a_run_ends_at_its_bytes_or_its_requests_however_wide_its_gaps_are() {
+        let row = |step: u64| (0..1000).map(|at| want(2, at * step, 4000)).collect::<Vec<_>>();
+        let lengths = |step| [1000, 128_000, 1 << 30].map(|bytes| length(row(step).iter(), bytes));
+        assert_eq!(lengths(4000), [8, 32, 1000]);
+        assert_eq!(lengths(1 << 20), [8, 32, 256]);
         assert_eq!(length([want(2, 0, 1 << 20)].iter(), 128_000), 1);
+    }
+
+    #[test]
+    fn only_adjacent_batches_of_one_term_share_a_request() {
+        let run = [want(2, 0, 10), want(2, 10, 10), want(2, 21, 9), want(3, 30, 5)];
+        let asked: Vec<_> = requests(&run).map(|it| (it.offset.get(), it.limit)).collect();
+        assert_eq!(asked, [(0, 20), (21, 9), (30, 5)]);
     }
 
     #[test]
@@ -92,7 +102,7 @@ mod tests {
         for (offset, bytes) in [(0, 0), (0, 50), (0, 200), (150, 100), (u64::MAX, 100)] {
             let (offset, bytes) = (Offset::new(offset), vec![1; bytes].into());
             let answer = Copied { id: RequestId::new(1), header: None, offset, rest: 0, bytes };
-            assert!(receive(&[want(2, 100, 100)], &answer).is_err());
+            assert!(receive(&[want(2, 100, 100)], &[answer]).is_err());
         }
     }
 }
