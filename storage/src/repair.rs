@@ -25,7 +25,10 @@ use crate::error::{IoFailure, Meant, to_usize};
 use crate::names::{self, Name};
 use crate::recovery::segment::read_header;
 use crate::scan::position;
-use crate::vfs::{OpenMode, Vfs, VfsFile, read_exact_at, read_full_at, remove_if_there};
+use crate::vfs::{
+    OpenMode, Vfs, VfsFile, check_readable, is_unreadable, read_exact_at, read_full_at,
+    remove_if_there,
+};
 
 const CHUNK: u64 = 1 << 20;
 
@@ -124,6 +127,14 @@ impl Repair {
         Ok(whole.count)
     }
 
+    /// Whether our file has bytes beyond the copy that the disk cannot read now.
+    /// [`Repair::finish`] would put damage in their place, though the disk may read them later.
+    #[must_use]
+    pub fn is_short_of_unreadable_bytes(&self) -> bool {
+        let from = position(self.header.base_offset, self.end);
+        self.ours.as_ref().is_some_and(|(ours, len)| check_readable(&**ours, from..*len).is_err())
+    }
+
     /// Replaces our file with the new one, durably. Returns the files that are kept aside: our old
     /// one if it held anything else, and any that began within the new one.
     ///
@@ -155,7 +166,7 @@ impl Repair {
         let Self { vfs, dir, header, temporary, new, ours, .. } = self;
         let aside = match ours {
             Some((ours, len)) if is_more_there(&**ours, &**new, *len, temporary)? => {
-                Some(keep_aside(&**vfs, dir, &**ours, *len, header.base_offset)?)
+                keep_aside(&**vfs, dir, &**ours, *len, header.base_offset)?
             }
             _ => None,
         };
@@ -251,7 +262,10 @@ fn is_more_there(
     while at < len {
         resize(&mut old, to_usize((len - at).min(CHUNK)));
         let mut replacement = vec![0; old.len()];
-        read_full_at(ours, &mut old, at).meant("read for", path)?;
+        match read_exact_at(ours, &mut old, at) {
+            Err(error) if is_unreadable(&error) => return Ok(true),
+            read => read.meant("read for", path)?,
+        }
         read_full_at(new, &mut replacement, at).meant("read", path)?;
         if old.iter().zip(&replacement).any(|(old, new)| *old != 0 && old != new) {
             return Ok(true);
@@ -261,14 +275,15 @@ fn is_more_there(
     Ok(false)
 }
 
-/// Copies the damaged file to a side file, durably.
+/// Copies the damaged file to a side file, durably. If the disk cannot read all of it now, the file
+/// itself is kept under that name (S7), unless it was trimmed meanwhile.
 fn keep_aside(
     vfs: &dyn Vfs,
     dir: &Path,
     ours: &dyn VfsFile,
     len: u64,
     base: Offset,
-) -> Result<PathBuf, IoFailure> {
+) -> Result<Option<PathBuf>, IoFailure> {
     let (path, side) = loop {
         let path = free_name(vfs, dir, base)?;
         match vfs.open(&path, OpenMode::CreateNew) {
@@ -277,11 +292,21 @@ fn keep_aside(
             created => break (path.clone(), created.meant("create", &path)?),
         }
     };
-    // On a full disk each try would leave another part, and nothing reads these.
-    salvage(ours, &*side, 0..len, &path).inspect_err(|_| drop(vfs.remove(&path)))?;
-    side.sync_all().meant("sync", &path)?;
+    if let Err(failure) = copy(ours, &*side, 0..len, &path) {
+        // On a full disk each try would leave another part, and nothing reads these.
+        let _ = vfs.remove(&path);
+        if !is_unreadable(&failure.source) {
+            return Err(failure);
+        }
+        match vfs.link(&dir.join(names::segment(base)), &path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            linked => linked.meant("link to", &path)?,
+        }
+    } else {
+        side.sync_all().meant("sync", &path)?;
+    }
     vfs.sync_dir(dir).meant("sync", dir)?;
-    Ok(path)
+    Ok(Some(path))
 }
 
 fn free_name(vfs: &dyn Vfs, dir: &Path, base: Offset) -> Result<PathBuf, IoFailure> {

@@ -142,9 +142,13 @@ impl DamageCheck {
     }
 
     /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
-    /// refused now is made later.
+    /// refused now is made later. The last segment waits until it is full: to repair it, this node
+    /// would stop, and appends would wait for the peer that lags.
     pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) {
-        drop(self.check(NODE_AS_OWNER, offset));
+        let last = self.view.reader().and_then(|reader| reader.segments().pop());
+        if last.is_some_and(|last| offset < last.header.base_offset) {
+            drop(self.check(NODE_AS_OWNER, offset));
+        }
     }
 
     /// The log, if it has committed `offset` and still keeps it.

@@ -16,7 +16,7 @@
 //! Never:  decides what fills a gap.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use loglog_core::repair::{self, PeerAnswer, Step};
 use loglog_core::sources::Rounds;
@@ -42,6 +42,10 @@ const REPAIRING: &str = "the log is damaged: repairing it from the other nodes; 
 /// How long a gap is left alone that a repair has not changed. Each repair copies up to a segment.
 const USELESS_REPAIR_WAIT: Duration = Duration::from_secs(60);
 
+/// How long a read error may take to pass, before a copy is put in place that does not cover it.
+const UNREADABLE_WAIT: Duration = Duration::from_secs(30);
+const UNREADABLE: &str = "the disk cannot read bytes that no other node gives";
+
 /// What may be done about damage that no other node repairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Alternative {
@@ -66,6 +70,8 @@ pub(crate) struct Repairer {
     trimmed: Offset,
     /// What has come of the batch that is copied next.
     transfer: Transfer,
+    /// When a copy first ended before bytes that the disk cannot read.
+    unreadable_since: Option<Instant>,
     view: Arc<LogView>,
     log: Logger,
 }
@@ -127,6 +133,7 @@ impl Repairer {
             measures,
             trimmed: Offset::ZERO,
             transfer,
+            unreadable_since: None,
             view,
             log: log.clone(),
         })
@@ -220,7 +227,14 @@ impl Repairer {
         }
     }
 
+    fn waits_for_disk(&self) -> bool {
+        self.unreadable_since.is_some_and(|since| since.elapsed() < UNREADABLE_WAIT)
+    }
+
     async fn step(&mut self, gap: &Gap) -> Result<(), Failed> {
+        if self.waits_for_disk() {
+            return Err(Failed::Later(UNREADABLE.to_owned()));
+        }
         let (mut answers, silent) = self.ask(gap).await;
         let mut failed = String::new();
         loop {
@@ -234,7 +248,7 @@ impl Repairer {
             match self.copy(gap, last).await {
                 // They say from memory what they hold, and may be damaged there as we are: in this
                 // round they are not asked again.
-                Err(Failed::Later(why)) => {
+                Err(Failed::Later(why)) if !self.waits_for_disk() => {
                     failed += &format!("; {why}");
                     for at in holders {
                         answers[at] = answers[at].map(PeerAnswer::without_what_it_holds);
@@ -326,6 +340,12 @@ impl Repairer {
             |(peer, error): &(RaftId, BulkError)| format!("node {}: {}", peer.node(), words(error));
         let failures = self.sources.failures.iter().map(why).collect::<Vec<_>>().join("; ");
         let Some(repair) = repair else { return Err(Failed::Later(failures)) };
+        let looking = blocking(move || (repair.is_short_of_unreadable_bytes(), repair));
+        let (is_short, repair) = looking.await.map_err(Failed::Final)?;
+        if is_short && self.unreadable_since.is_none() {
+            self.unreadable_since = Some(Instant::now());
+            return Err(Failed::Later(UNREADABLE.to_owned()));
+        }
         let (base, end_offset) = (repair.header().base_offset, repair.end());
         let dir = Arc::clone(&self.dir);
         let finishing = blocking(move || {

@@ -18,7 +18,7 @@ use super::walk::Stop;
 use crate::blocks::{BLOCK, blocks_to, resize};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::position;
-use crate::vfs::{VfsFile, read_full_at};
+use crate::vfs::{VfsFile, check_readable, read_full_at};
 
 /// A disk writes a sector as a whole or not at all.
 const SECTOR: usize = 512;
@@ -62,6 +62,10 @@ impl SegmentEnd<'_> {
         if EntryRef::decode(stop.at, &remains.bytes).is_ok() {
             // The writer has added to the file since: `verify` takes no lock.
             return Ok(Verdict::Unfinished);
+        }
+        // Zeros in its payload would make it look unfinished.
+        if check_readable(self.file, remains.at..remains.at + remains.len as u64).is_err() {
+            return Ok(Verdict::Damaged(format!("{}; the disk cannot read it", stop.detail)));
         }
         let Some(lack) = remains.lack() else {
             let detail =

@@ -191,6 +191,29 @@ fn s10_what_the_disk_cannot_read_is_damage() {
     assert!(matches!(refused, OpenError::Io(_)), "no reason to throw the log away: {refused}");
 }
 
+/// Found by an adversary: a read error that passed destroyed entries that no peer had.
+#[test]
+fn s07_a_repair_keeps_the_very_file_that_it_cannot_read() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    let mut chain = Chain::new();
+    let batches: Vec<NewBatch> = (0..6).map(|_| chain.next(1, &[5000])).collect();
+    log.writer.write(&batches).unwrap();
+    let header = log.reader.segments()[0].header;
+    drop(log);
+    let whole = sim.contents(&segment(0)).unwrap();
+    for at in [5000, 25_000] {
+        sim.make_unreadable(&segment(0), at).unwrap();
+    }
+    let mut repair = dir.repair(header, Offset::ZERO).unwrap();
+    repair.append(&batches[..3].iter().flat_map(framed).collect::<Vec<u8>>()).unwrap();
+    assert!(repair.is_short_of_unreadable_bytes());
+    let aside = repair.finish().unwrap();
+    sim.power_cut(crate::vfs::Survival::None, &mut rand::rng());
+    assert!(sim.contents(&aside[0]).unwrap() == whole);
+}
+
 #[test]
 fn s10_several_gaps_are_repaired_one_after_the_other() {
     let (sim, batches) = log(300, &[1, 1, 1, 2, 2, 3, 3, 3], 8);

@@ -93,6 +93,20 @@ fn s07_what_may_have_been_acknowledged_is_not_cut_while_there_is_no_space_for_a_
     assert!(report.may_have_been_acknowledged && report.side_files.len() == 1);
 }
 
+#[test]
+fn s09_an_entry_with_zeros_that_the_disk_cannot_read_is_not_taken_for_unfinished() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    let mut batch = Chain::new().next(1, &[10_000]);
+    batch.entries[0].payload = vec![0; 10_000].into();
+    batch.entries[0].payload_crc = loglog_proto::crc32c(&batch.entries[0].payload);
+    log.writer.write(&[batch]).unwrap();
+    drop((dir, log));
+    sim.make_unreadable(&segment(0), 5000).unwrap();
+    assert!(matches!(reopen(&sim, false), Err(OpenError::Corrupt { .. })));
+}
+
 /// The first batch of a log. Its payload has one bit set, in byte 1,000.
 fn sparse_batch() -> NewBatch {
     let mut batch = Chain::new().next(1, &[2000]);

@@ -64,6 +64,10 @@ pub trait Vfs: Send + Sync + fmt::Debug {
     /// Durable after [`Vfs::sync_dir`].
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
+    /// Gives a file a second name in its directory, which must be free. Durable after
+    /// [`Vfs::sync_dir`].
+    fn link(&self, from: &Path, to: &Path) -> io::Result<()>;
+
     /// Removes a name. The file stays readable where it is open. Durable after [`Vfs::sync_dir`].
     fn remove(&self, path: &Path) -> io::Result<()>;
 
@@ -193,7 +197,7 @@ pub(crate) fn check_readable(file: &dyn VfsFile, range: Range<u64>) -> io::Resul
     Ok(())
 }
 
-fn is_unreadable(error: &io::Error) -> bool {
+pub(crate) fn is_unreadable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(Errno::IO.raw_os_error())
 }
 

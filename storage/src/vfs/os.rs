@@ -146,6 +146,12 @@ impl Vfs for OsVfs {
         Ok(rustix::fs::renameat(from_dir, from, to_dir, to)?)
     }
 
+    fn link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let (from_dir, from) = place(self.locked(), from);
+        let (to_dir, to) = place(self.locked(), to);
+        Ok(rustix::fs::linkat(from_dir, from, to_dir, to, AtFlags::empty())?)
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         let (dir, name) = place(self.locked(), path);
         Ok(rustix::fs::unlinkat(dir, name, AtFlags::empty())?)

@@ -222,6 +222,13 @@ impl Vfs for SimVfs {
         state.rename(from, to)
     }
 
+    fn link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let mut state = self.state();
+        let life = state.life;
+        state.begin(OpKind::Rename, life)?;
+        state.link(from, to)
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         let life = state.life;

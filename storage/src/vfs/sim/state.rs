@@ -205,6 +205,18 @@ impl State {
         Ok(())
     }
 
+    pub(super) fn link(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        let inode = self.find(from)?;
+        if self.names.contains_key(to) {
+            return Err(io::ErrorKind::AlreadyExists.into());
+        }
+        self.tell(|| format!("link {} to {}", short(from), short(to)));
+        self.names.insert(to.to_owned(), inode);
+        let number = self.number();
+        self.dir_ops.push((number, DirOp::Link { path: to.to_owned(), inode }));
+        Ok(())
+    }
+
     pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
         let inode = self.find(path)?;
         self.tell(|| format!("remove {}", short(path)));
