@@ -18,7 +18,7 @@
 //! Never:  cuts at or below the mark; takes silence for an answer.
 
 use loglog_proto::header::SegmentHeader;
-use loglog_proto::peer::Located;
+use loglog_proto::peer::{Located, PeerAccepted};
 use loglog_proto::{Index, LogId, TermTag};
 use loglog_storage::{Gap, Until};
 
@@ -149,6 +149,25 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
         None if answers.iter().flatten().any(names_no_commit) => Step::Wait(Why::Fork),
         None => Step::Wait(Why::NotHeld),
     }
+}
+
+/// Whether too few voters hold a gap's first batch for it to have been committed. Garbage behind
+/// the end of a log looks like such a batch, and no peer can ever give it.
+///
+/// `others` has what the other voters have said since this node stopped acknowledging. A leader may
+/// still count an earlier acknowledgement, so a node that cuts for this reason is in doubt (S39).
+#[must_use]
+pub fn is_held_by_too_few(gap: &Gap, voters: usize, others: &[PeerAccepted]) -> bool {
+    let lacking = others.iter().filter(|it| !it.is_in_doubt && it.last.index < gap.first);
+    let majority = voters / 2 + 1;
+    !gap.is_below_mark() && voters > 0 && lacking.count() + majority > voters
+}
+
+/// Whether an operator may give up a gap that [`is_held_by_too_few`] cannot judge: it is not known
+/// to be committed, and some voters answer, but none of them holds it.
+#[must_use]
+pub fn may_be_given_up(gap: &Gap, others: &[PeerAccepted]) -> bool {
+    !gap.is_below_mark() && !others.is_empty() && others.iter().all(|it| it.last.index < gap.first)
 }
 
 /// The peers that hold `last`, with the `chosen` one. They have the same bytes, and one may be much
@@ -371,6 +390,39 @@ mod tests {
         assert_eq!(decide(&gap(10), &[damaged, forked]), Step::Wait(Why::Fork), "nothing is cut");
         let before_our_mark = answer(None, id(4, 9));
         assert_eq!(decide(&gap(10), &[before_our_mark]), Step::Wait(Why::Contradiction));
+    }
+
+    /// Found by an adversary: a node waited for ever for garbage behind the end of its log.
+    #[test]
+    fn s10_a_batch_that_too_few_voters_hold_was_not_committed() {
+        let ends = |index| PeerAccepted {
+            life: 1,
+            last: id(3, index),
+            term: Term::new(3),
+            is_in_doubt: false,
+        };
+        let (lacks, holds) = (ends(19), ends(20));
+        for (voters, needed) in [(1, 1), (2, 1), (3, 2), (4, 2), (5, 3)] {
+            let mut others = vec![lacks; needed];
+            assert!(is_held_by_too_few(&gap(19), voters, &others), "{voters}");
+            assert!(!is_held_by_too_few(&gap(20), voters, &others), "below the mark");
+            for last in [holds, PeerAccepted { is_in_doubt: true, ..lacks }] {
+                others[0] = last;
+                assert!(!is_held_by_too_few(&gap(19), voters, &others), "{voters} {last:?}");
+            }
+        }
+        assert!(may_be_given_up(&gap(19), &[lacks]) && !may_be_given_up(&gap(20), &[lacks]));
+        assert!(!may_be_given_up(&gap(19), &[]) && !may_be_given_up(&gap(19), &[lacks, holds]));
+    }
+
+    #[test]
+    fn s10_a_forked_peer_is_no_holder_of_our_batches() {
+        let (ours, forked) =
+            (answer(Some(id(3, 22)), id(3, 20)), answer(Some(id(4, 30)), id(4, 20)));
+        let shorter = answer(Some(id(3, 21)), id(3, 20));
+        for gap in [gap(10), Gap { term: None, ..gap(10) }] {
+            assert_eq!(holders(&gap, &[ours, forked, shorter, ours], 0, id(3, 22)), [0, 3]);
+        }
     }
 
     #[test]

@@ -254,7 +254,12 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         ),
         (
             "accepted",
-            PeerMessage::Accepted(PeerAccepted { life: 6, last: log_id(3, 9), term: Term::new(4) }),
+            PeerMessage::Accepted(PeerAccepted {
+                life: 6,
+                last: log_id(3, 9),
+                term: Term::new(4),
+                is_in_doubt: false,
+            }),
         ),
         ("raft-append", raft(RaftKind::Append, bytes::Bytes::new(), entries)),
         ("raft-heartbeat", raft(RaftKind::Heartbeat, bytes::Bytes::new(), Vec::new())),

@@ -23,6 +23,7 @@ const ACCEPT: OpenOptions = OpenOptions {
     accept_loss: true,
     scan_from: None,
     uncommitted_from: None,
+    is_cut_in_doubt: false,
     known: None,
     tail_bytes: 0,
 };

@@ -16,6 +16,7 @@ mod clocks;
 mod cluster;
 mod conformance;
 mod crash;
+mod damaged_end;
 mod embedded;
 mod examples;
 mod far_follower;

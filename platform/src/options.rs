@@ -38,16 +38,26 @@ impl ReceiveHalf {
             Self::Unix(_) | Self::Simulated(_) => Ok(()),
         }
     }
+
+    /// The size of the kernel's receive buffer, in bytes of memory. `None` unless this is TCP.
+    pub fn unread_max(&self) -> io::Result<Option<usize>> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(None) };
+        Ok(Some(sockopt::socket_recv_buffer_size(half.as_ref())?))
+    }
+
+    /// Fixes that size, at `bytes` or at the system's smaller limit. About half of it can be in
+    /// flight, so long round trips get slow. This has an effect only for TCP.
+    pub fn limit_unread(&self, bytes: usize) -> io::Result<()> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        // Linux doubles it.
+        Ok(sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes / 2)?)
+    }
 }
 
 impl Socket {
-    /// Limits the kernel's receive buffer to about twice `bytes`. No more can be in flight, so long
-    /// round trips get slow. This has an effect only for TCP, and fails only if the system does.
-    pub fn limit_unread(&self, bytes: usize) -> io::Result<()> {
-        let (ReceiveHalf::Tcp(half) | ReceiveHalf::Tls(half, _)) = &self.receive else {
-            return Ok(());
-        };
-        Ok(sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes)?)
+    #[must_use]
+    pub const fn receive_half(&self) -> &ReceiveHalf {
+        &self.receive
     }
 
     /// As [`ReceiveHalf::limit_unsent`].
@@ -96,9 +106,8 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let socket = Socket::from(listener.accept().await.unwrap().0);
-        socket.limit_unread(16 << 10).unwrap();
-        let ReceiveHalf::Tcp(half) = &socket.receive else { panic!("no TCP") };
-        assert_eq!(sockopt::socket_recv_buffer_size(half.as_ref()), Ok(32 << 10));
+        socket.receive.limit_unread(32 << 10).unwrap();
+        assert_eq!(socket.receive.unread_max().unwrap(), Some(32 << 10));
     }
 
     #[tokio::test]

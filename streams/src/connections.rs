@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use loglog_actors::{FairQueue, unread_bytes_max, unsent_bytes_max};
+use loglog_actors::{FairQueue, ReceiveBudget, ReceiveBuffer, unsent_bytes_max};
 use loglog_core::places::Places;
 use loglog_platform::Socket;
 use loglog_proto::marks::millis;
@@ -44,6 +44,7 @@ pub(crate) struct Connections {
 
 struct PlaceTable {
     places: Places<IpAddr>,
+    unread: ReceiveBudget,
     open: HashMap<u64, OpenConnection>,
 }
 
@@ -85,7 +86,8 @@ pub(crate) struct Place {
 impl Connections {
     /// No connections yet. It raises the process's limit of open files.
     pub(crate) fn new(turns: Arc<FairQueue>) -> Self {
-        let table = PlaceTable { places: Places::new(connections_max()), open: HashMap::new() };
+        let places = Places::new(connections_max());
+        let table = PlaceTable { places, unread: ReceiveBudget::default(), open: HashMap::new() };
         let table = Arc::new(Mutex::new(table));
         Self { tasks: JoinSet::new(), turns, table, sources: HashMap::new(), opened: 0 }
     }
@@ -100,7 +102,7 @@ impl Connections {
         while self.tasks.try_join_next().is_some() {}
         self.opened += 1;
         let (number, source, now) = (self.opened, self.source(address), Instant::now());
-        let PlaceTable { places, open } = &mut *lock(&self.table);
+        let PlaceTable { places, open, .. } = &mut *lock(&self.table);
         let silence = |other| open.get(&other).map_or(0, |it| millis(now - it.used_at));
         // After a restart all readers are strangers at once, so none is evicted without need.
         if places.free() == 0 {
@@ -149,10 +151,10 @@ impl Place {
     }
 
     /// Limits what the kernel holds for the connection, as at a node.
-    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<()> {
-        socket.limit_unsent(unsent_bytes_max(self.count() as u64))?;
-        let unread = unread_bytes_max(Arc::strong_count(&self.source));
-        unread.map_or(Ok(()), |bytes| socket.limit_unread(bytes))
+    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<ReceiveBuffer> {
+        let count = self.count() as u64;
+        socket.limit_unsent(unsent_bytes_max(count))?;
+        lock(&self.table).unread.open(socket.receive_half(), self.source.owner, count)
     }
 
     /// The turn of this address for a TLS handshake.

@@ -14,6 +14,7 @@ pub(crate) mod owners;
 mod queue;
 mod room;
 pub mod share;
+pub(crate) mod unread;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
@@ -23,6 +24,7 @@ use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
 use self::credits::{Credits, NodeCredits, SLOW_REQUEST_COST};
 use self::share::Pool;
+use self::unread::ReceiveBudget;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
 /// some 10 MB.
@@ -33,27 +35,12 @@ const WAITING_READS_MAX: usize = 1 << 16;
 const ORDERS_MAX: usize = 512;
 /// Those of one connection, so that it leaves most of them to others.
 const CONNECTION_ORDERS_MAX: usize = 128;
-/// An address with more connections gets small receive buffers. At the kernel's 128 KiB each,
-/// 10,000 use up the memory for TCP of a machine with 24 GiB.
-const CROWD_CONNECTIONS: usize = 1024;
-/// Divided by their number, so that the first small buffer is as large as the kernel's.
-const UNREAD_BYTES_SHARED: usize = 64 << 20;
-/// The smallest of these buffers still takes ten packets in a round trip.
-const UNREAD_BYTES_MIN: usize = 16 << 10;
 
 /// Limits a new connection's unsent bytes in the kernel, given the number of `connections`: 10,000
 /// hold 334 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
 #[must_use]
 pub fn unsent_bytes_max(connections: u64) -> u32 {
     ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
-}
-
-/// Limits a new connection's unread bytes in the kernel, given the `connections` of its address.
-/// `None` leaves the kernel's own limit, which grows as a long round trip needs it.
-#[must_use]
-pub fn unread_bytes_max(connections: usize) -> Option<usize> {
-    let share = || (UNREAD_BYTES_SHARED / connections).max(UNREAD_BYTES_MIN);
-    (connections > CROWD_CONNECTIONS).then(share)
 }
 
 /// A node's budgets.
@@ -65,6 +52,8 @@ pub struct Budgets {
     pub orders: NodeCredits,
     /// For requests that are being received.
     pub buffers: Buffers,
+    /// For requests that wait in the kernel.
+    pub unread: ReceiveBudget,
     /// Bytes of answers that clients have not taken.
     pub answers: Pool,
     /// Reads that wait.
@@ -96,6 +85,7 @@ impl Budgets {
             credits: NodeCredits::new(shared_bytes, connection_bytes, connections),
             orders: NodeCredits::new(ORDERS_MAX * SLOW_REQUEST_COST, of_connection, connections),
             buffers: Buffers::new(bytes),
+            unread: ReceiveBudget::default(),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),
             shared_bytes,

@@ -32,7 +32,7 @@ impl<T: Default> ByOwner<T> {
 
 impl<T> OfOwner<T> {
     /// How many use the owner's value, this one included.
-    pub(crate) fn users(&self) -> usize {
+    fn users(&self) -> usize {
         // One reference is the map's.
         Arc::strong_count(&self.value) - 1
     }

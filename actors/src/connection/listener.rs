@@ -21,8 +21,6 @@ use slog::warn;
 use tokio::sync::watch;
 
 use crate::access::{Arrivals, Port};
-use crate::budget::owners::{ByOwner, OfOwner};
-use crate::budget::unread_bytes_max;
 use crate::connection::client_socket::{ClientSocket, ClientSockets};
 use crate::connection::permission::RightsChanged;
 use crate::connection::places::{ClientPlace, ClientPlaces, Heard, Holder, lock};
@@ -62,16 +60,12 @@ pub struct Connections {
     next: Arc<AtomicU64>,
     living: Arc<Mutex<BTreeMap<u64, Living>>>,
     places: Arc<Mutex<ClientPlaces>>,
-    /// Counts the connections of each address, whatever names they have.
-    sources: Arc<ByOwner<()>>,
 }
 
 /// A connection that lives.
 struct Living {
     handle: Handle<Connection>,
     heard: Heard,
-    /// Counts this connection for its address until it is dropped.
-    _of_address: OfOwner<()>,
 }
 
 impl Connections {
@@ -84,7 +78,6 @@ impl Connections {
             thread,
             next: Arc::new(AtomicU64::new(1)),
             living: Arc::default(),
-            sources: Arc::default(),
             places,
         }
     }
@@ -120,13 +113,6 @@ impl Connections {
             }
             places.enter(number, source);
         }
-        let of_address = self.sources.of(Holder::Address(socket.source()).owner());
-        if let (ClientSocket::Port(port), Some(bytes)) =
-            (&socket, unread_bytes_max(of_address.users()))
-        {
-            // A socket that fails here fails at its first read, too.
-            let _ = port.limit_unread(bytes);
-        }
         let child = Child {
             name: format!("connection-{number}"),
             kind: CONNECTION,
@@ -138,7 +124,7 @@ impl Connections {
         let (own, count) = (Arc::clone(services), Arc::clone(&services.state.connections));
         let build = move || Connection::new(number, socket, place, own, count);
         let handle = self.supervisor.spawn_once(child, &self.thread, build);
-        living.insert(number, Living { handle: handle.clone(), heard, _of_address: of_address });
+        living.insert(number, Living { handle: handle.clone(), heard });
         let (living, places) = (Arc::clone(&self.living), Arc::clone(&self.places));
         self.thread.spawn(async move {
             handle.ended().await;

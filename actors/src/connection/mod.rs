@@ -178,9 +178,11 @@ impl Connection {
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
                 let (receive, send) = socket.into_split();
-                receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
-                let (choke, is_choked) = watch::channel(false);
                 let budgets = &self.services.budgets;
+                let count = self.count.load(Ordering::Relaxed);
+                receive.limit_unsent(unsent_bytes_max(count))?;
+                let receive = budgets.unread.open(&receive, self.owner(), count)?.meter(receive);
+                let (choke, is_choked) = watch::channel(false);
                 let mut share = budgets.answers.share(OWN_BYTES);
                 (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
                 self.outbox = Some(Outbox::new(send, share, choke));

@@ -203,12 +203,9 @@ impl StorageGroup {
         let options = OpenOptions { cluster: self.parts.cluster, known, ..OpenOptions::default() };
         let dir = Arc::clone(&self.parts.dir);
         let told = (Arc::clone(&self.parts.view), Arc::clone(&self.parts.measures));
-        let alternative = match self.has_other_voters() {
-            true => Alternative::None,
-            false if self.parts.settings.accept_loss && self.generation == 0 => {
-                Alternative::Accepted
-            }
-            false => Alternative::Possible,
+        let alternative = Alternative {
+            has_other_voters: self.has_other_voters(),
+            accepts_loss: self.parts.settings.accept_loss && self.generation == 0,
         };
         self.are_learners_asked = true;
         Repairer::new(dir, options, alternative, refused, identity, told, &self.parts.log)
@@ -242,8 +239,8 @@ impl StorageGroup {
             if self.generation == 0 {
                 warn!(
                     self.parts.log,
-                    "data.accept_loss cuts no damage here, since a member of a cluster repairs \
-                     its log from the others; \
+                    "data.accept_loss cuts only a damaged end that no voter gives, since a member \
+                    of a cluster repairs its log from the others; \
                     a directory that is a copy waits for the other voters for 30 election timeouts"
                 );
             }

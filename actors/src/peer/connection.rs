@@ -326,7 +326,8 @@ impl PeerConnection {
             // have what our last life held, checked (S34). Otherwise two nodes that are damaged at
             // different places would wait for each other for ever (S10).
             (None, Some(reader)) if life == 0 => {
-                PeerAccepted { life: 0, last: reader.last(), term: reader.last().term }
+                let last = reader.last();
+                PeerAccepted { life: 0, last, term: last.term, is_in_doubt: true }
             }
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
         };

@@ -231,7 +231,7 @@ impl DamageCheck {
                 "what" => misread.detail);
         }
         let Some(DamagedBatch { log_id, offset: at, detail }) = damage else {
-            info!(self.log, "a client reported damage in a segment, and a check found none";
+            info!(self.log, "a reader reported damage in a segment, and a check found none";
                 "segment" => %path.display(),
                 "offset" => offset.get());
             let message =
@@ -239,7 +239,7 @@ impl DamageCheck {
             return Ok(checked(Verdict::Sound, None, message));
         };
         self.measures.found_damage();
-        error!(self.log, "the log is damaged: a client reported it, and a check confirmed it";
+        error!(self.log, "the log is damaged: a reader reported it, and a check confirmed it";
             "segment" => %path.display(), "offset" => at.get(), "batch" => %log_id,
             "what" => &detail);
         match self.who_mends(log_id, at).await {

@@ -83,7 +83,9 @@ impl OnlineRepairer {
             })
             .await??;
             let Some((first, at)) = missing else { break };
-            let chunk = self.fetch(&mut peers, Transfer::new(first, at), repair.last()).await;
+            // A peer that lags may hold the damaged batch, but not the last one of the segment.
+            let lasts = [repair.last(), LogId { index: first, ..repair.last() }];
+            let chunk = self.fetch(&mut peers, Transfer::new(first, at), lasts).await;
             let chunk = chunk.map_err(|said| OnlineError::Peers(first, said))?;
             copied += chunk.bytes.len();
             repair = add(repair, chunk).await?;
@@ -102,19 +104,22 @@ impl OnlineRepairer {
         Ok(())
     }
 
-    /// The next batches, none after `last`. The error says what the peers said.
+    /// The next batches, up to the first of `lasts` that a peer holds. The error says what the peers
+    /// said.
     async fn fetch(
         &self,
         peers: &mut BulkSources,
         mut transfer: Transfer,
-        last: LogId,
+        lasts: [LogId; 2],
     ) -> Result<Chunk, String> {
         let mut rounds = Rounds::default();
         loop {
             let before = transfer.reached();
             peers.set_peers(self.identity.others());
-            if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
-                return Ok(chunk);
+            for last in lasts {
+                if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
+                    return Ok(chunk);
+                }
             }
             if transfer.reached() != before {
                 rounds = Rounds::default();

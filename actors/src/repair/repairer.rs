@@ -18,10 +18,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use loglog_core::repair::{self, PeerAnswer, Step};
+use loglog_core::repair::{self, PeerAnswer, Step, Why};
 use loglog_core::sources::Rounds;
 use loglog_core::transfer::Transfer;
 use loglog_proto::error::Code;
+use loglog_proto::peer::PeerAccepted;
 use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_storage::{
     DataDir, Gap, IoFailure, OpenError, OpenOptions, Repair, RepairError, ScanError,
@@ -46,15 +47,16 @@ const USELESS_REPAIR_WAIT: Duration = Duration::from_secs(60);
 const UNREADABLE_WAIT: Duration = Duration::from_secs(30);
 const UNREADABLE: &str = "the disk cannot read bytes that no other node gives";
 
+const DISPROVED: &str = "the other nodes proved that it was never committed";
+const HELD_BY_TOO_FEW: &str = "too few voters hold it for it to have been committed";
+const GIVEN_UP: &str = "data.accept_loss gives it up, and it may have been acknowledged";
+
 /// What may be done about damage that no other node repairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Alternative {
-    /// Other voters need what is damaged here: only a repair helps.
-    None,
-    /// The other nodes are learners. The owner may accept the loss.
-    Possible,
-    /// The owner has accepted it.
-    Accepted,
+pub(crate) struct Alternative {
+    /// They may need what is damaged here, so only an end above the mark can be given up.
+    pub(crate) has_other_voters: bool,
+    pub(crate) accepts_loss: bool,
 }
 
 pub(crate) struct Repairer {
@@ -70,7 +72,9 @@ pub(crate) struct Repairer {
     trimmed: Offset,
     /// What has come of the batch that is copied next.
     transfer: Transfer,
-    /// When a copy first ended before bytes that the disk cannot read.
+    /// Why the log is cut at `options.uncommitted_from`.
+    cut_reason: &'static str,
+    /// When a copy of this gap first ended before bytes that the disk cannot read.
     unreadable_since: Option<Instant>,
     view: Arc<LogView>,
     log: Logger,
@@ -133,6 +137,7 @@ impl Repairer {
             measures,
             trimmed: Offset::ZERO,
             transfer,
+            cut_reason: "",
             unreadable_since: None,
             view,
             log: log.clone(),
@@ -169,14 +174,17 @@ impl Repairer {
                         rounds = Rounds::default();
                     }
                     self.waits(&gap, &why);
-                    if self.alternative == Alternative::Accepted && rounds.are_long() {
-                        return Ok(self.trimmed);
+                    if self.alternative.accepts_loss && rounds.are_long() {
+                        if !self.alternative.has_other_voters {
+                            return Ok(self.trimmed);
+                        }
+                        if self.may_be_given_up(&gap) {
+                            self.cut_in_doubt(&gap, GIVEN_UP);
+                        }
                     }
                     actix_rt::time::sleep(rounds.wait()).await;
-                    let known = self.peers.iter().map(|source| &source.peer);
-                    if !known.eq(&self.identity.others()) {
-                        self.peers = BulkSource::all(&self.identity);
-                    }
+                    // The members may have changed, and what they say when a connection opens.
+                    self.peers = BulkSource::all(&self.identity);
                 }
             }
         }
@@ -218,8 +226,7 @@ impl Repairer {
             }
             Attempt::Cut(bytes, aside) => {
                 self.measures.repaired();
-                warn!(self.log, "cut the damaged end of the log: the other nodes proved that it \
-                    was never committed";
+                warn!(self.log, "cut the damaged end of the log: {}", self.cut_reason;
                     "from" => self.options.uncommitted_from.map(Offset::get), "bytes" => bytes,
                     "kept_aside" => ?aside);
                 Ok(None)
@@ -239,6 +246,13 @@ impl Repairer {
         let mut failed = String::new();
         loop {
             let step = repair::decide(gap, &answers);
+            if matches!(step, Step::Copy { .. } | Step::Wait(Why::NotHeld)) {
+                let (voters, others) = self.voters();
+                if repair::is_held_by_too_few(gap, voters, &others) {
+                    self.cut_in_doubt(gap, HELD_BY_TOO_FEW);
+                    return Ok(());
+                }
+            }
             let Step::Copy { peer, last } = step else {
                 return self.without_a_copy(step, gap, failed + &silent).await;
             };
@@ -259,6 +273,23 @@ impl Repairer {
         }
     }
 
+    /// The number of voters, and what the others among them have said of their logs.
+    fn voters(&self) -> (usize, Vec<PeerAccepted>) {
+        let voters = self.identity.membership().map_or_else(Vec::new, |it| it.voters);
+        let others = self.peers.iter().filter(|it| voters.iter().any(|one| one.id == it.peer.id));
+        (voters.len(), others.filter_map(|it| it.accepted).collect())
+    }
+
+    fn may_be_given_up(&self, gap: &Gap) -> bool {
+        repair::may_be_given_up(gap, &self.voters().1)
+    }
+
+    fn cut_in_doubt(&mut self, gap: &Gap, reason: &'static str) {
+        self.options.uncommitted_from = Some(gap.offset);
+        self.options.is_cut_in_doubt = true;
+        self.cut_reason = reason;
+    }
+
     /// A step other than a copy; `said` is what peers said that gave none.
     async fn without_a_copy(&mut self, step: Step, gap: &Gap, said: String) -> Result<(), Failed> {
         match step {
@@ -274,6 +305,7 @@ impl Repairer {
             }
             Step::Cut => {
                 self.options.uncommitted_from = Some(gap.offset);
+                self.cut_reason = DISPROVED;
                 Ok(())
             }
             Step::Wait(why) => Err(Failed::Later(format!("{why}{said}"))),
@@ -356,6 +388,7 @@ impl Repairer {
             finished
         });
         let aside = finishing.await.map_err(Failed::Final)??;
+        self.unreadable_since = None;
         self.measures.repaired();
         warn!(self.log, "repaired a range of the log from another node";
             "node" => node, "segment" => %base,
@@ -368,11 +401,16 @@ impl Repairer {
 
     fn waits(&self, gap: &Gap, why: &str) {
         let advice = match self.alternative {
-            Alternative::Possible => {
+            Alternative { accepts_loss: true, .. } => "",
+            Alternative { has_other_voters: false, .. } => {
                 "; no other node votes: start once with data.accept_loss = true to go on without \
                  what is damaged"
             }
-            Alternative::None | Alternative::Accepted => "",
+            _ if !self.may_be_given_up(gap) => "",
+            _ => {
+                "; it may have been acknowledged, so start the other voters. Only if they are lost \
+                 or wait for the same batch, start once with data.accept_loss = true"
+            }
         };
         self.view.publish_wait(format!(
             "waiting to repair the log: batch {} at offset {}: {why}{advice}",

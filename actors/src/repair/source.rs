@@ -18,7 +18,7 @@ use loglog_core::sources::Failure;
 use loglog_core::transfer::Transfer;
 use loglog_platform::Socket;
 use loglog_proto::error::{Code, Detail, Refusal};
-use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerMessage};
+use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerAccepted, PeerMessage};
 use loglog_proto::{Index, LogId, Offset, RequestId};
 use loglog_storage::Member;
 
@@ -37,6 +37,8 @@ pub(crate) struct BulkSource {
     identity: SharedIdentity,
     pub(super) peer: Member,
     connection: Option<Socket>,
+    /// What the peer held when the last connection was opened.
+    pub(super) accepted: Option<PeerAccepted>,
     line: LineEstimate,
 }
 
@@ -79,7 +81,7 @@ impl BulkSource {
     /// The source that `peer` is; nothing is opened yet.
     #[must_use]
     pub(crate) fn new(identity: SharedIdentity, peer: Member) -> Self {
-        Self { identity, peer, connection: None, line: LineEstimate::default() }
+        Self { identity, peer, connection: None, accepted: None, line: LineEstimate::default() }
     }
 
     /// Who it is.
@@ -134,7 +136,12 @@ impl BulkSource {
     async fn ask(&mut self, question: &PeerMessage) -> Result<PeerMessage, BulkError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None => socket::open(&self.identity, self.peer.id).await?,
+            None => {
+                let (connection, accepted) =
+                    socket::open_link(&self.identity, self.peer.id).await?;
+                self.accepted = Some(accepted);
+                connection
+            }
         };
         let (began, before) = (Instant::now(), self.line.delivered());
         let questions = std::slice::from_ref(question);

@@ -6,6 +6,10 @@ use loglog_proto::peer::RaftEntry;
 use super::*;
 use crate::batch::Content;
 
+fn holds(last: LogId) -> PeerAccepted {
+    PeerAccepted { life: 99, last, term: last.term, is_in_doubt: false }
+}
+
 #[test]
 fn s23_a_heartbeat_commits_nothing_beyond_our_end() {
     let mut cluster = Cluster::new(7);
@@ -43,7 +47,7 @@ fn s23_a_leader_believes_a_peer_that_holds_less() {
     let all = matched(&mut cluster, at)[&peer.node().get()];
     let status = cluster.nodes[at].consensus.status();
     let last = LogId { term: status.term, index: Index::new(3) };
-    cluster.nodes[at].consensus.accepted(peer, PeerAccepted { life: 99, last, term: last.term });
+    cluster.nodes[at].consensus.accepted(peer, holds(last));
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 3);
     // What it acknowledged in an earlier life is heard no more, what it acknowledges in this one
     // is.
@@ -64,7 +68,7 @@ fn s23_a_leader_believes_a_peer_that_holds_as_many_batches_of_an_earlier_term() 
     let peer = cluster.nodes[(at + 1) % 3].id;
     let index = Index::new(matched(&mut cluster, at)[&peer.node().get()] + 5);
     let last = LogId { term: Term::new(1), index };
-    cluster.nodes[at].consensus.accepted(peer, PeerAccepted { life: 99, last, term: last.term });
+    cluster.nodes[at].consensus.accepted(peer, holds(last));
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 0);
 }
 
@@ -117,10 +121,7 @@ fn a_leader_knows_how_far_each_peer_is() {
     let seen = of(&cluster);
     assert_eq!((seen.matched, seen.matched_end), (Some(committed.index), Some(committed.offset)));
     // One that holds less than it did is behind by the rest; where that ends is on disk only.
-    cluster.nodes[at].consensus.accepted(
-        peer,
-        PeerAccepted { life: 99, last: LogId { term, index: Index::new(3) }, term },
-    );
+    cluster.nodes[at].consensus.accepted(peer, holds(LogId { term, index: Index::new(3) }));
     let seen = of(&cluster);
     assert_eq!((seen.matched, seen.matched_end), (Some(Index::new(3)), None));
 }

@@ -32,7 +32,7 @@ pub(crate) fn follower() -> Shell {
 }
 
 fn holds(last: LogId) -> PeerAccepted {
-    PeerAccepted { life: 1, last, term: last.term }
+    PeerAccepted { life: 1, last, term: last.term, is_in_doubt: false }
 }
 
 pub(crate) fn message(

@@ -250,6 +250,7 @@ impl<T> Consensus<T> {
                 life: self.nonce,
                 last: self.write.durable().last,
                 term: Term::new(self.raw.raft.term),
+                is_in_doubt: self.promises.is_in_doubt(),
             },
             membership: self.meta.membership.index,
             place: self.place(),

@@ -89,11 +89,12 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Accepted(accepted) => {
-                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 4);
+                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 5);
                 to.uint(accepted.life);
                 to.uint(accepted.last.term.get());
                 to.uint(accepted.last.index.get());
                 to.uint(accepted.term.get());
+                to.bool(accepted.is_in_doubt);
                 to.finish();
             }
             Self::Standing(standing) => {
@@ -209,7 +210,8 @@ impl PeerMessage {
                     index: Index::new(from.uint("last index")?),
                 };
                 let term = if from.left() > 0 { term(&mut from, "term")? } else { last.term };
-                Self::Accepted(PeerAccepted { life, last, term })
+                let is_in_doubt = from.left() == 0 || from.bool("in doubt")?;
+                Self::Accepted(PeerAccepted { life, last, term, is_in_doubt })
             }
             kind::STANDING => {
                 from.expect(10)?;

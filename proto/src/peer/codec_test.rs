@@ -131,8 +131,13 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
             "00000019 9d 2d 00 c3 c402 7879 07 cf0000000700000002 06 03 09 01 c3 03 09",
         ),
         (
-            PeerMessage::Accepted(PeerAccepted { life: 6, last, term: Term::new(4) }),
-            "00000007 96 23 00 06 03 09 04",
+            PeerMessage::Accepted(PeerAccepted {
+                life: 6,
+                last,
+                term: Term::new(4),
+                is_in_doubt: false,
+            }),
+            "00000008 97 23 00 06 03 09 04 c2",
         ),
         (
             PeerMessage::Standing(PeerStanding {

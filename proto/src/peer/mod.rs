@@ -169,6 +169,8 @@ pub struct PeerAccepted {
     pub last: LogId,
     /// The newest term that it knows (S39). Of older programs, that of `last`.
     pub term: Term,
+    /// Whether it may have held more once (S39). Of older programs, `true`.
+    pub is_in_doubt: bool,
 }
 
 /// A node's state, told to every peer about once a second (S36, S37).

@@ -54,6 +54,9 @@ impl Recovery<'_> {
         if new_mark.index < old_mark.index || new_mark.offset < old_mark.offset {
             self.mark = new_mark;
         }
+        if self.options.is_cut_in_doubt {
+            meta.distrust()?;
+        }
         meta.accept_loss(self.mark, kept.last.index)?;
         for SegmentFile { base, path, .. } in chain.rest.iter().rev() {
             cut::rename_aside(self, *base, path)?;

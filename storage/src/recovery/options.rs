@@ -15,6 +15,8 @@ pub struct OpenOptions {
     /// Cut a log that is damaged exactly here, above the mark. Other nodes have proved that nothing
     /// from here on was ever committed (S10).
     pub uncommitted_from: Option<Offset>,
+    /// That cut puts the node in doubt (S39): a leader may still count what it had acknowledged.
+    pub is_cut_in_doubt: bool,
     /// What this process knows of the log from before a restart of the storage group.
     pub known: Option<Known>,
     /// Memory for the end of the log, for readers.
