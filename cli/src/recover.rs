@@ -45,14 +45,7 @@ pub(crate) fn draw_identity(old: ClusterId) -> (ClusterId, Incarnation) {
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {
-    let from = match &args.data_dirs[..] {
-        [only] => only,
-        several => newest(several, args.accept_loss)
-            .map_err(|error| Stop::failed(error.to_string()))?
-            .unwrap_or(&several[0]),
-    };
-    let made = new_cluster(from, &args.to, draw_identity, args.accept_loss);
-    let made = made.map_err(|error| match error {
+    let explain = |error| match error {
         NewClusterError::Copy(BackupError::Damaged { finding }) => Stop::new(
             Exit::Damaged,
             format!(
@@ -63,7 +56,12 @@ pub(crate) fn run(args: &Args) -> Outcome {
             ),
         ),
         error => Stop::failed(error.to_string()),
-    })?;
+    };
+    let from = match &args.data_dirs[..] {
+        [only] => only,
+        several => newest(several, args.accept_loss).map_err(explain)?.unwrap_or(&several[0]),
+    };
+    let made = new_cluster(from, &args.to, draw_identity, args.accept_loss).map_err(explain)?;
     let report = made.report;
     let start = report.state.as_ref().map_or(0, |state| state.start.offset.get());
     let node = report.state.as_ref().map_or(0, |state| state.node.get());

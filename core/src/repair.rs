@@ -19,7 +19,7 @@
 
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::peer::{Located, PeerAccepted};
-use loglog_proto::{Index, LogId, TermTag};
+use loglog_proto::{Index, LogId, Offset, Term, TermTag};
 use loglog_storage::{Gap, Until};
 
 /// What one peer says.
@@ -164,10 +164,19 @@ pub fn is_held_by_too_few(gap: &Gap, voters: usize, others: &[PeerAccepted]) -> 
 }
 
 /// Whether an operator may give up a gap that [`is_held_by_too_few`] cannot judge: it is not known
-/// to be committed, and some voters answer, but none of them holds it.
+/// to be committed, and no voter that answers holds it.
 #[must_use]
 pub fn may_be_given_up(gap: &Gap, others: &[PeerAccepted]) -> bool {
-    !gap.is_below_mark() && !others.is_empty() && others.iter().all(|it| it.last.index < gap.first)
+    !gap.is_below_mark() && others.iter().all(|it| it.last.index < gap.first)
+}
+
+/// The gap that is left if a copy of `term` ends at `offset`, before batch `first`. `None` if the
+/// node's own segments continue there.
+#[must_use]
+pub fn rest_of(gap: &Gap, term: Term, first: Index, offset: Offset) -> Option<Gap> {
+    let terms = gap.terms.iter().copied().chain([(gap.first, term)]).collect();
+    let rest = Gap { first, offset, term: Some(term.tag()), terms, ..gap.clone() };
+    gap.until.is_none_or(|until| offset < until.offset).then_some(rest)
 }
 
 /// The peers that hold `last`, with the `chosen` one. They have the same bytes, and one may be much
@@ -222,7 +231,7 @@ fn contradicted_at(gap: &Gap, answer: &PeerAnswer) -> Option<Index> {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{ClusterId, Offset, RequestId, Term};
+    use loglog_proto::{ClusterId, RequestId};
     use loglog_storage::{Mark, Until};
 
     use super::*;
@@ -400,6 +409,7 @@ mod tests {
             last: id(3, index),
             term: Term::new(3),
             is_in_doubt: false,
+            queued: Index::ZERO,
         };
         let (lacks, holds) = (ends(19), ends(20));
         for (voters, needed) in [(1, 1), (2, 1), (3, 2), (4, 2), (5, 3)] {
@@ -412,7 +422,18 @@ mod tests {
             }
         }
         assert!(may_be_given_up(&gap(19), &[lacks]) && !may_be_given_up(&gap(20), &[lacks]));
-        assert!(!may_be_given_up(&gap(19), &[]) && !may_be_given_up(&gap(19), &[lacks, holds]));
+        assert!(may_be_given_up(&gap(19), &[]) && !may_be_given_up(&gap(19), &[lacks, holds]));
+    }
+
+    /// Found by an adversary: a peer that lagged gave a part, and the unreadable rest was replaced.
+    #[test]
+    fn s10_the_rest_of_a_gap_is_judged_like_a_gap() {
+        let rest = |gap| rest_of(&gap, Term::new(3), Index::new(23), Offset::new(1300));
+        let decided = |held, committed| decide(&rest(gap(10)).unwrap(), &[answer(held, committed)]);
+        assert_eq!(decided(None, id(3, 22)), Step::Wait(Why::NotHeld));
+        assert_eq!(decided(Some(id(4, 30)), id(4, 23)), Step::Cut, "another leader went on");
+        let until = Some(Until { last: id(3, 22), offset: Offset::new(1300) });
+        assert_eq!(rest(Gap { until, ..gap(10) }), None);
     }
 
     #[test]

@@ -67,20 +67,39 @@ impl Socket {
 }
 
 impl SendHalf {
-    /// Whether the kernel has sent all bytes (TCP on Linux only). After this call, the socket is
-    /// writable only when nothing is unsent.
-    pub fn is_all_sent(&self) -> io::Result<bool> {
-        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(true) };
-        system::limit_unsent(half.as_ref(), 1)?;
-        self.is_writable()
+    /// The size of the kernel's send buffer, in bytes of memory. `None` unless this is TCP.
+    pub fn unacknowledged_max(&self) -> io::Result<Option<usize>> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(None) };
+        Ok(Some(sockopt::socket_send_buffer_size(half.as_ref())?))
     }
 
-    /// If bytes are unsent, closing the socket resets the connection. Otherwise the kernel would
-    /// keep them for minutes.
-    pub fn give_up_unsent(&self) -> io::Result<()> {
+    /// Fixes that size, as [`ReceiveHalf::limit_unread`] does.
+    pub fn limit_unacknowledged(&self, bytes: usize) -> io::Result<()> {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
-        system::limit_unsent(half.as_ref(), 1)?;
-        if !self.is_writable_within(Duration::ZERO)? {
+        Ok(sockopt::set_socket_send_buffer_size(half.as_ref(), bytes / 2)?)
+    }
+
+    /// Whether all bytes are sent, and all but a last packet acknowledged (TCP on Linux only).
+    /// After this call, the socket is writable only when that is so.
+    pub fn has_arrived(&self) -> io::Result<bool> {
+        Ok(!self.shrink()? || self.is_writable()?)
+    }
+
+    /// Makes the send buffer as small as it can be. False unless this is TCP on Linux.
+    fn shrink(&self) -> io::Result<bool> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(false) };
+        if cfg!(target_os = "linux") {
+            system::limit_unsent(half.as_ref(), 1)?;
+            self.limit_unacknowledged(2)?;
+        }
+        Ok(cfg!(target_os = "linux"))
+    }
+
+    /// Unless all [has arrived](Self::has_arrived), closing the socket resets the connection.
+    /// Otherwise the kernel would keep the rest for minutes.
+    pub fn reset_unless_arrived(&self) -> io::Result<()> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        if self.shrink()? && !self.is_writable_within(Duration::ZERO)? {
             sockopt::set_socket_linger(half.as_ref(), Some(Duration::ZERO))?;
         }
         Ok(())
@@ -120,8 +139,8 @@ mod tests {
         let taken: usize = std::iter::from_fn(|| send.try_write(&[0; 4096]).ok()).sum();
         let received = sockopt::socket_recv_buffer_size(&client).unwrap();
         assert!(taken <= received + (128 << 10), "{taken} bytes");
-        assert!(!send.is_all_sent().unwrap());
-        send.give_up_unsent().unwrap();
+        assert!(!send.has_arrived().unwrap());
+        send.reset_unless_arrived().unwrap();
         drop((receive, send));
         let end = tokio::io::copy(&mut { client }, &mut tokio::io::sink()).await;
         assert_eq!(end.unwrap_err().kind(), io::ErrorKind::ConnectionReset);

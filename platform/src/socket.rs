@@ -304,8 +304,8 @@ impl SendHalf {
         }
     }
 
-    /// Repeats `send` until the socket takes something.
-    fn poll_send(
+    /// Repeats `send` whenever the socket is writable, until it returns no `WouldBlock`.
+    pub fn poll_send(
         &self,
         task: &mut Context<'_>,
         send: impl Fn() -> io::Result<usize>,

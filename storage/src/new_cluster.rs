@@ -58,7 +58,8 @@ pub struct NewCluster {
 /// counts.
 ///
 /// # Errors
-/// A directory cannot be read, or belongs to another cluster than those before it.
+/// A directory cannot be read, or belongs to another cluster than those before it. Unless a loss is
+/// accepted, the newest one is damaged: that may be why it seems the newest.
 pub fn newest(dirs: &[PathBuf], accept_loss: bool) -> Result<Option<&PathBuf>, NewClusterError> {
     newest_on(&OsVfs::default(), dirs, accept_loss)
 }
@@ -69,6 +70,7 @@ pub(crate) fn newest_on<'a>(
     accept_loss: bool,
 ) -> Result<Option<&'a PathBuf>, NewClusterError> {
     let (mut newest, mut cluster) = (None, None);
+    let mut damage = None;
     for dir in dirs {
         let report = verify_on(vfs, dir)?;
         let own = report.state.as_ref().map(|state| state.cluster);
@@ -88,9 +90,18 @@ pub(crate) fn newest_on<'a>(
         let last = (if accept_loss { whole } else { undamaged_end(&report) }, report.is_sound());
         if newest.is_none_or(|(found, _)| found < last) {
             newest = Some((last, dir));
+            damage = first_damage(&report).filter(|_| !accept_loss).cloned();
         }
     }
-    Ok(newest.map(|(_, dir)| dir))
+    match damage {
+        Some(finding) => Err(BackupError::Damaged { finding }.into()),
+        None => Ok(newest.map(|(_, dir)| dir)),
+    }
+}
+
+fn first_damage(report: &VerifyReport) -> Option<&Finding> {
+    let damages = report.findings.iter().filter(|it| it.damage);
+    damages.min_by_key(|it| it.offset.unwrap_or(Offset::new(u64::MAX)))
 }
 
 /// The last term and the end that the log may have had before it was damaged.
@@ -152,9 +163,7 @@ pub fn new_cluster_on(
     };
     let vfs = &**vfs;
     let source = verify_on(vfs, from)?;
-    let end = Offset::new(u64::MAX);
-    let damage =
-        source.findings.iter().filter(|it| it.damage).min_by_key(|it| it.offset.unwrap_or(end));
+    let damage = first_damage(&source);
     let Some(old) = &source.state else {
         let detail = damage.map_or_else(String::new, |finding| finding.what.clone());
         return Err(no_log(format!("meta: {detail}")).into());

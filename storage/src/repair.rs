@@ -144,7 +144,15 @@ impl Repair {
         let Self { vfs, dir, header, from, end, temporary, new, ours } = &self;
         let base = header.base_offset;
         if let Some((ours, len)) = ours {
-            salvage(&**ours, &**new, HEADER as u64..position(base, *from).min(*len), temporary)?;
+            // Recovery has just read this part, so an error here may pass.
+            let before = HEADER as u64..position(base, *from).min(*len);
+            copy(&**ours, &**new, before, temporary).map_err(|failure| {
+                if is_unreadable(&failure.source) {
+                    invalid(failure.to_string())
+                } else {
+                    failure.into()
+                }
+            })?;
             if !is_sealed_at(&**vfs, dir, header, *end)? {
                 salvage(&**ours, &**new, position(base, *end).min(*len)..*len, temporary)?;
             }

@@ -9,7 +9,7 @@ use loglog_proto::{Length, Offset};
 
 use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
-use crate::vfs::{VfsFile, read_full_at};
+use crate::vfs::{VfsFile, is_unreadable, read_full_at, read_sound_at};
 
 const WINDOW: usize = 256 << 10;
 
@@ -68,12 +68,23 @@ pub(crate) struct Scanner<'f> {
     window_at: Offset,
     /// Bytes of the window that were read.
     filled: usize,
+    /// Whether any read has failed so far.
+    pub(crate) has_read_error: bool,
 }
 
 impl<'f> Scanner<'f> {
     /// Reads `file`, whose segment begins at `base`, from `from` to `limit`.
     pub(crate) fn new(file: &'f dyn VfsFile, base: Offset, from: Offset, limit: Offset) -> Self {
-        Self { file, base, at: from, limit, window: Vec::new(), window_at: from, filled: 0 }
+        Self {
+            file,
+            base,
+            at: from,
+            limit,
+            window: Vec::new(),
+            window_at: from,
+            filled: 0,
+            has_read_error: false,
+        }
     }
 
     /// Offset of the next entry.
@@ -120,7 +131,14 @@ impl<'f> Scanner<'f> {
             }
             let next = self.window_at + Length::of(self.filled);
             let into = &mut self.window[self.filled..room];
-            self.filled += read_full_at(self.file, into, position(self.base, next))?;
+            let pos = position(self.base, next);
+            self.filled += match read_sound_at(self.file, into, pos) {
+                Err(error) if is_unreadable(&error) => {
+                    self.has_read_error = true;
+                    read_full_at(self.file, into, pos)?
+                }
+                read => read?,
+            };
         }
         Ok(&self.window[head..self.filled.min(head + n)])
     }

@@ -335,7 +335,7 @@ impl Check<'_> {
                 .judge(stop, Some(self.group_bytes_max).filter(|_| !is_copy))?
             {
                 Verdict::Damaged(detail) => (true, detail),
-                Verdict::Unfinished => {
+                Verdict::Unfinished | Verdict::Changed => {
                     let bytes = used - cut;
                     let what =
                         format!("an unfinished write of {bytes} bytes; the next start cuts it");

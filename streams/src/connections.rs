@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use loglog_actors::{FairQueue, ReceiveBudget, ReceiveBuffer, unsent_bytes_max};
+use loglog_actors::{FairQueue, KernelBudget, KernelBuffers};
 use loglog_core::places::Places;
 use loglog_platform::Socket;
 use loglog_proto::marks::millis;
@@ -44,7 +44,7 @@ pub(crate) struct Connections {
 
 struct PlaceTable {
     places: Places<IpAddr>,
-    unread: ReceiveBudget,
+    kernel: KernelBudget,
     open: HashMap<u64, OpenConnection>,
 }
 
@@ -87,7 +87,7 @@ impl Connections {
     /// No connections yet. It raises the process's limit of open files.
     pub(crate) fn new(turns: Arc<FairQueue>) -> Self {
         let places = Places::new(connections_max());
-        let table = PlaceTable { places, unread: ReceiveBudget::default(), open: HashMap::new() };
+        let table = PlaceTable { places, kernel: KernelBudget::default(), open: HashMap::new() };
         let table = Arc::new(Mutex::new(table));
         Self { tasks: JoinSet::new(), turns, table, sources: HashMap::new(), opened: 0 }
     }
@@ -151,10 +151,9 @@ impl Place {
     }
 
     /// Limits what the kernel holds for the connection, as at a node.
-    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<ReceiveBuffer> {
-        let count = self.count() as u64;
-        socket.limit_unsent(unsent_bytes_max(count))?;
-        lock(&self.table).unread.open(socket.receive_half(), self.source.owner, count)
+    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<KernelBuffers> {
+        let table = lock(&self.table);
+        table.kernel.open(socket, self.source.owner, table.open.len() as u64)
     }
 
     /// The turn of this address for a TLS handshake.

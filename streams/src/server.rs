@@ -158,15 +158,15 @@ impl Routes {
 
     async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
-        let buffer = place.limit_kernel_memory(&socket)?;
+        let buffers = place.limit_kernel_memory(&socket)?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
             let accepting =
                 tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes(), drop);
             socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);
-        let (receive, send) = socket.into_split();
-        let mut socket = join(buffer.meter(receive), send);
+        let (receive, send) = buffers.meter(socket);
+        let mut socket = join(receive, send);
         let service = service_fn(|request| {
             let answering = self.answer(request, certificate.clone(), &place);
             Box::pin(async { Ok::<_, Infallible>(answering.await.0) })

@@ -10,11 +10,11 @@
 pub mod buffers;
 pub mod credits;
 mod growth;
+pub(crate) mod kernel;
 pub(crate) mod owners;
 mod queue;
 mod room;
 pub mod share;
-pub(crate) mod unread;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
@@ -23,8 +23,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use self::buffers::Buffers;
 pub use self::credits::OWN_BYTES;
 use self::credits::{Credits, NodeCredits, SLOW_REQUEST_COST};
+use self::kernel::KernelBudget;
 use self::share::Pool;
-use self::unread::ReceiveBudget;
 
 /// Reads that may wait for the log to grow, of all connections together, beyond their own:
 /// some 10 MB.
@@ -36,13 +36,6 @@ const ORDERS_MAX: usize = 512;
 /// Those of one connection, so that it leaves most of them to others.
 const CONNECTION_ORDERS_MAX: usize = 128;
 
-/// Limits a new connection's unsent bytes in the kernel, given the number of `connections`: 10,000
-/// hold 334 MiB. Once the machine's memory for TCP is used up, all connections lose packets.
-#[must_use]
-pub fn unsent_bytes_max(connections: u64) -> u32 {
-    ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
-}
-
 /// A node's budgets.
 #[derive(Debug)]
 pub struct Budgets {
@@ -52,8 +45,8 @@ pub struct Budgets {
     pub orders: NodeCredits,
     /// For requests that are being received.
     pub buffers: Buffers,
-    /// For requests that wait in the kernel.
-    pub unread: ReceiveBudget,
+    /// For the buffers of sockets.
+    pub kernel: KernelBudget,
     /// Bytes of answers that clients have not taken.
     pub answers: Pool,
     /// Reads that wait.
@@ -85,7 +78,7 @@ impl Budgets {
             credits: NodeCredits::new(shared_bytes, connection_bytes, connections),
             orders: NodeCredits::new(ORDERS_MAX * SLOW_REQUEST_COST, of_connection, connections),
             buffers: Buffers::new(bytes),
-            unread: ReceiveBudget::default(),
+            kernel: KernelBudget::default(),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),
             shared_bytes,

@@ -40,7 +40,6 @@ use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
 use futures_util::stream::unfold;
 use loglog_core::payloads::upload::ClientId;
-use loglog_platform::SendHalf;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
@@ -57,9 +56,10 @@ use self::places::{ClientPlace, Holder};
 use self::reader::RequestReader;
 use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
+use crate::budget::OWN_BYTES;
 use crate::budget::credits::Credits;
+use crate::budget::kernel::MeteredSendHalf;
 use crate::budget::owners::OfOwner;
-use crate::budget::{OWN_BYTES, unsent_bytes_max};
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
@@ -177,11 +177,10 @@ impl Connection {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
-                let (receive, send) = socket.into_split();
                 let budgets = &self.services.budgets;
                 let count = self.count.load(Ordering::Relaxed);
-                receive.limit_unsent(unsent_bytes_max(count))?;
-                let receive = budgets.unread.open(&receive, self.owner(), count)?.meter(receive);
+                let (receive, send) =
+                    budgets.kernel.open(&socket, self.owner(), count)?.meter(socket);
                 let (choke, is_choked) = watch::channel(false);
                 let mut share = budgets.answers.share(OWN_BYTES);
                 (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
@@ -284,7 +283,7 @@ impl Connection {
         }
     }
 
-    /// Keeps its place until the kernel has sent the last answer, which holds memory until then.
+    /// Keeps its place until the last answer has arrived, which holds memory until then.
     fn end(&mut self, ctx: &mut Ctx<Self>) {
         match self.outbox.as_ref().and_then(Outbox::still_sending) {
             Some(socket) if !self.is_flushing => self.flush_later(socket, ctx),
@@ -320,7 +319,7 @@ impl Connection {
     }
 
     /// Goes on once the socket is writable.
-    fn flush_later(&mut self, socket: Arc<SendHalf>, ctx: &mut Ctx<Self>) {
+    fn flush_later(&mut self, socket: Arc<MeteredSendHalf>, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
         let writable = Box::pin(async move { socket.writable().await });
         ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {

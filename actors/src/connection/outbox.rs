@@ -17,7 +17,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
-use loglog_platform::SendHalf;
 use loglog_proto::response::{Response, ResponseBody, data_head};
 use loglog_proto::{Length, Offset, RequestId};
 use loglog_storage::LogReader;
@@ -25,6 +24,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use crate::budget::OWN_BYTES;
+use crate::budget::kernel::MeteredSendHalf;
 use crate::budget::share::{Pool, Share};
 
 /// The largest empty buffer of a client that has nothing on its way: thousands may only wait.
@@ -47,7 +47,7 @@ pub(crate) enum Outbox {
 
 /// The sending side of a socket.
 pub(crate) struct SocketOutbox {
-    socket: Arc<SendHalf>,
+    socket: Arc<MeteredSendHalf>,
     pieces: VecDeque<Piece>,
     /// Bytes that the pieces keep in memory.
     waiting: usize,
@@ -86,20 +86,24 @@ pub(crate) enum Flushed {
     /// Everything is sent.
     All,
     /// The rest waits until the socket is writable.
-    Waits(Arc<SendHalf>),
+    Waits(Arc<MeteredSendHalf>),
     /// What is next lies in a file: to be sent off this thread.
     File(FileSend),
 }
 
 /// A part of a file to be sent by a thread that may wait for the disk.
 pub(crate) struct FileSend {
-    socket: Arc<SendHalf>,
+    socket: Arc<MeteredSendHalf>,
     part: LogPart,
 }
 
 impl Outbox {
     /// An empty one; `share` pays for answers that are not sent.
-    pub(crate) fn new(socket: SendHalf, share: Share, is_choked: watch::Sender<bool>) -> Self {
+    pub(crate) fn new(
+        socket: MeteredSendHalf,
+        share: Share,
+        is_choked: watch::Sender<bool>,
+    ) -> Self {
         let (pieces, open) = (VecDeque::new(), BytesMut::new());
         Self::Socket(SocketOutbox {
             socket: Arc::new(socket),
@@ -217,11 +221,11 @@ impl Outbox {
         }
     }
 
-    /// The socket, if the kernel has not sent all that it took. It is writable once it has.
-    pub(crate) fn still_sending(&self) -> Option<Arc<SendHalf>> {
+    /// The socket, unless all that it took has arrived. It is writable once that is so.
+    pub(crate) fn still_sending(&self) -> Option<Arc<MeteredSendHalf>> {
         let Self::Socket(outbox) = self else { return None };
         // A socket that fails sends nothing more.
-        outbox.socket.is_all_sent().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
+        outbox.socket.has_arrived().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
     }
 
     /// The client has nothing on its way.
@@ -377,13 +381,6 @@ impl SocketOutbox {
     }
 }
 
-impl Drop for SocketOutbox {
-    fn drop(&mut self) {
-        // The client may be gone.
-        let _ = self.socket.give_up_unsent();
-    }
-}
-
 impl FileSend {
     /// Sends bytes of the file until all are sent or the client takes no more; says how many.
     /// It waits for the client only while `may_wait`.
@@ -418,6 +415,7 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
+    use crate::budget::kernel::KernelBudget;
 
     /// Found by an adversary: the last bytes of a large answer kept all its memory.
     #[tokio::test]
@@ -425,7 +423,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
-        let (_receive, send) = Socket::from(ours).into_split();
+        let socket = Socket::from(ours);
+        let (_receive, send) = KernelBudget::default().open(&socket, 0, 1).unwrap().meter(socket);
         let share = Pool::new(64 << 20).share(OWN_BYTES);
         let mut outbox = Outbox::new(send, share, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));

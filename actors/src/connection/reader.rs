@@ -31,7 +31,7 @@ use super::awake::Awake;
 use crate::budget::OWN_BYTES;
 use crate::budget::buffers::{Buffer, Buffers, Known, STREAM_BYTES};
 use crate::budget::credits::{Credits, PART_COST};
-use crate::budget::unread::MeteredReceiveHalf;
+use crate::budget::kernel::MeteredReceiveHalf;
 
 /// The largest frame before the hello, bytes.
 const HELLO_BYTES_MAX: usize = OWN_BYTES;

@@ -20,7 +20,7 @@ use loglog_proto::frame::{FrameError, split};
 use loglog_proto::peer::{
     PEER_FRAME_BYTES_MAX, PEER_HELLO_BYTES_MAX, PeerAccepted, PeerHello, PeerMessage, RaftMessage,
 };
-use loglog_proto::{NodeId, RaftId};
+use loglog_proto::{Index, NodeId, RaftId};
 use serde_json::json;
 use slog::{debug, info};
 use std::sync::Arc;
@@ -327,7 +327,13 @@ impl PeerConnection {
             // different places would wait for each other for ever (S10).
             (None, Some(reader)) if life == 0 => {
                 let last = reader.last();
-                PeerAccepted { life: 0, last, term: last.term, is_in_doubt: true }
+                PeerAccepted {
+                    life: 0,
+                    last,
+                    term: last.term,
+                    is_in_doubt: true,
+                    queued: Index::ZERO,
+                }
             }
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
         };

@@ -142,13 +142,17 @@ impl DamageCheck {
     }
 
     /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
-    /// refused now is made later. The last segment waits until it is full: to repair it, this node
-    /// would stop, and appends would wait for the peer that lags.
-    pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) {
+    /// refused now is made later. False for the last segment, unless appends wait for that peer
+    /// anyway: this node would stop to repair it.
+    #[must_use]
+    pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) -> bool {
         let last = self.view.reader().and_then(|reader| reader.segments().pop());
-        if last.is_some_and(|last| offset < last.header.base_offset) {
+        let is_held_up = self.view.consensus().is_some_and(|status| !status.is_paced);
+        let is_due = is_held_up || last.is_some_and(|last| offset < last.header.base_offset);
+        if is_due {
             drop(self.check(NODE_AS_OWNER, offset));
         }
+        is_due
     }
 
     /// The log, if it has committed `offset` and still keeps it.

@@ -74,7 +74,7 @@ impl OnlineRepairer {
         let begun = workers::run(move || reader.repair(dir, offset, committed)).await??;
         let mut repair = begun.ok_or(OnlineError::Outrun)?;
         let mut peers = BulkSources::new(&self.identity, None);
-        let mut copied = 0;
+        let (mut copied, mut is_single) = (0, false);
         loop {
             let missing;
             (repair, missing) = workers::run(move || {
@@ -83,9 +83,7 @@ impl OnlineRepairer {
             })
             .await??;
             let Some((first, at)) = missing else { break };
-            // A peer that lags may hold the damaged batch, but not the last one of the segment.
-            let lasts = [repair.last(), LogId { index: first, ..repair.last() }];
-            let chunk = self.fetch(&mut peers, Transfer::new(first, at), lasts).await;
+            let chunk = self.fetch(&mut peers, &mut is_single, (first, at), repair.last()).await;
             let chunk = chunk.map_err(|said| OnlineError::Peers(first, said))?;
             copied += chunk.bytes.len();
             repair = add(repair, chunk).await?;
@@ -104,23 +102,27 @@ impl OnlineRepairer {
         Ok(())
     }
 
-    /// The next batches, up to the first of `lasts` that a peer holds. The error says what the peers
-    /// said.
+    /// The batches from `first` on, none after `last`. The error says what the peers said.
+    ///
+    /// A peer that lags may hold the first one but not `last`. So after a failure only a single
+    /// batch is asked for, until that fails, too.
     async fn fetch(
         &self,
         peers: &mut BulkSources,
-        mut transfer: Transfer,
-        lasts: [LogId; 2],
+        is_single: &mut bool,
+        (first, at): (Index, Offset),
+        last: LogId,
     ) -> Result<Chunk, String> {
+        let mut transfer = Transfer::new(first, at);
         let mut rounds = Rounds::default();
         loop {
             let before = transfer.reached();
             peers.set_peers(self.identity.others());
-            for last in lasts {
-                if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
-                    return Ok(chunk);
-                }
+            let last = if *is_single { LogId { index: first, ..last } } else { last };
+            if let Some((_, chunk)) = peers.chunk(&mut transfer, last).await {
+                return Ok(chunk);
             }
+            *is_single = !*is_single;
             if transfer.reached() != before {
                 rounds = Rounds::default();
             } else if rounds.are_long() {

@@ -43,9 +43,10 @@ const REPAIRING: &str = "the log is damaged: repairing it from the other nodes; 
 /// How long a gap is left alone that a repair has not changed. Each repair copies up to a segment.
 const USELESS_REPAIR_WAIT: Duration = Duration::from_secs(60);
 
-/// How long a read error may take to pass, before a copy is put in place that does not cover it.
+/// The pause after a copy that was dropped because it ends before bytes that the disk cannot read.
 const UNREADABLE_WAIT: Duration = Duration::from_secs(30);
-const UNREADABLE: &str = "the disk cannot read bytes that no other node gives";
+const UNREADABLE: &str = "the disk cannot read bytes that no other node gives: see to the disk. \
+    Only if it will never read them, start once with data.accept_loss = true";
 
 const DISPROVED: &str = "the other nodes proved that it was never committed";
 const HELD_BY_TOO_FEW: &str = "too few voters hold it for it to have been committed";
@@ -74,7 +75,7 @@ pub(crate) struct Repairer {
     transfer: Transfer,
     /// Why the log is cut at `options.uncommitted_from`.
     cut_reason: &'static str,
-    /// When a copy of this gap first ended before bytes that the disk cannot read.
+    /// When a copy was last dropped because of bytes that the disk cannot read.
     unreadable_since: Option<Instant>,
     view: Arc<LogView>,
     log: Logger,
@@ -204,34 +205,25 @@ impl Repairer {
 
     async fn try_open(&mut self) -> Result<Option<Box<Gap>>, RecoveryError> {
         let (dir, options) = (Arc::clone(&self.dir), self.options);
-        let opened = blocking(move || match dir.open(options) {
-            Ok(recovered) => {
-                let report = recovered.report;
-                Ok(match report.disproved {
-                    Some(cut) => Attempt::Cut(cut.bytes, report.side_files),
-                    None => Attempt::Whole(report.side_files),
-                })
-            }
-            Err(OpenError::Corrupt { gap, .. }) => Ok(Attempt::Gap(gap)),
-            Err(error) => Err(RecoveryError::Open(error)),
-        });
-        match opened.await?? {
-            Attempt::Gap(gap) => Ok(Some(gap)),
-            Attempt::Whole(aside) => {
-                if !aside.is_empty() {
-                    info!(self.log, "moved files aside that the log does not need";
-                        "kept_aside" => ?aside);
-                }
-                Ok(None)
-            }
-            Attempt::Cut(bytes, aside) => {
-                self.measures.repaired();
-                warn!(self.log, "cut the damaged end of the log: {}", self.cut_reason;
-                    "from" => self.options.uncommitted_from.map(Offset::get), "bytes" => bytes,
-                    "kept_aside" => ?aside);
-                Ok(None)
-            }
+        let opened = blocking(move || dir.open(options).map(|recovered| recovered.report));
+        let report = match opened.await? {
+            Ok(report) => report,
+            Err(OpenError::Corrupt { gap, .. }) => return Ok(Some(gap)),
+            Err(error) => return Err(RecoveryError::Open(error)),
+        };
+        let aside = &report.side_files;
+        if let Some(cut) = &report.disproved {
+            self.measures.repaired();
+            warn!(self.log, "cut the damaged end of the log: {}", self.cut_reason;
+                "from" => cut.from.get(), "bytes" => cut.bytes, "kept_aside" => ?aside);
+        } else if let Some(at) = report.torn_at {
+            warn!(self.log, "cut an unfinished write behind what was repaired";
+                "from" => at.get(), "bytes" => report.torn_bytes, "kept_aside" => ?aside,
+                "may_have_been_acknowledged" => report.may_have_been_acknowledged);
+        } else if !aside.is_empty() {
+            info!(self.log, "moved files aside that the log does not need"; "kept_aside" => ?aside);
         }
+        Ok(None)
     }
 
     fn waits_for_disk(&self) -> bool {
@@ -281,7 +273,17 @@ impl Repairer {
     }
 
     fn may_be_given_up(&self, gap: &Gap) -> bool {
-        repair::may_be_given_up(gap, &self.voters().1)
+        !self.waits_for_disk() && repair::may_be_given_up(gap, &self.voters().1)
+    }
+
+    /// Whether the repair could go on without our bytes of this gap.
+    async fn is_dispensable(&mut self, gap: &Gap) -> bool {
+        let (answers, _) = self.ask(gap).await;
+        let (voters, others) = self.voters();
+        let Alternative { has_other_voters, accepts_loss } = self.alternative;
+        !matches!(repair::decide(gap, &answers), Step::Wait(_))
+            || repair::is_held_by_too_few(gap, voters, &others)
+            || accepts_loss && (!has_other_voters || self.may_be_given_up(gap))
     }
 
     fn cut_in_doubt(&mut self, gap: &Gap, reason: &'static str) {
@@ -346,14 +348,17 @@ impl Repairer {
             self.transfer = Transfer::new(gap.first, gap.offset);
         }
         let mut repair = None::<Repair>;
-        let mut node = 0;
+        let (mut node, mut next) = (0, gap.first);
+        let mut is_complete = false;
         // If all peers fail, what has come so far is kept. The rest is the next gap.
         while let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await {
-            if repair.as_ref().is_some_and(|repair| repair.header() != chunk.header) {
+            is_complete = repair.as_ref().is_some_and(|repair| repair.header() != chunk.header);
+            if is_complete {
                 break;
             }
             node = peer.node().get();
-            let (next, end) = (chunk.next, chunk.end());
+            next = chunk.next;
+            let end = chunk.end();
             let (dir, from) = (Arc::clone(&self.dir), gap.offset);
             let adding = blocking(move || {
                 let mut repair = match repair {
@@ -364,7 +369,8 @@ impl Repairer {
                 Ok::<_, RepairError>(repair)
             });
             repair = Some(adding.await.map_err(Failed::Final)??);
-            if next > last.index || end >= wanted {
+            is_complete = next > last.index || end >= wanted;
+            if is_complete {
                 break;
             }
         }
@@ -374,7 +380,10 @@ impl Repairer {
         let Some(repair) = repair else { return Err(Failed::Later(failures)) };
         let looking = blocking(move || (repair.is_short_of_unreadable_bytes(), repair));
         let (is_short, repair) = looking.await.map_err(Failed::Final)?;
-        if is_short && self.unreadable_since.is_none() {
+        let rest = repair::rest_of(gap, repair.header().term, next, repair.end());
+        if let Some(rest) = rest.filter(|_| is_short)
+            && !(is_complete && self.is_dispensable(&rest).await)
+        {
             self.unreadable_since = Some(Instant::now());
             return Err(Failed::Later(UNREADABLE.to_owned()));
         }
@@ -388,7 +397,6 @@ impl Repairer {
             finished
         });
         let aside = finishing.await.map_err(Failed::Final)??;
-        self.unreadable_since = None;
         self.measures.repaired();
         warn!(self.log, "repaired a range of the log from another node";
             "node" => node, "segment" => %base,
@@ -401,10 +409,10 @@ impl Repairer {
 
     fn waits(&self, gap: &Gap, why: &str) {
         let advice = match self.alternative {
-            Alternative { accepts_loss: true, .. } => "",
+            _ if self.alternative.accepts_loss || self.waits_for_disk() => "",
             Alternative { has_other_voters: false, .. } => {
-                "; no other node votes: start once with data.accept_loss = true to go on without \
-                 what is damaged"
+                "; no other node votes. Unless this is a read error that may pass, start once with \
+                 data.accept_loss = true to go on without what is damaged"
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
@@ -417,14 +425,6 @@ impl Repairer {
             gap.first, gap.offset
         ));
     }
-}
-
-/// What an attempt to open came to.
-enum Attempt {
-    /// With what recovery kept aside.
-    Whole(Vec<std::path::PathBuf>),
-    Cut(u64, Vec<std::path::PathBuf>),
-    Gap(Box<Gap>),
 }
 
 fn words(error: &BulkError) -> String {

@@ -249,8 +249,13 @@ fn s40_an_answer_is_compared_before_its_members_are_believed() {
         assert_eq!(shell.consensus.status().fork.is_some(), has_forked);
         assert!(follows(&mut shell));
         // Its directory was replaced, and it accepts our link for the first time.
-        let accepted =
-            PeerAccepted { life: 2, last: batch(1, 1), term: Term::new(1), is_in_doubt: false };
+        let accepted = PeerAccepted {
+            life: 2,
+            last: batch(1, 1),
+            term: Term::new(1),
+            is_in_doubt: false,
+            queued: Index::ZERO,
+        };
         shell.consensus.accepted(id(3), accepted);
         assert_eq!(shell.consensus.status().fork, None);
     }
@@ -302,8 +307,13 @@ fn s40_a_reverted_node_stops_the_members_that_share_its_log_until_it_restarts() 
         (batch(5, 7), false),
     ] {
         let mut shell = led();
-        let accepted =
-            |life| PeerAccepted { life, last: batch(1, 1), term: Term::new(1), is_in_doubt: false };
+        let accepted = |life| PeerAccepted {
+            life,
+            last: batch(1, 1),
+            term: Term::new(1),
+            is_in_doubt: false,
+            queued: Index::ZERO,
+        };
         shell.consensus.accepted(id(3), accepted(1));
         told(&mut shell, objection(0));
         let call = messages::objection(id(3), id(1), Term::new(9), lost);

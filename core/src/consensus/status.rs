@@ -83,9 +83,10 @@ impl ConsensusStatus {
     /// What people have to look at, in a sentence, though the node may serve.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        let doubt = "this directory is a copy: the node votes again once a leader has brought it \
-            up to date, or once all voters are reachable. This includes learners that may have \
-            become voters. With data.accept_loss = true it waits for them for 30 election timeouts";
+        let doubt = "this directory is a copy, or its log was cut: the node votes again once a \
+            leader has brought it up to date, or once all voters are reachable. This includes \
+            learners that may have become voters. With data.accept_loss = true it waits for them \
+            for 30 election timeouts";
         let outdated = "another node says that members came since: this directory may be a copy \
             from before. If only this node was put back, replace it. If all were, name their peer \
             addresses in cluster.nodes here, and restart (docs/backups.md). If no members came, \
@@ -251,6 +252,7 @@ impl<T> Consensus<T> {
                 last: self.write.durable().last,
                 term: Term::new(self.raw.raft.term),
                 is_in_doubt: self.promises.is_in_doubt(),
+                queued: self.gate.last_queued(),
             },
             membership: self.meta.membership.index,
             place: self.place(),

@@ -64,7 +64,8 @@ fn are_adjacent(one: &Want, next: &Want) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{Index, Length, LogId, Offset, Term};
+    use loglog_proto::entry::{Kind, OVERHEAD, Prefix, encode_into};
+    use loglog_proto::{Index, Length, LogId, Offset, Sequence, Term, TermTag, WriterId};
 
     use super::*;
 
@@ -95,6 +96,38 @@ mod tests {
         let run = [want(2, 0, 10), want(2, 10, 10), want(2, 21, 9), want(3, 30, 5)];
         let asked: Vec<_> = requests(&run).map(|it| (it.offset.get(), it.limit)).collect();
         assert_eq!(asked, [(0, 20), (21, 9), (30, 5)]);
+    }
+
+    /// An answer with so many batches of one empty entry each.
+    fn empty_batches(offset: u64, count: usize) -> Copied {
+        let prefix = Prefix {
+            kind: Kind::Data,
+            last_of_batch: true,
+            payload_len: 0,
+            term: TermTag::new(2),
+            writer: WriterId::new(7),
+            sequence: Sequence::new(1),
+        };
+        let (offset, mut bytes) = (Offset::new(offset), Vec::new());
+        for _ in 0..count {
+            let at = offset + Length::of(bytes.len());
+            encode_into(&mut bytes, at, &prefix, &[], 0);
+        }
+        Copied { id: RequestId::new(1), header: None, offset, rest: 0, bytes: bytes.into() }
+    }
+
+    #[test]
+    fn a_run_is_received_up_to_a_refusal_or_the_end_of_a_segment() {
+        let size = OVERHEAD as u64;
+        let run = [0, 1000, 1000 + size, 2000].map(|offset| want(2, offset, size));
+        let received = |counts: &[usize]| {
+            let answer = |(offset, count): (u64, &usize)| empty_batches(offset, *count);
+            let answers: Vec<_> = [0, 1000, 2000].into_iter().zip(counts).map(answer).collect();
+            receive(&run, &answers).map(|batches| batches.len())
+        };
+        assert_eq!(received(&[1, 2, 1]), Ok(4));
+        assert_eq!(received(&[1, 2]), Ok(3), "the third request was refused");
+        assert_eq!(received(&[1, 1, 1]), Ok(2), "nothing counts behind a short answer");
     }
 
     #[test]

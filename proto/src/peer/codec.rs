@@ -89,12 +89,13 @@ impl PeerMessage {
                 to.finish();
             }
             Self::Accepted(accepted) => {
-                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 5);
+                let mut to = Writer::begin(out, kind::ACCEPTED, NO_ID, 6);
                 to.uint(accepted.life);
                 to.uint(accepted.last.term.get());
                 to.uint(accepted.last.index.get());
                 to.uint(accepted.term.get());
                 to.bool(accepted.is_in_doubt);
+                to.uint(accepted.queued.get());
                 to.finish();
             }
             Self::Standing(standing) => {
@@ -211,7 +212,8 @@ impl PeerMessage {
                 };
                 let term = if from.left() > 0 { term(&mut from, "term")? } else { last.term };
                 let is_in_doubt = from.left() == 0 || from.bool("in doubt")?;
-                Self::Accepted(PeerAccepted { life, last, term, is_in_doubt })
+                let queued = Index::new(if from.left() > 0 { from.uint("queued")? } else { 0 });
+                Self::Accepted(PeerAccepted { life, last, term, is_in_doubt, queued })
             }
             kind::STANDING => {
                 from.expect(10)?;

@@ -136,8 +136,9 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
                 last,
                 term: Term::new(4),
                 is_in_doubt: false,
+                queued: Index::new(11),
             }),
-            "00000008 97 23 00 06 03 09 04 c2",
+            "00000009 98 23 00 06 03 09 04 c2 0b",
         ),
         (
             PeerMessage::Standing(PeerStanding {

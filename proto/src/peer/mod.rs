@@ -171,6 +171,8 @@ pub struct PeerAccepted {
     pub term: Term,
     /// Whether it may have held more once (S39). Of older programs, `true`.
     pub is_in_doubt: bool,
+    /// The last batch that waits there for payloads, or zero. A leader need not send it again.
+    pub queued: Index,
 }
 
 /// A node's state, told to every peer about once a second (S36, S37).

@@ -35,7 +35,7 @@ pub(super) fn accept_its_end(
         let used = used_end(&*file, &last.path, at, last.len)?;
         let tail =
             SegmentEnd { file: &*file, path: &last.path, base, term: last.header.term.tag(), used };
-        if used > at && matches!(tail.judge(&stop, None)?, Verdict::Damaged(_)) {
+        if used > at && matches!(tail.judge(&stop, None)?, Verdict::Damaged(_) | Verdict::Changed) {
             return Ok(());
         }
     }

@@ -1,6 +1,7 @@
 //! How recovery keeps bytes aside and rewrites them. A side file is durable before its bytes are
 //! cut from the log (S7).
 
+use std::io;
 use std::path::{Path, PathBuf};
 
 use loglog_proto::header::{HEADER, SegmentHeader};
@@ -12,7 +13,7 @@ use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::names;
 use crate::scan::{entries_end, position};
-use crate::vfs::{OpenMode, VfsFile, read_exact_at, read_full_at};
+use crate::vfs::{OpenMode, VfsFile, read_exact_at};
 
 /// Bytes copied at once.
 const CHUNK: u64 = 1 << 20;
@@ -25,6 +26,7 @@ pub(super) fn copy_aside(
     segment: &Found,
     next: Index,
     used: u64,
+    read: fn(&dyn VfsFile, &mut [u8], u64) -> io::Result<usize>,
 ) -> Result<PathBuf, IoFailure> {
     let to = entries_end(used, segment.len);
     let header = SegmentHeader { base_offset: segment.end, base_index: next, ..segment.header };
@@ -36,7 +38,7 @@ pub(super) fn copy_aside(
         let (mut at, mut chunk) = (from, Vec::new());
         while at < to {
             resize(&mut chunk, to_usize((to - at).min(CHUNK)));
-            read_full_at(file, &mut chunk, at).meant("read", &segment.path)?;
+            read(file, &mut chunk, at).meant("read", &segment.path)?;
             side.write_all_at(&chunk, HEADER as u64 + at - from).meant("write", &path)?;
             at += chunk.len() as u64;
         }

@@ -16,7 +16,7 @@ use crate::error::Meant;
 use crate::meta::Meta;
 use crate::names::Name;
 use crate::scan::{position, used_end};
-use crate::vfs::{OpenMode, VfsFile, check_readable};
+use crate::vfs::{OpenMode, VfsFile, check_readable, read_full_at};
 
 /// Damage that no power cut explains, or a segment that does not fit.
 pub(super) struct Damage {
@@ -122,6 +122,10 @@ impl Recovery<'_> {
         let group = Some(self.group_bytes_max).filter(|_| !meta.is_fresh_copy());
         match tail.judge(stop, group)? {
             Verdict::Damaged(detail) => return Ok(Some(detail)),
+            Verdict::Changed => {
+                let advice = "a second read found it valid. Test disk and memory, and start again";
+                return Ok(Some(format!("{}; {advice}", stop.detail)));
+            }
             Verdict::Doubtful => self.report.may_have_been_acknowledged = true,
             Verdict::LacksOneBit => {
                 self.report.may_have_been_acknowledged = true;
@@ -131,7 +135,7 @@ impl Recovery<'_> {
             }
             Verdict::Unfinished => {}
         }
-        match cut::copy_aside(self, file, segment, next, used) {
+        match cut::copy_aside(self, file, segment, next, used, read_full_at) {
             Ok(aside) => self.report.side_files.push(aside),
             // The node must start, or nobody can trim its log. These bytes were never acknowledged.
             Err(error) if error.is_disk_full() && !self.report.may_have_been_acknowledged => {}

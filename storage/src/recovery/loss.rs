@@ -10,8 +10,8 @@ use super::sound::Kept;
 use super::survey::Chain;
 use crate::error::Meant;
 use crate::meta::{Mark, Meta};
-use crate::scan::{entries_end, position, used_end};
-use crate::vfs::{OpenMode, check_readable};
+use crate::scan::{position, used_end};
+use crate::vfs::{OpenMode, is_unreadable, read_sound_at};
 
 impl Recovery<'_> {
     /// Whether the damage is where peers have proved that nothing was ever committed.
@@ -40,11 +40,13 @@ impl Recovery<'_> {
             let cut = position(last.header.base_offset, last.end);
             let used = used_end(&*file, &last.path, cut, last.len)?;
             if used > cut {
-                let is_readable = check_readable(&*file, cut..entries_end(used, last.len)).is_ok();
-                if is_readable {
-                    let aside = cut::copy_aside(self, &*file, last, kept.last.index.next(), used)?;
-                    self.report.side_files.push(aside);
-                }
+                let next = kept.last.index.next();
+                let aside = match cut::copy_aside(self, &*file, last, next, used, read_sound_at) {
+                    Err(failure) if is_unreadable(&failure.source) => None,
+                    aside => Some(aside?),
+                };
+                let is_readable = aside.is_some();
+                self.report.side_files.extend(aside);
                 bytes += used - cut;
                 cut_last = Some((file, last, cut, used, is_readable));
             }

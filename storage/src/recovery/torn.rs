@@ -18,7 +18,7 @@ use super::walk::Stop;
 use crate::blocks::{BLOCK, blocks_to, resize};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::position;
-use crate::vfs::{VfsFile, check_readable, read_full_at};
+use crate::vfs::{VfsFile, is_unreadable, read_full_at, read_sound_at};
 
 /// A disk writes a sector as a whole or not at all.
 const SECTOR: usize = 512;
@@ -33,6 +33,8 @@ pub(crate) enum Verdict {
     Doubtful,
     /// The entry lacks one bit, among zeros. It may have flipped, or never have been written.
     LacksOneBit,
+    /// The entry is valid now. Either a running node has written it since, or a read was wrong.
+    Changed,
     /// No power cut leaves this, for this reason.
     Damaged(String),
 }
@@ -58,14 +60,15 @@ impl SegmentEnd<'_> {
         if stop.is_valid {
             return Ok(Verdict::Damaged(stop.detail.clone()));
         }
-        let remains = self.remains(stop.at)?;
+        let unreadable =
+            || Verdict::Damaged(format!("{}; the disk failed to read it", stop.detail));
+        let remains = match self.remains(stop.at) {
+            // Zeros in the rest of its payload would make it look unfinished.
+            Err(failure) if is_unreadable(&failure.source) => return Ok(unreadable()),
+            remains => remains?,
+        };
         if EntryRef::decode(stop.at, &remains.bytes).is_ok() {
-            // The writer has added to the file since: `verify` takes no lock.
-            return Ok(Verdict::Unfinished);
-        }
-        // Zeros in its payload would make it look unfinished.
-        if check_readable(self.file, remains.at..remains.at + remains.len as u64).is_err() {
-            return Ok(Verdict::Damaged(format!("{}; the disk cannot read it", stop.detail)));
+            return Ok(if stop.has_read_error { unreadable() } else { Verdict::Changed });
         }
         let Some(lack) = remains.lack() else {
             let detail =
@@ -120,11 +123,11 @@ impl SegmentEnd<'_> {
     fn remains(&self, offset: Offset) -> Result<Remains, IoFailure> {
         let at = position(self.base, offset);
         let mut head = [0; PREFIX];
-        read_full_at(self.file, &mut head, at).meant("read", self.path)?;
+        read_sound_at(self.file, &mut head, at).meant("read", self.path)?;
         let prefix = Prefix::decode(offset, &head).ok();
         let len = prefix.map_or(PREFIX, |prefix| prefix.entry_len().as_usize());
         let mut bytes = vec![0; to_usize(blocks_to(at + len as u64) - at)];
-        read_full_at(self.file, &mut bytes[PREFIX..], at + PREFIX as u64)
+        read_sound_at(self.file, &mut bytes[PREFIX..], at + PREFIX as u64)
             .meant("read", self.path)?;
         bytes[..PREFIX].copy_from_slice(&head);
         Ok(Remains { offset, at, prefix, len, bytes })

@@ -46,6 +46,8 @@ pub(crate) struct Stop {
     pub(crate) at: Offset,
     /// The entry itself is valid, but it does not belong here.
     pub(crate) is_valid: bool,
+    /// A read has failed on the way, here or nearby.
+    pub(crate) has_read_error: bool,
     pub(crate) detail: String,
 }
 
@@ -88,29 +90,29 @@ impl Walker {
         let mut scanner = Scanner::new(file, base, base, segment.end);
         let mut batch: Vec<RecoveredEntry> = Vec::new();
         self.end = base;
-        loop {
-            let stop = |at, is_valid, detail| Ok(Some(Stop { at, is_valid, detail }));
+        let (at, is_valid, detail) = loop {
             match scanner.step().meant("read", &segment.path)? {
                 Step::Entry(entry) => {
                     let at = entry.offset;
                     if let Err(detail) = fits(&entry, self.end, &batch, segment) {
-                        return stop(at, true, detail);
+                        break (at, true, detail);
                     }
                     let (end, is_last) = (entry.end(), entry.prefix.last_of_batch);
                     batch.push(recovered(&entry));
                     if is_last
                         && let Err(detail) = self.close(segment, std::mem::take(&mut batch), end)
                     {
-                        return stop(at, true, detail);
+                        break (at, true, detail);
                     }
                 }
-                Step::Invalid(error) => return stop(scanner.at(), false, error.to_string()),
+                Step::Invalid(error) => break (scanner.at(), false, error.to_string()),
                 Step::End if batch.is_empty() => return Ok(None),
                 Step::End => {
-                    return stop(scanner.at(), false, "the file ends within a batch".to_owned());
+                    break (scanner.at(), false, "the file ends within a batch".to_owned());
                 }
             }
-        }
+        };
+        Ok(Some(Stop { at, is_valid, has_read_error: scanner.has_read_error, detail }))
     }
 
     fn close(

@@ -144,6 +144,16 @@ fn the_newest_log_is_that_of_the_last_term_and_not_the_longest() {
     assert!(refusal.to_string().contains("another cluster"), "{refusal}");
 }
 
+/// Whether no directory is chosen, because that at `at` may be the newest and is damaged.
+fn is_refused_for(vfs: &dyn Vfs, dirs: &[PathBuf], at: usize) -> bool {
+    match newest_on(vfs, dirs, false) {
+        Err(NewClusterError::Copy(BackupError::Damaged { finding })) => {
+            finding.path.starts_with(&dirs[at])
+        }
+        _ => false,
+    }
+}
+
 /// Found by reading: who accepted a loss lost what another directory held whole.
 #[test]
 fn a_whole_log_is_taken_before_a_damaged_one() {
@@ -163,7 +173,7 @@ fn a_whole_log_is_taken_before_a_damaged_one() {
     let newest = |dirs, accept_loss| newest_on(&*vfs, dirs, accept_loss).unwrap();
     assert_eq!(newest(&dirs, true), Some(&dirs[2]));
     assert_eq!(newest(&dirs[1..], false), Some(&dirs[2]));
-    assert_eq!(newest(&dirs, false), Some(&dirs[0]), "it holds more, and will be refused");
+    assert!(is_refused_for(&*vfs, &dirs, 0), "it holds more");
 }
 
 /// Found by an adversary: a flipped bit hid the newest entries, and an older log was taken.
@@ -182,7 +192,7 @@ fn a_log_whose_end_is_hidden_by_damage_is_not_passed_over() {
         }
         let found = verify_on(&*vfs, &dirs[1]).unwrap();
         lose(&sim, &found.segments[0].path, place..place + 4);
-        assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[usize::from(is_longer)]));
+        assert_eq!(is_refused_for(&*vfs, &dirs, 1), is_longer);
         assert_eq!(newest_on(&*vfs, &dirs, true).unwrap(), Some(&dirs[0]));
     }
 }
@@ -203,7 +213,7 @@ fn a_log_that_is_cut_short_counts_up_to_its_mark() {
     }
     let path = &verify_on(&*vfs, &dirs[1]).unwrap().segments[0].path;
     sim.plant(path, &sim.contents(path).unwrap()[..HEADER + 150]);
-    assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[1]));
+    assert!(is_refused_for(&*vfs, &dirs, 1));
 }
 
 /// Found by an adversary: a tool had copied `meta` before two elections and the segments after

@@ -107,6 +107,23 @@ fn s09_an_entry_with_zeros_that_the_disk_cannot_read_is_not_taken_for_unfinished
     assert!(matches!(reopen(&sim, false), Err(OpenError::Corrupt { .. })));
 }
 
+/// Found by an adversary: an entry that was valid at the second read was cut, with all behind it.
+#[test]
+fn s09_a_read_error_that_passes_at_any_moment_cuts_nothing() {
+    for (failures, at) in (1..20).flat_map(|failures| [(failures, 5000), (failures, 20_000)]) {
+        let (sim, _) = log(100_000, &[1; 200], 1);
+        sim.make_unreadable(&segment(0), at).unwrap();
+        sim.limit_read_errors(&segment(0), failures).unwrap();
+        let verified = crate::verify::verify_on(&sim.fork(), Path::new(D)).unwrap();
+        assert!(verified.findings.iter().all(|it| it.damage), "{:?}", verified.findings);
+        if let Ok(found) = reopen(&sim, false) {
+            assert_eq!(found.end.get(), 20_000, "{failures} reads fail at {at}");
+        }
+        sim.limit_read_errors(&segment(0), 0).unwrap();
+        assert_eq!(reopen(&sim, false).unwrap().end.get(), 20_000, "{failures} reads fail at {at}");
+    }
+}
+
 /// The first batch of a log. Its payload has one bit set, in byte 1,000.
 fn sparse_batch() -> NewBatch {
     let mut batch = Chain::new().next(1, &[2000]);

@@ -201,10 +201,15 @@ pub(crate) fn is_unreadable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(Errno::IO.raw_os_error())
 }
 
+/// Reads until `into` is full or the file ends, and fails if the disk cannot read a part of that.
+pub(crate) fn read_sound_at(file: &dyn VfsFile, into: &mut [u8], pos: u64) -> io::Result<usize> {
+    read_until_full(into, |rest, filled| file.read_at(rest, pos + filled))
+}
+
 /// Fills `into`, or fails. For callers that use the bytes unchecked.
 pub(crate) fn read_exact_at(file: &dyn VfsFile, into: &mut [u8], pos: u64) -> io::Result<()> {
     let wanted = into.len();
-    let found = read_until_full(into, |rest, filled| file.read_at(rest, pos + filled))?;
+    let found = read_sound_at(file, into, pos)?;
     if found == wanted {
         return Ok(());
     }

@@ -159,8 +159,11 @@ impl Consensus {
                 Ok(Err(error)) => {
                     warn!(ctx.log(), "cannot read old entries for a peer that lacks them";
                         "first" => fetch.first.get(), "error" => %error);
-                    if let ScanError::Corrupt { offset, .. } = error {
-                        consensus.parts.damage_check.check_for_a_peer(offset);
+                    if let ScanError::Corrupt { offset, .. } = error
+                        && !consensus.parts.damage_check.check_for_a_peer(offset)
+                    {
+                        // The next leader serves the peer, and its term seals the segment.
+                        consensus.core.hand_over();
                     }
                     Vec::new()
                 }

@@ -60,6 +60,8 @@ pub(super) struct Inode {
     pub(super) handles: usize,
     /// Pages that the disk cannot read, until they are written.
     pub(super) unreadable: BTreeSet<u64>,
+    /// They can be read again after so many failed reads.
+    pub(super) failures_left: Option<u32>,
 }
 
 impl Inode {
@@ -70,8 +72,11 @@ impl Inode {
         Self { durable: now.clone(), now, ..Self::default() }
     }
 
-    pub(super) fn read(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
-        if touched(pos, into.len()).any(|page| self.unreadable.contains(&page)) {
+    pub(super) fn read(&mut self, into: &mut [u8], pos: u64) -> io::Result<usize> {
+        if self.failures_left != Some(0)
+            && touched(pos, into.len()).any(|page| self.unreadable.contains(&page))
+        {
+            self.failures_left = self.failures_left.map(|left| left - 1);
             return Err(Errno::IO.into());
         }
         Ok(self.now.read(into, pos))

@@ -145,6 +145,17 @@ impl SimVfs {
         Ok(())
     }
 
+    /// The unreadable pages of a file can be read again after so many failed reads.
+    ///
+    /// # Errors
+    /// `NotFound`.
+    pub fn limit_read_errors(&self, path: &Path, failures: u32) -> io::Result<()> {
+        let mut state = self.state();
+        let inode = state.find(path)?;
+        state.inode(inode).failures_left = Some(failures);
+        Ok(())
+    }
+
     /// Starts a transcript; gives what an earlier one holds.
     pub fn listen(&self) -> Vec<String> {
         self.state().transcript.replace(Vec::new()).unwrap_or_default()
