@@ -33,5 +33,5 @@ pub use state::LogControl;
 // The gateway for streams checks its callers, and shares its thread, as a node does.
 pub use access::{Lobby, Rights, Word, Words};
 pub use admin::guard::names_an_address;
-pub use budget::kernel::{KernelBudget, KernelBuffers, MeteredReceiveHalf, MeteredSendHalf};
+pub use budget::kernel::{KernelBudget, WatchedSendHalf, unsent_bytes_max};
 pub use runtime::fair::FairQueue;

@@ -16,6 +16,7 @@ pub mod copies;
 pub mod effects;
 pub mod favourite;
 pub mod formation;
+pub mod holders;
 pub mod line;
 pub mod membership;
 pub mod names;

@@ -155,12 +155,14 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
 /// the end of a log looks like such a batch, and no peer can ever give it.
 ///
 /// `others` has what the other voters have said since this node stopped acknowledging. A leader may
-/// still count an earlier acknowledgement, so a node that cuts for this reason is in doubt (S39).
+/// still count an earlier acknowledgement. So none of them may have the batch even in memory, and
+/// because of those that are silent, a node that cuts for this reason is in doubt (S39).
 #[must_use]
 pub fn is_held_by_too_few(gap: &Gap, voters: usize, others: &[PeerAccepted]) -> bool {
-    let lacking = others.iter().filter(|it| !it.is_in_doubt && it.last.index < gap.first);
+    let all_lack_it = others.iter().all(|it| it.last.index.max(it.queued) < gap.first);
+    let witnesses = others.iter().filter(|it| !it.is_in_doubt).count();
     let majority = voters / 2 + 1;
-    !gap.is_below_mark() && voters > 0 && lacking.count() + majority > voters
+    !gap.is_below_mark() && all_lack_it && voters > 0 && witnesses + majority > voters
 }
 
 /// Whether an operator may give up a gap that [`is_held_by_too_few`] cannot judge: it is not known
@@ -416,7 +418,8 @@ mod tests {
             let mut others = vec![lacks; needed];
             assert!(is_held_by_too_few(&gap(19), voters, &others), "{voters}");
             assert!(!is_held_by_too_few(&gap(20), voters, &others), "below the mark");
-            for last in [holds, PeerAccepted { is_in_doubt: true, ..lacks }] {
+            let has_proposed = PeerAccepted { queued: Index::new(20), ..lacks };
+            for last in [holds, has_proposed, PeerAccepted { is_in_doubt: true, ..lacks }] {
                 others[0] = last;
                 assert!(!is_held_by_too_few(&gap(19), voters, &others), "{voters} {last:?}");
             }

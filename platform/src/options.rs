@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use rustix::net::sockopt;
+use rustix::net::{Shutdown, shutdown, sockopt};
 use tokio::net::TcpStream;
 
 use crate::socket::{ReceiveHalf, SendHalf, Socket};
@@ -38,26 +38,12 @@ impl ReceiveHalf {
             Self::Unix(_) | Self::Simulated(_) => Ok(()),
         }
     }
-
-    /// The size of the kernel's receive buffer, in bytes of memory. `None` unless this is TCP.
-    pub fn unread_max(&self) -> io::Result<Option<usize>> {
-        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(None) };
-        Ok(Some(sockopt::socket_recv_buffer_size(half.as_ref())?))
-    }
-
-    /// Fixes that size, at `bytes` or at the system's smaller limit. About half of it can be in
-    /// flight, so long round trips get slow. This has an effect only for TCP.
-    pub fn limit_unread(&self, bytes: usize) -> io::Result<()> {
-        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
-        // Linux doubles it.
-        Ok(sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes / 2)?)
-    }
 }
 
 impl Socket {
-    #[must_use]
-    pub const fn receive_half(&self) -> &ReceiveHalf {
-        &self.receive
+    /// As [`SendHalf::limit_buffers`].
+    pub fn limit_buffers(&self, bytes: usize) -> io::Result<()> {
+        self.send.limit_buffers(bytes)
     }
 
     /// As [`ReceiveHalf::limit_unsent`].
@@ -67,16 +53,35 @@ impl Socket {
 }
 
 impl SendHalf {
-    /// The size of the kernel's send buffer, in bytes of memory. `None` unless this is TCP.
-    pub fn unacknowledged_max(&self) -> io::Result<Option<usize>> {
-        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(None) };
-        Ok(Some(sockopt::socket_send_buffer_size(half.as_ref())?))
+    /// The memory that the kernel uses now for both directions, in bytes (TCP on Linux only).
+    pub fn kernel_bytes(&self) -> io::Result<usize> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(0) };
+        system::kernel_bytes(half.as_ref())
     }
 
-    /// Fixes that size, as [`ReceiveHalf::limit_unread`] does.
-    pub fn limit_unacknowledged(&self, bytes: usize) -> io::Result<()> {
+    /// Fixes the kernel's buffer for each direction at `bytes` of memory. About half of that can be
+    /// in flight, so long round trips get slow. This has an effect only for TCP.
+    pub fn limit_buffers(&self, bytes: usize) -> io::Result<()> {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        // Linux doubles it.
+        sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes / 2)?;
         Ok(sockopt::set_socket_send_buffer_size(half.as_ref(), bytes / 2)?)
+    }
+
+    /// Resets the connection and frees its buffers, though the socket stays open (TCP on Linux
+    /// only). Whatever uses it next fails.
+    pub fn reset(&self) -> io::Result<()> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        system::reset(half.as_ref())
+    }
+
+    /// Tells the other side that nothing more will come (TCP only).
+    pub fn close(&self) -> io::Result<()> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
+        if let Self::Tls(_, session) = self {
+            session.close(half.as_ref());
+        }
+        Ok(shutdown(half.as_ref(), Shutdown::Write)?)
     }
 
     /// Whether all bytes are sent, and all but a last packet acknowledged (TCP on Linux only).
@@ -90,7 +95,7 @@ impl SendHalf {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(false) };
         if cfg!(target_os = "linux") {
             system::limit_unsent(half.as_ref(), 1)?;
-            self.limit_unacknowledged(2)?;
+            sockopt::set_socket_send_buffer_size(half.as_ref(), 1)?;
         }
         Ok(cfg!(target_os = "linux"))
     }
@@ -125,8 +130,10 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let socket = Socket::from(listener.accept().await.unwrap().0);
-        socket.receive.limit_unread(32 << 10).unwrap();
-        assert_eq!(socket.receive.unread_max().unwrap(), Some(32 << 10));
+        socket.limit_buffers(32 << 10).unwrap();
+        let ReceiveHalf::Tcp(half) = &socket.receive else { panic!("no TCP") };
+        assert_eq!(sockopt::socket_recv_buffer_size(half.as_ref()), Ok(32 << 10));
+        assert!(system::tcp_bytes().is_some());
     }
 
     #[tokio::test]

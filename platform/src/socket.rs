@@ -23,7 +23,7 @@ use crate::tls::session::Session;
 #[derive(Debug)]
 pub struct Socket {
     pub(crate) receive: ReceiveHalf,
-    send: SendHalf,
+    pub(crate) send: SendHalf,
 }
 
 #[derive(Debug)]

@@ -8,9 +8,9 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use loglog_actors::{FairQueue, KernelBudget, KernelBuffers};
+use loglog_actors::{FairQueue, KernelBudget, WatchedSendHalf, unsent_bytes_max};
 use loglog_core::places::Places;
-use loglog_platform::Socket;
+use loglog_platform::{SendHalf, Socket};
 use loglog_proto::marks::millis;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -26,6 +26,10 @@ const CONNECTIONS_MAX: u64 = 20_000;
 const DESCRIPTORS_RESERVED: u64 = 256;
 /// Connections that may wait while all places are taken: a quarter of that reserve.
 pub(crate) const LOBBY_PLACES: usize = 64;
+/// An address with more connections gets small buffers, since they wait long for their handshakes.
+const CROWD_CONNECTIONS: usize = 1024;
+/// Such a buffer still takes ten packets in a round trip.
+const CROWD_BUFFER_BYTES: usize = 32 << 10;
 /// Bytes that one address may have on their way in each [`Direction`]. Another address waits behind
 /// no more than these.
 const CREDIT_BYTES: u32 = 1 << 20;
@@ -44,7 +48,7 @@ pub(crate) struct Connections {
 
 struct PlaceTable {
     places: Places<IpAddr>,
-    kernel: KernelBudget,
+    kernel: Arc<KernelBudget>,
     open: HashMap<u64, OpenConnection>,
 }
 
@@ -85,9 +89,9 @@ pub(crate) struct Place {
 
 impl Connections {
     /// No connections yet. It raises the process's limit of open files.
-    pub(crate) fn new(turns: Arc<FairQueue>) -> Self {
+    pub(crate) fn new(turns: Arc<FairQueue>, kernel: Arc<KernelBudget>) -> Self {
         let places = Places::new(connections_max());
-        let table = PlaceTable { places, kernel: KernelBudget::default(), open: HashMap::new() };
+        let table = PlaceTable { places, kernel, open: HashMap::new() };
         let table = Arc::new(Mutex::new(table));
         Self { tasks: JoinSet::new(), turns, table, sources: HashMap::new(), opened: 0 }
     }
@@ -151,9 +155,16 @@ impl Place {
     }
 
     /// Limits what the kernel holds for the connection, as at a node.
-    pub(crate) fn limit_kernel_memory(&self, socket: &Socket) -> io::Result<KernelBuffers> {
-        let table = lock(&self.table);
-        table.kernel.open(socket, self.source.owner, table.open.len() as u64)
+    pub(crate) fn watch(&self, send: SendHalf) -> Arc<WatchedSendHalf> {
+        lock(&self.table).kernel.watch(send, self.source.owner)
+    }
+
+    /// Limits what the kernel holds unsent, and what it holds before the connection is watched.
+    pub(crate) fn limit_kernel_memory(&self, socket: &Socket, has_tls: bool) -> io::Result<()> {
+        if has_tls && Arc::strong_count(&self.source) > CROWD_CONNECTIONS {
+            socket.limit_buffers(CROWD_BUFFER_BYTES)?;
+        }
+        socket.limit_unsent(unsent_bytes_max(self.count() as u64))
     }
 
     /// The turn of this address for a TLS handshake.
@@ -223,7 +234,7 @@ mod tests {
     /// appends to a full disk.
     #[tokio::test]
     async fn credit_outlasts_its_connection_and_holds_up_only_its_address_and_direction() {
-        let mut connections = Connections::new(Arc::default());
+        let mut connections = Connections::new(Arc::default(), Arc::default());
         let mut connect = |address: u8| {
             let mut opened = None;
             connections.open([127, 0, 0, address].into(), |place| {

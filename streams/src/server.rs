@@ -13,7 +13,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_actors::{FairQueue, Lobby, Word};
+use loglog_actors::{FairQueue, KernelBudget, Lobby, Word};
 use loglog_client::Client;
 use loglog_platform::tls::{Certificate, ClientAuth};
 use loglog_platform::{Listener, Socket};
@@ -110,8 +110,9 @@ impl Server {
     /// [`GatewayError`] if the store fails, or the log does not continue it.
     pub async fn serve(mut self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
         let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
+        let kernel = Arc::<KernelBudget>::default();
         let serving = async {
-            let mut connections = Connections::new(Arc::clone(&turns));
+            let mut connections = Connections::new(Arc::clone(&turns), Arc::clone(&kernel));
             tokio::select! {
                 never = self.routes.accept(&mut self.lobby, &mut connections) => match never {},
                 () = stop => self.routes.is_stopping.send_replace(true),
@@ -120,6 +121,7 @@ impl Server {
         };
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&turns).run());
+        helpers.spawn(Arc::clone(&kernel).enforce());
         helpers.spawn(Arc::clone(gateway).ask_for_ends());
         helpers.spawn(Arc::clone(gateway).skip_own_entries());
         // In a task of its own, so that no flood of connections delays it.
@@ -158,15 +160,16 @@ impl Routes {
 
     async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
-        let buffers = place.limit_kernel_memory(&socket)?;
+        place.limit_kernel_memory(&socket, self.access.tls.is_some())?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
             let accepting =
                 tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes(), drop);
             socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);
-        let (receive, send) = buffers.meter(socket);
-        let mut socket = join(receive, send);
+        let (receive, send) = socket.into_split();
+        let send = place.watch(send);
+        let mut socket = join(receive, &*send);
         let service = service_fn(|request| {
             let answering = self.answer(request, certificate.clone(), &place);
             Box::pin(async { Ok::<_, Infallible>(answering.await.0) })

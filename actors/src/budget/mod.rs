@@ -46,7 +46,7 @@ pub struct Budgets {
     /// For requests that are being received.
     pub buffers: Buffers,
     /// For the buffers of sockets.
-    pub kernel: KernelBudget,
+    pub kernel: Arc<KernelBudget>,
     /// Bytes of answers that clients have not taken.
     pub answers: Pool,
     /// Reads that wait.
@@ -78,7 +78,7 @@ impl Budgets {
             credits: NodeCredits::new(shared_bytes, connection_bytes, connections),
             orders: NodeCredits::new(ORDERS_MAX * SLOW_REQUEST_COST, of_connection, connections),
             buffers: Buffers::new(bytes),
-            kernel: KernelBudget::default(),
+            kernel: Arc::default(),
             answers: Pool::new(shared_bytes),
             waiting_reads: Pool::new(WAITING_READS_MAX),
             shared_bytes,

@@ -220,6 +220,9 @@ impl Actor for Listener {
         if let Some(changes) = self.services.state.access.changes() {
             ctx.spawn(wrap_future::<_, Self>(self.connections.clone().pass_on(changes)));
         }
+        if self.sockets.port.is_some() {
+            ctx.spawn(wrap_future::<_, Self>(Arc::clone(&self.services.budgets.kernel).enforce()));
+        }
         // The socket was bound before; what fails here fails again, and the supervisor gives up on
         // it.
         self.listen(ctx).expect("a bound socket can be listened to");

@@ -58,7 +58,7 @@ use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
 use crate::budget::OWN_BYTES;
 use crate::budget::credits::Credits;
-use crate::budget::kernel::MeteredSendHalf;
+use crate::budget::kernel::{WatchedSendHalf, unsent_bytes_max};
 use crate::budget::owners::OfOwner;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
@@ -178,9 +178,9 @@ impl Connection {
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
                 let budgets = &self.services.budgets;
-                let count = self.count.load(Ordering::Relaxed);
-                let (receive, send) =
-                    budgets.kernel.open(&socket, self.owner(), count)?.meter(socket);
+                let (receive, send) = socket.into_split();
+                receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
+                let send = budgets.kernel.watch(send, self.owner());
                 let (choke, is_choked) = watch::channel(false);
                 let mut share = budgets.answers.share(OWN_BYTES);
                 (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
@@ -319,7 +319,7 @@ impl Connection {
     }
 
     /// Goes on once the socket is writable.
-    fn flush_later(&mut self, socket: Arc<MeteredSendHalf>, ctx: &mut Ctx<Self>) {
+    fn flush_later(&mut self, socket: Arc<WatchedSendHalf>, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
         let writable = Box::pin(async move { socket.writable().await });
         ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {

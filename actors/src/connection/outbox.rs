@@ -24,7 +24,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use crate::budget::OWN_BYTES;
-use crate::budget::kernel::MeteredSendHalf;
+use crate::budget::kernel::WatchedSendHalf;
 use crate::budget::share::{Pool, Share};
 
 /// The largest empty buffer of a client that has nothing on its way: thousands may only wait.
@@ -47,7 +47,7 @@ pub(crate) enum Outbox {
 
 /// The sending side of a socket.
 pub(crate) struct SocketOutbox {
-    socket: Arc<MeteredSendHalf>,
+    socket: Arc<WatchedSendHalf>,
     pieces: VecDeque<Piece>,
     /// Bytes that the pieces keep in memory.
     waiting: usize,
@@ -86,27 +86,27 @@ pub(crate) enum Flushed {
     /// Everything is sent.
     All,
     /// The rest waits until the socket is writable.
-    Waits(Arc<MeteredSendHalf>),
+    Waits(Arc<WatchedSendHalf>),
     /// What is next lies in a file: to be sent off this thread.
     File(FileSend),
 }
 
 /// A part of a file to be sent by a thread that may wait for the disk.
 pub(crate) struct FileSend {
-    socket: Arc<MeteredSendHalf>,
+    socket: Arc<WatchedSendHalf>,
     part: LogPart,
 }
 
 impl Outbox {
     /// An empty one; `share` pays for answers that are not sent.
     pub(crate) fn new(
-        socket: MeteredSendHalf,
+        socket: Arc<WatchedSendHalf>,
         share: Share,
         is_choked: watch::Sender<bool>,
     ) -> Self {
         let (pieces, open) = (VecDeque::new(), BytesMut::new());
         Self::Socket(SocketOutbox {
-            socket: Arc::new(socket),
+            socket,
             pieces,
             waiting: 0,
             open,
@@ -222,7 +222,7 @@ impl Outbox {
     }
 
     /// The socket, unless all that it took has arrived. It is writable once that is so.
-    pub(crate) fn still_sending(&self) -> Option<Arc<MeteredSendHalf>> {
+    pub(crate) fn still_sending(&self) -> Option<Arc<WatchedSendHalf>> {
         let Self::Socket(outbox) = self else { return None };
         // A socket that fails sends nothing more.
         outbox.socket.has_arrived().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
@@ -423,8 +423,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
-        let socket = Socket::from(ours);
-        let (_receive, send) = KernelBudget::default().open(&socket, 0, 1).unwrap().meter(socket);
+        let (_receive, send) = Socket::from(ours).into_split();
+        let send = KernelBudget::default().watch(send, 0);
         let share = Pool::new(64 << 20).share(OWN_BYTES);
         let mut outbox = Outbox::new(send, share, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use futures_util::poll;
+use loglog_platform::ReceiveHalf;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::frame::{FrameError, LENGTH, id_of_begun, split};
@@ -31,7 +32,6 @@ use super::awake::Awake;
 use crate::budget::OWN_BYTES;
 use crate::budget::buffers::{Buffer, Buffers, Known, STREAM_BYTES};
 use crate::budget::credits::{Credits, PART_COST};
-use crate::budget::kernel::MeteredReceiveHalf;
 
 /// The largest frame before the hello, bytes.
 const HELLO_BYTES_MAX: usize = OWN_BYTES;
@@ -56,7 +56,7 @@ const SILENCE: Duration = Duration::from_secs(30);
 
 /// The receiving side of a connection.
 pub(crate) struct RequestReader {
-    socket: MeteredReceiveHalf,
+    socket: ReceiveHalf,
     /// What has come and was not read as requests yet.
     received: BytesMut,
     /// What `received` lies in, where that is more than [`OWN_BYTES`].
@@ -83,7 +83,7 @@ pub(crate) struct RequestReader {
 
 impl RequestReader {
     pub(crate) fn new(
-        socket: MeteredReceiveHalf,
+        socket: ReceiveHalf,
         (credits, buffers): (Credits, Buffers),
         is_choked: watch::Receiver<bool>,
         awake: Arc<Awake>,

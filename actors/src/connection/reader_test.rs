@@ -8,12 +8,10 @@ use tokio::time::Instant;
 
 use super::*;
 use crate::budget::credits::NodeCredits;
-use crate::budget::kernel::KernelBudget;
 
 /// Also returns what has to live as long.
 fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
-    let socket = Socket::from(node);
-    let (receive, send) = KernelBudget::default().open(&socket, 0, 1).unwrap().meter(socket);
+    let (receive, send) = Socket::from(node).into_split();
     let credits = NodeCredits::new(1 << 20, 1 << 20, 10);
     let (choke, is_choked) = watch::channel(false);
     let memory = (credits.connection(&Arc::default()), buffers.clone());

@@ -252,7 +252,10 @@ impl<T> Consensus<T> {
                 last: self.write.durable().last,
                 term: Term::new(self.raw.raft.term),
                 is_in_doubt: self.promises.is_in_doubt(),
-                queued: self.gate.last_queued(),
+                queued: match self.role {
+                    Role::Leader => self.last_of_raft().index,
+                    _ => self.gate.last_queued(),
+                },
             },
             membership: self.meta.membership.index,
             place: self.place(),

@@ -171,7 +171,7 @@ pub struct PeerAccepted {
     pub term: Term,
     /// Whether it may have held more once (S39). Of older programs, `true`.
     pub is_in_doubt: bool,
-    /// The last batch that waits there for payloads, or zero. A leader need not send it again.
+    /// The last batch that it has proposed as leader, or that waits there for payloads, or zero.
     pub queued: Index,
 }
 

@@ -1,0 +1,185 @@
+//! Bounds the bytes that the kernel holds for clients: those not read, and those not acknowledged.
+//!
+//! Once the machine's memory for TCP is used up, all connections lose packets, also those between
+//! nodes. These bytes cannot be paid for in advance: a buffer that is large enough for a far line
+//! is mostly empty. So they are measured, and the largest holders lose their buffers.
+
+use std::io::{self, IoSlice};
+use std::ops::Deref;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use loglog_core::holders::{Holder, largest_beyond};
+use loglog_platform::{SendHalf, machine, tcp_bytes};
+use tokio::io::AsyncWrite;
+
+use crate::runtime::stats::lock;
+
+/// Beyond this, the largest holders get small buffers, which helps as they are emptied.
+const SHRINK_BYTES: usize = 256 << 20;
+/// Beyond this, they are reset. The kernel of a machine with 12 GiB begins to save at 768 MiB.
+const RESET_BYTES: usize = 512 << 20;
+/// The kernel's usual first size. A smaller buffer would stall on loopback.
+const SMALL_BUFFER: usize = 128 << 10;
+/// At 10 Gbit/s, 125 MB come between two measurements.
+const MEASURE_EVERY: Duration = Duration::from_millis(100);
+
+/// Limits a new connection's unsent bytes in the kernel, given the number of `connections`. The
+/// rest waits in the process, where it is paid for.
+#[must_use]
+pub fn unsent_bytes_max(connections: u64) -> u32 {
+    ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
+}
+
+/// The sockets of a port's clients.
+#[derive(Debug, Default)]
+pub struct KernelBudget(Mutex<Vec<Weak<WatchedSendHalf>>>);
+
+/// The sending side of a socket that counts for a [`KernelBudget`]. If it is dropped while the
+/// client owes acknowledgements, the connection is reset: nobody would count these bytes any more.
+#[derive(Debug)]
+pub struct WatchedSendHalf {
+    half: SendHalf,
+    owner: u64,
+    /// Bytes of both directions at the last measurement.
+    held: AtomicUsize,
+}
+
+impl KernelBudget {
+    /// Counts a socket for `owner` until the result is dropped.
+    pub fn watch(&self, half: SendHalf, owner: u64) -> Arc<WatchedSendHalf> {
+        let watched = Arc::new(WatchedSendHalf { half, owner, held: AtomicUsize::new(0) });
+        let mut all = lock(&self.0);
+        if all.len() == all.capacity() {
+            all.retain(|it| it.strong_count() > 0);
+        }
+        all.push(Arc::downgrade(&watched));
+        watched
+    }
+
+    /// Keeps the sockets within the budget. It ends only on a simulated machine.
+    pub async fn enforce(self: Arc<Self>) {
+        while machine::here().is_none() {
+            tokio::time::sleep(MEASURE_EVERY).await;
+            // To ask 10,000 sockets takes milliseconds.
+            if tcp_bytes().is_none_or(|bytes| bytes > SHRINK_BYTES) {
+                self.relieve(SHRINK_BYTES, RESET_BYTES);
+            }
+        }
+    }
+
+    /// A socket that fails here fails for its connection, too.
+    fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
+        let sockets: Vec<_> = lock(&self.0).iter().filter_map(Weak::upgrade).collect();
+        let holders: Vec<Holder> = sockets.iter().map(|it| it.measure()).collect();
+        for at in largest_beyond(&holders, shrink_bytes) {
+            if holders[at].bytes > SMALL_BUFFER {
+                let _ = sockets[at].limit_buffers(SMALL_BUFFER);
+            }
+        }
+        for at in largest_beyond(&holders, reset_bytes) {
+            let _ = sockets[at].reset();
+        }
+    }
+}
+
+impl WatchedSendHalf {
+    /// Only bytes that were held the last time, too, count. So a burst that passes is spared.
+    fn measure(&self) -> Holder {
+        let bytes = self.half.kernel_bytes().unwrap_or(0);
+        Holder { owner: self.owner, bytes: self.held.swap(bytes, Ordering::Relaxed).min(bytes) }
+    }
+}
+
+impl Deref for WatchedSendHalf {
+    type Target = SendHalf;
+
+    fn deref(&self) -> &SendHalf {
+        &self.half
+    }
+}
+
+impl AsyncWrite for &WatchedSendHalf {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.half.poll_send(task, || self.half.try_write(bytes))
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        pieces: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.half.poll_send(task, || self.half.try_write_vectored(pieces))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _task: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    /// Waits for the client's acknowledgements first. Afterwards the kernel would not tell.
+    fn poll_shutdown(self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let close = || match self.half.has_arrived()? {
+            true => self.half.close().map(|()| 0),
+            false => Err(io::ErrorKind::WouldBlock.into()),
+        };
+        self.half.poll_send(task, close).map_ok(drop)
+    }
+}
+
+impl Drop for WatchedSendHalf {
+    fn drop(&mut self) {
+        // The client may be gone.
+        let _ = self.half.reset_unless_arrived();
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use loglog_platform::Socket;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    /// Found by adversaries: each connection could hold megabytes, in either direction.
+    #[tokio::test]
+    async fn the_largest_owner_is_reset_until_the_rest_fits() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (budget, mut open) = (KernelBudget::default(), Vec::new());
+        for owner in [1, 2, 2, 2, 2, 2] {
+            let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+            let (receive, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
+            let send = budget.watch(send, owner);
+            client.writable().await.unwrap();
+            send.writable().await.unwrap();
+            while client.try_write(&[0; 4096]).is_ok() {}
+            while owner == 2 && send.try_write(&[0; 4096]).is_ok() {}
+            open.push((client, receive, send));
+        }
+        let held = |sockets: &[(_, _, Arc<WatchedSendHalf>)]| -> usize {
+            sockets.iter().map(|(.., send)| send.kernel_bytes().unwrap()).sum()
+        };
+        let all = held(&open);
+        assert!(held(&open[..1]) > 30_000, "unread bytes count");
+        budget.relieve(usize::MAX, all / 2);
+        assert!(held(&open) > all / 2, "it may be a burst");
+        budget.relieve(usize::MAX, all / 2);
+        assert!((1..=all / 2).contains(&held(&open)), "{} of {all}", held(&open));
+        let (client, _, send) = &mut open[0];
+        (&**send).write_all(b"still there").await.unwrap();
+        (&**send).shutdown().await.unwrap();
+        assert_eq!(client.read_to_end(&mut Vec::new()).await.unwrap(), 11);
+    }
+}
