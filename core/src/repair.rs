@@ -4,7 +4,7 @@
 //!     gap, answers ─► Copy    somebody holds the very batch, or has committed one where ours is unknown
 //!                  ─► Cut     what is committed elsewhere contradicts our log above the mark
 //!                  ─► Trim    nothing is missing: a file is too long
-//!                  ─► Wait    for anything else
+//!                  ─► Wait    for anything else, unless too few voters hold it
 //! ```
 //!
 //! Why a copy is right although nothing of it need be committed: a term has one leader, who orders
@@ -154,12 +154,12 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
 /// Whether too few voters hold a gap's first batch for it to have been committed. Garbage behind
 /// the end of a log looks like such a batch, and no peer can ever give it.
 ///
-/// `others` has what the other voters have said since this node stopped acknowledging. A leader may
-/// still count an earlier acknowledgement. So none of them may have the batch even in memory, and
-/// because of those that are silent, a node that cuts for this reason is in doubt (S39).
+/// `others` holds the other voters' answers since this node stopped acknowledging. A leader may
+/// still count an old acknowledgement, so it must lack the batch even in memory. Silent voters may
+/// hold it, so the cut puts this node in doubt (S39).
 #[must_use]
 pub fn is_held_by_too_few(gap: &Gap, voters: usize, others: &[PeerAccepted]) -> bool {
-    let all_lack_it = others.iter().all(|it| it.last.index.max(it.queued) < gap.first);
+    let all_lack_it = others.iter().all(|it| it.last.index.max(it.proposed) < gap.first);
     let witnesses = others.iter().filter(|it| !it.is_in_doubt).count();
     let majority = voters / 2 + 1;
     !gap.is_below_mark() && all_lack_it && voters > 0 && witnesses + majority > voters
@@ -411,14 +411,14 @@ mod tests {
             last: id(3, index),
             term: Term::new(3),
             is_in_doubt: false,
-            queued: Index::ZERO,
+            proposed: Index::ZERO,
         };
         let (lacks, holds) = (ends(19), ends(20));
         for (voters, needed) in [(1, 1), (2, 1), (3, 2), (4, 2), (5, 3)] {
             let mut others = vec![lacks; needed];
             assert!(is_held_by_too_few(&gap(19), voters, &others), "{voters}");
             assert!(!is_held_by_too_few(&gap(20), voters, &others), "below the mark");
-            let has_proposed = PeerAccepted { queued: Index::new(20), ..lacks };
+            let has_proposed = PeerAccepted { proposed: Index::new(20), ..lacks };
             for last in [holds, has_proposed, PeerAccepted { is_in_doubt: true, ..lacks }] {
                 others[0] = last;
                 assert!(!is_held_by_too_few(&gap(19), voters, &others), "{voters} {last:?}");

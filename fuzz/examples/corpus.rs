@@ -259,7 +259,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
                 last: log_id(3, 9),
                 term: Term::new(4),
                 is_in_doubt: false,
-                queued: Index::ZERO,
+                proposed: Index::ZERO,
             }),
         ),
         ("raft-append", raft(RaftKind::Append, bytes::Bytes::new(), entries)),

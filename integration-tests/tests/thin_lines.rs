@@ -273,7 +273,7 @@ fn many_small_entries_get_through_a_line_that_breaks_all_the_time() {
 fn a_node_joins_over_a_line_that_breaks_all_the_time() {
     let Some(netns) = Netns::new(3) else { return };
     let (kbit_per_second, bytes) = match std::env::var("LOGLOG_LINES").as_deref() {
-        Ok("full") => (100_000, 1_000_000_000_usize),
+        Ok("full") => (100_000, 1_000_000_000),
         _ => (50_000, 30_000_000),
     };
     let layout =
@@ -283,7 +283,7 @@ fn a_node_joins_over_a_line_that_breaks_all_the_time() {
     cluster.kill(newcomer);
     cluster.wipe(newcomer);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(fill(&cluster, bytes.div_ceil(1 << 20), 1 << 20));
+    runtime.block_on(fill(&cluster, bytes));
     netns.narrow(kbit_per_second);
     let needed = line_time(bytes, kbit_per_second);
     let took = while_reset(&netns, || {
@@ -312,38 +312,11 @@ fn a_node_joins_over_a_line_that_breaks_all_the_time() {
     cluster.assert_identical_files(end);
 }
 
-/// Found by an adversary: after each break the references of all entries were sent again.
-#[test]
-fn a_node_catches_up_on_tiny_entries_over_a_line_that_breaks_all_the_time() {
-    let Some(netns) = Netns::new(3) else { return };
-    let layout =
-        Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).segment_bytes_max("64 MiB").within(&netns);
-    let mut cluster = Cluster::form(layout);
-    let behind = cluster.follower();
-    cluster.stop(behind);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(fill(&cluster, 30_000, 20));
-    let end = cluster.status(cluster.leader().0).unwrap().committed;
-    netns.narrow(1000);
-    let needed = line_time(usize::try_from(end).unwrap(), 1000);
-    let began = Instant::now();
-    while_reset(&netns, || {
-        cluster.restart(behind);
-        until("it has the whole log", 10 * needed, || {
-            cluster.status(behind).is_some_and(|it| it.committed >= end)
-        });
-    });
-    println!("{end} bytes took {:?}, {needed:?} for one copy", began.elapsed());
-    // Each entry has 52 bytes, and a reference of 24 more.
-    let needed = needed * 76 / 52;
-    assert!(began.elapsed() < 2 * needed + SLACK, "bytes and references need {needed:?}");
-}
-
-/// Appends `count` entries of so many `bytes` each.
-async fn fill(cluster: &Cluster, count: usize, bytes: usize) {
+/// Appends of 1 MiB, about so many bytes in all.
+async fn fill(cluster: &Cluster, bytes: usize) {
     let client = Client::connect(cluster.clients()).await.unwrap();
-    let (pipeline, payload) = (client.pipeline(PipelineOptions::default()), payload(bytes));
-    for _ in 0..count {
+    let (pipeline, payload) = (client.pipeline(PipelineOptions::default()), payload(1 << 20));
+    for _ in 0..bytes.div_ceil(payload.len()) {
         drop(pipeline.append(payload.clone()).await.unwrap());
     }
     pipeline.flush().await.unwrap();

@@ -53,6 +53,14 @@ pub(crate) fn kernel_bytes(socket: impl AsFd) -> io::Result<usize> {
     Ok(unread as usize + unacknowledged as usize)
 }
 
+sockopt_impl!(TcpInfo, GetOnly, libc::IPPROTO_TCP, libc::TCP_INFO, [u64; 17]);
+
+pub(crate) fn passed_bytes(socket: impl AsFd) -> io::Result<u64> {
+    // `tcpi_bytes_acked` and `tcpi_bytes_received` of the kernel's `linux/tcp.h`.
+    let [.., acknowledged, received] = nix::sys::socket::getsockopt(&socket, TcpInfo)?;
+    Ok(acknowledged.saturating_add(received))
+}
+
 /// The memory of all TCP connections of the machine, in bytes. `None` if the system does not tell.
 #[must_use]
 pub fn tcp_bytes() -> Option<usize> {

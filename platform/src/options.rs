@@ -59,6 +59,12 @@ impl SendHalf {
         system::kernel_bytes(half.as_ref())
     }
 
+    /// The bytes that were received, or sent and acknowledged, so far (TCP on Linux only).
+    pub fn passed_bytes(&self) -> io::Result<u64> {
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(0) };
+        system::passed_bytes(half.as_ref())
+    }
+
     /// Fixes the kernel's buffer for each direction at `bytes` of memory. About half of that can be
     /// in flight, so long round trips get slow. This has an effect only for TCP.
     pub fn limit_buffers(&self, bytes: usize) -> io::Result<()> {
@@ -86,7 +92,7 @@ impl SendHalf {
 
     /// Whether all bytes are sent, and all but a last packet acknowledged (TCP on Linux only).
     /// After this call, the socket is writable only when that is so.
-    pub fn has_arrived(&self) -> io::Result<bool> {
+    pub fn try_drain(&self) -> io::Result<bool> {
         Ok(!self.shrink()? || self.is_writable()?)
     }
 
@@ -100,9 +106,9 @@ impl SendHalf {
         Ok(cfg!(target_os = "linux"))
     }
 
-    /// Unless all [has arrived](Self::has_arrived), closing the socket resets the connection.
+    /// Unless it is [drained](Self::try_drain), closing the socket resets the connection.
     /// Otherwise the kernel would keep the rest for minutes.
-    pub fn reset_unless_arrived(&self) -> io::Result<()> {
+    pub fn reset_unless_drained(&self) -> io::Result<()> {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
         if self.shrink()? && !self.is_writable_within(Duration::ZERO)? {
             sockopt::set_socket_linger(half.as_ref(), Some(Duration::ZERO))?;
@@ -146,8 +152,8 @@ mod tests {
         let taken: usize = std::iter::from_fn(|| send.try_write(&[0; 4096]).ok()).sum();
         let received = sockopt::socket_recv_buffer_size(&client).unwrap();
         assert!(taken <= received + (128 << 10), "{taken} bytes");
-        assert!(!send.has_arrived().unwrap());
-        send.reset_unless_arrived().unwrap();
+        assert!(!send.try_drain().unwrap());
+        send.reset_unless_drained().unwrap();
         drop((receive, send));
         let end = tokio::io::copy(&mut { client }, &mut tokio::io::sink()).await;
         assert_eq!(end.unwrap_err().kind(), io::ErrorKind::ConnectionReset);

@@ -55,6 +55,11 @@ pub(crate) fn kernel_bytes(_: impl AsFd) -> io::Result<usize> {
     Ok(0)
 }
 
+/// Only Linux tells.
+pub(crate) fn passed_bytes(_: impl AsFd) -> io::Result<u64> {
+    Ok(0)
+}
+
 /// Always `None`: only Linux tells the memory of all TCP connections.
 #[must_use]
 pub const fn tcp_bytes() -> Option<usize> {

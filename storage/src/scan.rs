@@ -9,7 +9,7 @@ use loglog_proto::{Length, Offset};
 
 use crate::blocks::resize;
 use crate::error::{IoFailure, Meant, to_usize};
-use crate::vfs::{VfsFile, is_unreadable, read_full_at, read_sound_at};
+use crate::vfs::{VfsFile, is_unreadable, read_full_at, try_read_at};
 
 const WINDOW: usize = 256 << 10;
 
@@ -132,7 +132,7 @@ impl<'f> Scanner<'f> {
             let next = self.window_at + Length::of(self.filled);
             let into = &mut self.window[self.filled..room];
             let pos = position(self.base, next);
-            self.filled += match read_sound_at(self.file, into, pos) {
+            self.filled += match try_read_at(self.file, into, pos) {
                 Err(error) if is_unreadable(&error) => {
                     self.has_read_error = true;
                     read_full_at(self.file, into, pos)?

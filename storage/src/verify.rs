@@ -335,7 +335,8 @@ impl Check<'_> {
                 .judge(stop, Some(self.group_bytes_max).filter(|_| !is_copy))?
             {
                 Verdict::Damaged(detail) => (true, detail),
-                Verdict::Unfinished | Verdict::Changed => {
+                Verdict::Changed => (false, "the file changed while it was read".to_owned()),
+                Verdict::Unfinished => {
                     let bytes = used - cut;
                     let what =
                         format!("an unfinished write of {bytes} bytes; the next start cuts it");

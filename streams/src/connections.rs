@@ -154,9 +154,9 @@ impl Place {
         lock(&self.table).open.len()
     }
 
-    /// Limits what the kernel holds for the connection, as at a node.
+    /// Counts the socket for the kernel budget, as at a node.
     pub(crate) fn watch(&self, send: SendHalf) -> Arc<WatchedSendHalf> {
-        lock(&self.table).kernel.watch(send, self.source.owner)
+        lock(&self.table).kernel.watch(send, Arc::new(self.source.owner.into()))
     }
 
     /// Limits what the kernel holds unsent, and what it holds before the connection is watched.

@@ -37,6 +37,7 @@ use tokio::time::sleep;
 
 use self::api::Api;
 use crate::access::{Arrivals, Port, SharedAccess, oldest_of_most};
+use crate::budget::kernel::KernelBudget;
 use crate::state::NodeState;
 
 /// Connections at a time. An answer takes milliseconds, so one that is older than so many others is
@@ -121,6 +122,8 @@ fn run(
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
     let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
+    // So few connections cannot exceed it. But closed ones must leave nothing in the kernel.
+    let kernel = KernelBudget::default();
     loop {
         let Ok(socket) = arrivals.next(0).await else {
             sleep(PAUSE).await;
@@ -138,7 +141,10 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         }
         let api = Arc::clone(&api);
         let who = access.behind(&socket);
+        let (receive, send) = socket.into_split();
+        let send = kernel.watch(send, Arc::default());
         let serving = async move {
+            let socket = tokio::io::join(receive, &*send);
             http::serve(socket, |request| api.answer(address, &who, request)).await;
         };
         connections.push((network(address.ip()), tokio::spawn(serving)));

@@ -2,25 +2,25 @@
 //!
 //! Once the machine's memory for TCP is used up, all connections lose packets, also those between
 //! nodes. These bytes cannot be paid for in advance: a buffer that is large enough for a far line
-//! is mostly empty. So they are measured, and the largest holders lose their buffers.
+//! is mostly empty. So they are measured, and the worst holders lose their buffers.
 
 use std::io::{self, IoSlice};
 use std::ops::Deref;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use loglog_core::holders::{Holder, largest_beyond};
+use loglog_core::holders::{Backlog, worst_beyond};
 use loglog_platform::{SendHalf, machine, tcp_bytes};
 use tokio::io::AsyncWrite;
 
 use crate::runtime::stats::lock;
 
-/// Beyond this, the largest holders get small buffers, which helps as they are emptied.
+/// Beyond this, the worst holders get small buffers. Memory falls as they drain.
 const SHRINK_BYTES: usize = 256 << 20;
-/// Beyond this, they are reset. The kernel of a machine with 12 GiB begins to save at 768 MiB.
+/// Beyond this, they are reset. With 12 GiB, TCP memory pressure begins at 768 MiB.
 const RESET_BYTES: usize = 512 << 20;
 /// The kernel's usual first size. A smaller buffer would stall on loopback.
 const SMALL_BUFFER: usize = 128 << 10;
@@ -43,15 +43,15 @@ pub struct KernelBudget(Mutex<Vec<Weak<WatchedSendHalf>>>);
 #[derive(Debug)]
 pub struct WatchedSendHalf {
     half: SendHalf,
-    owner: u64,
-    /// Bytes of both directions at the last measurement.
-    held: AtomicUsize,
+    /// It changes at the hello, if the client has a name.
+    owner: Arc<AtomicU64>,
+    backlog: Mutex<Backlog>,
 }
 
 impl KernelBudget {
     /// Counts a socket for `owner` until the result is dropped.
-    pub fn watch(&self, half: SendHalf, owner: u64) -> Arc<WatchedSendHalf> {
-        let watched = Arc::new(WatchedSendHalf { half, owner, held: AtomicUsize::new(0) });
+    pub fn watch(&self, half: SendHalf, owner: Arc<AtomicU64>) -> Arc<WatchedSendHalf> {
+        let watched = Arc::new(WatchedSendHalf { half, owner, backlog: Mutex::default() });
         let mut all = lock(&self.0);
         if all.len() == all.capacity() {
             all.retain(|it| it.strong_count() > 0);
@@ -74,23 +74,25 @@ impl KernelBudget {
     /// A socket that fails here fails for its connection, too.
     fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
         let sockets: Vec<_> = lock(&self.0).iter().filter_map(Weak::upgrade).collect();
-        let holders: Vec<Holder> = sockets.iter().map(|it| it.measure()).collect();
-        for at in largest_beyond(&holders, shrink_bytes) {
-            if holders[at].bytes > SMALL_BUFFER {
+        let holders: Vec<_> = sockets.iter().map(|it| it.measure()).collect();
+        for at in worst_beyond(&holders, shrink_bytes) {
+            if holders[at].1.bytes() > SMALL_BUFFER {
                 let _ = sockets[at].limit_buffers(SMALL_BUFFER);
             }
         }
-        for at in largest_beyond(&holders, reset_bytes) {
+        for at in worst_beyond(&holders, reset_bytes) {
             let _ = sockets[at].reset();
         }
     }
 }
 
 impl WatchedSendHalf {
-    /// Only bytes that were held the last time, too, count. So a burst that passes is spared.
-    fn measure(&self) -> Holder {
-        let bytes = self.half.kernel_bytes().unwrap_or(0);
-        Holder { owner: self.owner, bytes: self.held.swap(bytes, Ordering::Relaxed).min(bytes) }
+    /// Its owner and its backlog.
+    fn measure(&self) -> (u64, Backlog) {
+        let held = self.half.kernel_bytes().unwrap_or(0);
+        let mut backlog = lock(&self.backlog);
+        backlog.note(held, self.half.passed_bytes().unwrap_or(0));
+        (self.owner.load(Ordering::Relaxed), *backlog)
     }
 }
 
@@ -129,7 +131,7 @@ impl AsyncWrite for &WatchedSendHalf {
 
     /// Waits for the client's acknowledgements first. Afterwards the kernel would not tell.
     fn poll_shutdown(self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let close = || match self.half.has_arrived()? {
+        let close = || match self.half.try_drain()? {
             true => self.half.close().map(|()| 0),
             false => Err(io::ErrorKind::WouldBlock.into()),
         };
@@ -140,7 +142,7 @@ impl AsyncWrite for &WatchedSendHalf {
 impl Drop for WatchedSendHalf {
     fn drop(&mut self) {
         // The client may be gone.
-        let _ = self.half.reset_unless_arrived();
+        let _ = self.half.reset_unless_drained();
     }
 }
 
@@ -161,7 +163,7 @@ mod tests {
         for owner in [1, 2, 2, 2, 2, 2] {
             let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (receive, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
-            let send = budget.watch(send, owner);
+            let send = budget.watch(send, Arc::new(owner.into()));
             client.writable().await.unwrap();
             send.writable().await.unwrap();
             while client.try_write(&[0; 4096]).is_ok() {}
@@ -173,6 +175,8 @@ mod tests {
         };
         let all = held(&open);
         assert!(held(&open[..1]) > 30_000, "unread bytes count");
+        let passed = open[0].2.passed_bytes().unwrap();
+        assert!((10_000..=all as u64).contains(&passed), "{passed}");
         budget.relieve(usize::MAX, all / 2);
         assert!(held(&open) > all / 2, "it may be a burst");
         budget.relieve(usize::MAX, all / 2);

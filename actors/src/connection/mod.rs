@@ -180,7 +180,7 @@ impl Connection {
                 let budgets = &self.services.budgets;
                 let (receive, send) = socket.into_split();
                 receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
-                let send = budgets.kernel.watch(send, self.owner());
+                let send = budgets.kernel.watch(send, Arc::clone(&self.owner));
                 let (choke, is_choked) = watch::channel(false);
                 let mut share = budgets.answers.share(OWN_BYTES);
                 (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
@@ -283,7 +283,7 @@ impl Connection {
         }
     }
 
-    /// Keeps its place until the last answer has arrived, which holds memory until then.
+    /// Keeps its place until the client has the last answer: the kernel holds it.
     fn end(&mut self, ctx: &mut Ctx<Self>) {
         match self.outbox.as_ref().and_then(Outbox::still_sending) {
             Some(socket) if !self.is_flushing => self.flush_later(socket, ctx),

@@ -221,11 +221,11 @@ impl Outbox {
         }
     }
 
-    /// The socket, unless all that it took has arrived. It is writable once that is so.
+    /// The socket, unless it is drained. It is writable once that is so.
     pub(crate) fn still_sending(&self) -> Option<Arc<WatchedSendHalf>> {
         let Self::Socket(outbox) = self else { return None };
         // A socket that fails sends nothing more.
-        outbox.socket.has_arrived().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
+        outbox.socket.try_drain().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
     }
 
     /// The client has nothing on its way.
@@ -424,7 +424,7 @@ mod tests {
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
         let (_receive, send) = Socket::from(ours).into_split();
-        let send = KernelBudget::default().watch(send, 0);
+        let send = KernelBudget::default().watch(send, Arc::default());
         let share = Pool::new(64 << 20).share(OWN_BYTES);
         let mut outbox = Outbox::new(send, share, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));

@@ -232,16 +232,15 @@ impl StorageGroup {
         })
     }
 
-    /// Whether data.accept_loss applies to damage. Other voters would repair it instead. Learners
-    /// hold nothing that counts, but are asked first.
+    /// Whether data.accept_loss lets recovery cut any damage. Other voters would repair it instead.
+    /// Learners hold nothing that counts, but are asked first.
     fn accepts_damage(&self) -> bool {
         if self.parts.settings.accept_loss && self.has_other_voters() {
             if self.generation == 0 {
                 warn!(
                     self.parts.log,
-                    "data.accept_loss cuts only a damaged end that no voter gives, since a member \
-                    of a cluster repairs its log from the others; \
-                    a directory that is a copy waits for the other voters for 30 election timeouts"
+                    "data.accept_loss cuts only a damaged end that no voter holds. Other damage is \
+                    repaired. A copied directory waits 30 election timeouts for the other voters"
                 );
             }
             return false;

@@ -332,7 +332,7 @@ impl PeerConnection {
                     last,
                     term: last.term,
                     is_in_doubt: true,
-                    queued: Index::ZERO,
+                    proposed: Index::ZERO,
                 }
             }
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),

@@ -142,8 +142,8 @@ impl DamageCheck {
     }
 
     /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
-    /// refused now is made later. False for the last segment, unless appends wait for that peer
-    /// anyway: this node would stop to repair it.
+    /// refused now is made later. Skips the last segment (false), whose repair stops this node,
+    /// unless appends already wait.
     #[must_use]
     pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) -> bool {
         let last = self.view.reader().and_then(|reader| reader.segments().pop());

@@ -104,8 +104,8 @@ impl OnlineRepairer {
 
     /// The batches from `first` on, none after `last`. The error says what the peers said.
     ///
-    /// A peer that lags may hold the first one but not `last`. So after a failure only a single
-    /// batch is asked for, until that fails, too.
+    /// A peer that lags may hold `first` but not `last`. So each failure switches between one batch
+    /// and all.
     async fn fetch(
         &self,
         peers: &mut BulkSources,

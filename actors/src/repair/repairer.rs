@@ -45,8 +45,8 @@ const USELESS_REPAIR_WAIT: Duration = Duration::from_secs(60);
 
 /// The pause after a copy that was dropped because it ends before bytes that the disk cannot read.
 const UNREADABLE_WAIT: Duration = Duration::from_secs(30);
-const UNREADABLE: &str = "the disk cannot read bytes that no other node gives: see to the disk. \
-    Only if it will never read them, start once with data.accept_loss = true";
+const UNREADABLE: &str = "the disk cannot read bytes that no other node gives: check the disk. \
+    Only if they are lost, start once with data.accept_loss = true";
 
 const DISPROVED: &str = "the other nodes proved that it was never committed";
 const HELD_BY_TOO_FEW: &str = "too few voters hold it for it to have been committed";
@@ -184,7 +184,7 @@ impl Repairer {
                         }
                     }
                     actix_rt::time::sleep(rounds.wait()).await;
-                    // The members may have changed, and what they say when a connection opens.
+                    // Reconnects, since the members and their `PeerAccepted` may have changed.
                     self.peers = BulkSource::all(&self.identity);
                 }
             }
@@ -307,6 +307,7 @@ impl Repairer {
             }
             Step::Cut => {
                 self.options.uncommitted_from = Some(gap.offset);
+                self.options.is_cut_in_doubt = false;
                 self.cut_reason = DISPROVED;
                 Ok(())
             }
@@ -417,7 +418,7 @@ impl Repairer {
             _ if !self.may_be_given_up(gap) => "",
             _ => {
                 "; it may have been acknowledged, so start the other voters. Only if they are lost \
-                 or wait for the same batch, start once with data.accept_loss = true"
+                 or log this message, too, start once with data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(

@@ -7,7 +7,7 @@ use super::*;
 use crate::batch::Content;
 
 fn holds(last: LogId) -> PeerAccepted {
-    PeerAccepted { life: 99, last, term: last.term, is_in_doubt: false, queued: Index::ZERO }
+    PeerAccepted { life: 99, last, term: last.term, is_in_doubt: false, proposed: Index::ZERO }
 }
 
 #[test]

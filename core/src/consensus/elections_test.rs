@@ -32,7 +32,7 @@ pub(crate) fn follower() -> Shell {
 }
 
 fn holds(last: LogId) -> PeerAccepted {
-    PeerAccepted { life: 1, last, term: last.term, is_in_doubt: false, queued: Index::ZERO }
+    PeerAccepted { life: 1, last, term: last.term, is_in_doubt: false, proposed: Index::ZERO }
 }
 
 pub(crate) fn message(

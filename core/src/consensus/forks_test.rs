@@ -254,7 +254,7 @@ fn s40_an_answer_is_compared_before_its_members_are_believed() {
             last: batch(1, 1),
             term: Term::new(1),
             is_in_doubt: false,
-            queued: Index::ZERO,
+            proposed: Index::ZERO,
         };
         shell.consensus.accepted(id(3), accepted);
         assert_eq!(shell.consensus.status().fork, None);
@@ -312,7 +312,7 @@ fn s40_a_reverted_node_stops_the_members_that_share_its_log_until_it_restarts() 
             last: batch(1, 1),
             term: Term::new(1),
             is_in_doubt: false,
-            queued: Index::ZERO,
+            proposed: Index::ZERO,
         };
         shell.consensus.accepted(id(3), accepted(1));
         told(&mut shell, objection(0));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use loglog_proto::{Index, RaftId};
+use loglog_proto::RaftId;
 
 /// Bytes of the log that move between this node and a peer, beside Raft's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,9 +26,6 @@ pub(super) struct Line {
     /// Followers whose link breaks before a large message is through, and the tick until which they
     /// get small ones.
     pub(super) flaky_until: BTreeMap<RaftId, u64>,
-    /// The last batch at each follower's gate when its link was opened. It is only a hint: if the
-    /// follower lacks a batch after all, it rejects the next message, and the hint is dropped.
-    pub(super) queued: BTreeMap<RaftId, Index>,
 }
 
 impl Line {

@@ -76,7 +76,6 @@ impl<T> Consensus<T> {
         if self.raw.raft.state != StateRole::Leader {
             return false;
         }
-        self.line.queued.insert(peer, accepted.queued);
         let joins = self.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
         let end = self.raw.store().last().index;
         let matched = Index::new(self.raw.raft.prs().get(peer.get()).map_or(0, |it| it.matched));
@@ -134,9 +133,6 @@ impl<T> Consensus<T> {
         if progress.is_some_and(|it| it.state == ProgressState::Probe) {
             // raft-rs repeats a probe at each heartbeat. Batches in it would saturate a slow link.
             message.entries.clear();
-        }
-        if let Some(queued) = self.line.queued.get(&message.to) {
-            pieces::skip_to(&mut message, *queued);
         }
         if message.entries.is_empty() || !self.is_flaky(message.to) {
             return turn.messages.push(message);
@@ -234,7 +230,6 @@ impl<T> Consensus<T> {
                 return Ok(());
             }
             RaftKind::AppendResponse if !message.reject => self.end_probe(&message),
-            RaftKind::AppendResponse => drop(self.line.queued.remove(&message.from)),
             _ => {}
         }
         if message.kind == RaftKind::Heartbeat

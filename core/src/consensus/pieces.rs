@@ -2,20 +2,11 @@
 //!
 //! A frame that is cut off is sent again from its first byte. A copy resumes where it stopped.
 
+use loglog_proto::LogId;
 use loglog_proto::peer::{RaftEntry, RaftMessage};
-use loglog_proto::{Index, LogId};
 
 /// A quarter of a second at 1 Mbit/s.
 const PIECE_BYTES: usize = 32 << 10;
-
-/// Leaves out the batches up to `last`, which the peer has received. After each break raft-rs sends
-/// all unacknowledged batches again, and they would delay the payloads that the peer waits for.
-pub(super) fn skip_to(message: &mut RaftMessage, last: Index) {
-    let count = message.entries.partition_point(|entry| entry.log_id.index <= last);
-    if let Some(skipped) = message.entries.drain(..count).next_back() {
-        (message.log_term, message.index) = (skipped.log_id.term, skipped.log_id.index);
-    }
-}
 
 /// Messages that together bring the batches of `message`. A batch that is too large for one leaves
 /// its small payloads behind, and the peer copies it.
@@ -42,7 +33,7 @@ pub(super) fn cut(mut message: RaftMessage) -> Vec<RaftMessage> {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{Incarnation, NodeId, RaftId, Term};
+    use loglog_proto::{Incarnation, Index, NodeId, RaftId, Term};
 
     use super::*;
     use crate::consensus::messages;
@@ -62,14 +53,8 @@ mod tests {
             (piece.index.get(), piece.log_term.get(), inline)
         };
         assert_eq!(
-            cut(message.clone()).iter().map(shape).collect::<Vec<_>>(),
+            cut(message).iter().map(shape).collect::<Vec<_>>(),
             [(0, 0, vec![20_000]), (1, 1, vec![20_000, 0, 10_000]), (4, 4, vec![10_000])]
         );
-        for (last, rest) in [(0, 5), (3, 2), (9, 0)] {
-            let mut message = message.clone();
-            skip_to(&mut message, Index::new(last));
-            let (index, term, inline) = shape(&message);
-            assert_eq!((index, term, inline.len()), (last.min(5), last.min(5), rest));
-        }
     }
 }

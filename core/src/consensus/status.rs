@@ -252,9 +252,9 @@ impl<T> Consensus<T> {
                 last: self.write.durable().last,
                 term: Term::new(self.raw.raft.term),
                 is_in_doubt: self.promises.is_in_doubt(),
-                queued: match self.role {
+                proposed: match self.role {
                     Role::Leader => self.last_of_raft().index,
-                    _ => self.gate.last_queued(),
+                    _ => Index::ZERO,
                 },
             },
             membership: self.meta.membership.index,

@@ -48,8 +48,6 @@ pub(crate) struct Gate {
     queue: VecDeque<Queued>,
     /// How many of them, from the head on, were looked at for payloads that are missing.
     looked_at: usize,
-    /// The last batch in `queue`, or zero.
-    last_queued: Index,
     bytes: Length,
     bytes_max: Length,
     payloads: BatchPayloads,
@@ -71,7 +69,6 @@ impl Gate {
             term: Term::default(),
             queue: VecDeque::new(),
             looked_at: 0,
-            last_queued: Index::ZERO,
             bytes: Length::ZERO,
             bytes_max,
             payloads,
@@ -107,15 +104,8 @@ impl Gate {
             return false;
         }
         self.bytes += length;
-        if let Some(last) = message.entries.last() {
-            self.last_queued = self.last_queued.max(last.log_id.index);
-        }
         self.queue.push_back(Queued { message, length, end: None });
         true
-    }
-
-    pub(crate) const fn last_queued(&self) -> Index {
-        self.last_queued
     }
 
     /// This node leads from this term on: what leaders of old sent is of no use any more.
@@ -214,9 +204,6 @@ impl Gate {
         let Queued { message, length, .. } = self.queue.pop_front().expect("there is a head");
         self.bytes = Length::new(self.bytes.get() - length.get());
         self.looked_at = self.looked_at.saturating_sub(1);
-        if self.queue.is_empty() {
-            self.last_queued = Index::ZERO;
-        }
         message
     }
 }

@@ -95,7 +95,7 @@ impl PeerMessage {
                 to.uint(accepted.last.index.get());
                 to.uint(accepted.term.get());
                 to.bool(accepted.is_in_doubt);
-                to.uint(accepted.queued.get());
+                to.uint(accepted.proposed.get());
                 to.finish();
             }
             Self::Standing(standing) => {
@@ -212,8 +212,8 @@ impl PeerMessage {
                 };
                 let term = if from.left() > 0 { term(&mut from, "term")? } else { last.term };
                 let is_in_doubt = from.left() == 0 || from.bool("in doubt")?;
-                let queued = Index::new(if from.left() > 0 { from.uint("queued")? } else { 0 });
-                Self::Accepted(PeerAccepted { life, last, term, is_in_doubt, queued })
+                let proposed = Index::new(if from.left() > 0 { from.uint("proposed")? } else { 0 });
+                Self::Accepted(PeerAccepted { life, last, term, is_in_doubt, proposed })
             }
             kind::STANDING => {
                 from.expect(10)?;

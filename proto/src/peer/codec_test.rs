@@ -136,7 +136,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
                 last,
                 term: Term::new(4),
                 is_in_doubt: false,
-                queued: Index::new(11),
+                proposed: Index::new(11),
             }),
             "00000009 98 23 00 06 03 09 04 c2 0b",
         ),

@@ -169,10 +169,10 @@ pub struct PeerAccepted {
     pub last: LogId,
     /// The newest term that it knows (S39). Of older programs, that of `last`.
     pub term: Term,
-    /// Whether it may have held more once (S39). Of older programs, `true`.
+    /// Whether it may have lost batches (S39). Of older programs, `true`.
     pub is_in_doubt: bool,
-    /// The last batch that it has proposed as leader, or that waits there for payloads, or zero.
-    pub queued: Index,
+    /// The last batch in its memory if it leads, or zero (S10).
+    pub proposed: Index,
 }
 
 /// A node's state, told to every peer about once a second (S36, S37).

@@ -11,10 +11,10 @@ use super::survey::Chain;
 use crate::error::Meant;
 use crate::meta::{Mark, Meta};
 use crate::scan::{position, used_end};
-use crate::vfs::{OpenMode, is_unreadable, read_sound_at};
+use crate::vfs::{OpenMode, is_unreadable, try_read_at};
 
 impl Recovery<'_> {
-    /// Whether the damage is where peers have proved that nothing was ever committed.
+    /// Whether the damage is where the caller has decided to cut, above the mark.
     pub(super) fn is_disproved(&self, kept: &Kept) -> bool {
         let is_above_mark = kept.end >= self.mark.offset && kept.last.index >= self.mark.index;
         is_above_mark && self.options.uncommitted_from == Some(kept.end)
@@ -41,7 +41,7 @@ impl Recovery<'_> {
             let used = used_end(&*file, &last.path, cut, last.len)?;
             if used > cut {
                 let next = kept.last.index.next();
-                let aside = match cut::copy_aside(self, &*file, last, next, used, read_sound_at) {
+                let aside = match cut::copy_aside(self, &*file, last, next, used, try_read_at) {
                     Err(failure) if is_unreadable(&failure.source) => None,
                     aside => Some(aside?),
                 };

@@ -12,8 +12,8 @@ pub struct OpenOptions {
     pub accept_loss: bool,
     /// Check every entry from the segment with this offset on, even if it lies far before the mark.
     pub scan_from: Option<Offset>,
-    /// Cut a log that is damaged exactly here, above the mark. Other nodes have proved that nothing
-    /// from here on was ever committed (S10).
+    /// Cut a log that is damaged exactly here, above the mark. Other nodes have shown that nothing
+    /// from here on was committed, or an operator gives it up (S10).
     pub uncommitted_from: Option<Offset>,
     /// That cut puts the node in doubt (S39): a leader may still count what it had acknowledged.
     pub is_cut_in_doubt: bool,

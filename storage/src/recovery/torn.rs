@@ -18,7 +18,7 @@ use super::walk::Stop;
 use crate::blocks::{BLOCK, blocks_to, resize};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::position;
-use crate::vfs::{VfsFile, is_unreadable, read_full_at, read_sound_at};
+use crate::vfs::{VfsFile, is_unreadable, read_full_at, try_read_at};
 
 /// A disk writes a sector as a whole or not at all.
 const SECTOR: usize = 512;
@@ -123,11 +123,11 @@ impl SegmentEnd<'_> {
     fn remains(&self, offset: Offset) -> Result<Remains, IoFailure> {
         let at = position(self.base, offset);
         let mut head = [0; PREFIX];
-        read_sound_at(self.file, &mut head, at).meant("read", self.path)?;
+        try_read_at(self.file, &mut head, at).meant("read", self.path)?;
         let prefix = Prefix::decode(offset, &head).ok();
         let len = prefix.map_or(PREFIX, |prefix| prefix.entry_len().as_usize());
         let mut bytes = vec![0; to_usize(blocks_to(at + len as u64) - at)];
-        read_sound_at(self.file, &mut bytes[PREFIX..], at + PREFIX as u64)
+        try_read_at(self.file, &mut bytes[PREFIX..], at + PREFIX as u64)
             .meant("read", self.path)?;
         bytes[..PREFIX].copy_from_slice(&head);
         Ok(Remains { offset, at, prefix, len, bytes })

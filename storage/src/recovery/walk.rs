@@ -46,7 +46,7 @@ pub(crate) struct Stop {
     pub(crate) at: Offset,
     /// The entry itself is valid, but it does not belong here.
     pub(crate) is_valid: bool,
-    /// A read has failed on the way, here or nearby.
+    /// A read of this segment has failed so far.
     pub(crate) has_read_error: bool,
     pub(crate) detail: String,
 }

@@ -202,14 +202,14 @@ pub(crate) fn is_unreadable(error: &io::Error) -> bool {
 }
 
 /// Reads until `into` is full or the file ends, and fails if the disk cannot read a part of that.
-pub(crate) fn read_sound_at(file: &dyn VfsFile, into: &mut [u8], pos: u64) -> io::Result<usize> {
+pub(crate) fn try_read_at(file: &dyn VfsFile, into: &mut [u8], pos: u64) -> io::Result<usize> {
     read_until_full(into, |rest, filled| file.read_at(rest, pos + filled))
 }
 
 /// Fills `into`, or fails. For callers that use the bytes unchecked.
 pub(crate) fn read_exact_at(file: &dyn VfsFile, into: &mut [u8], pos: u64) -> io::Result<()> {
     let wanted = into.len();
-    let found = read_sound_at(file, into, pos)?;
+    let found = try_read_at(file, into, pos)?;
     if found == wanted {
         return Ok(());
     }
