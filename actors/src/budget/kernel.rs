@@ -15,6 +15,7 @@ use std::time::Duration;
 use loglog_core::holders::{Backlog, worst_beyond};
 use loglog_platform::{SendHalf, machine, tcp_bytes};
 use tokio::io::AsyncWrite;
+use tokio::sync::Notify;
 
 use crate::runtime::stats::lock;
 
@@ -24,6 +25,8 @@ const SHRINK_BYTES: usize = 256 << 20;
 const RESET_BYTES: usize = 512 << 20;
 /// The kernel's usual first size. A smaller buffer would stall on loopback.
 const SMALL_BUFFER: usize = 128 << 10;
+/// So few stay within the budget even with 36 MiB each, so an idle node need not wake for them.
+const FEW_SOCKETS: usize = 12;
 /// At 10 Gbit/s, 125 MB come between two measurements.
 const MEASURE_EVERY: Duration = Duration::from_millis(100);
 
@@ -36,7 +39,10 @@ pub fn unsent_bytes_max(connections: u64) -> u32 {
 
 /// The sockets of a port's clients.
 #[derive(Debug, Default)]
-pub struct KernelBudget(Mutex<Vec<Weak<WatchedSendHalf>>>);
+pub struct KernelBudget {
+    sockets: Mutex<Vec<Weak<WatchedSendHalf>>>,
+    added: Notify,
+}
 
 /// The sending side of a socket that counts for a [`KernelBudget`]. If it is dropped while the
 /// client owes acknowledgements, the connection is reset: nobody would count these bytes any more.
@@ -52,17 +58,21 @@ impl KernelBudget {
     /// Counts a socket for `owner` until the result is dropped.
     pub fn watch(&self, half: SendHalf, owner: Arc<AtomicU64>) -> Arc<WatchedSendHalf> {
         let watched = Arc::new(WatchedSendHalf { half, owner, backlog: Mutex::default() });
-        let mut all = lock(&self.0);
+        let mut all = lock(&self.sockets);
         if all.len() == all.capacity() {
             all.retain(|it| it.strong_count() > 0);
         }
         all.push(Arc::downgrade(&watched));
+        self.added.notify_one();
         watched
     }
 
     /// Keeps the sockets within the budget. It ends only on a simulated machine.
     pub async fn enforce(self: Arc<Self>) {
         while machine::here().is_none() {
+            while !self.has_many() {
+                self.added.notified().await;
+            }
             tokio::time::sleep(MEASURE_EVERY).await;
             // To ask 10,000 sockets takes milliseconds.
             if tcp_bytes().is_none_or(|bytes| bytes > SHRINK_BYTES) {
@@ -71,9 +81,13 @@ impl KernelBudget {
         }
     }
 
+    fn has_many(&self) -> bool {
+        lock(&self.sockets).iter().filter(|it| it.strong_count() > 0).nth(FEW_SOCKETS).is_some()
+    }
+
     /// A socket that fails here fails for its connection, too.
     fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
-        let sockets: Vec<_> = lock(&self.0).iter().filter_map(Weak::upgrade).collect();
+        let sockets: Vec<_> = lock(&self.sockets).iter().filter_map(Weak::upgrade).collect();
         let holders: Vec<_> = sockets.iter().map(|it| it.measure()).collect();
         for at in worst_beyond(&holders, shrink_bytes) {
             if holders[at].1.bytes() > SMALL_BUFFER {
