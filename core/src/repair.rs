@@ -257,6 +257,7 @@ mod tests {
             first: Index::new(20),
             offset: Offset::new(1000),
             term: Some(TermTag::new(3)),
+            is_unreadable: false,
             until: None,
             excess: None,
             used: Offset::new(2000),

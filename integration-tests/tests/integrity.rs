@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 
 use futures_util::TryStreamExt;
 use loglog_client::{Client, Damage, EntriesOptions, Entry, Error, Offer};
-use loglog_integration_tests::{Appender, Cluster, RawClient, Tmpfs, until, within};
+use loglog_integration_tests::{
+    Appender, Cluster, RawClient, Strace, Tmpfs, strace, until, within,
+};
 use loglog_proto::Offset;
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::Code;
@@ -393,4 +395,24 @@ fn a_node_that_is_alone_says_that_it_is_damaged_and_serves_on() {
     for absurd in [u64::MAX, end.get() + (1 << 30)] {
         assert_eq!(ask(cluster.client(1), absurd), Err(Code::BeyondEnd));
     }
+}
+
+/// Found by an adversary: the reader stopped, though two nodes had the bytes.
+#[test]
+fn s10_what_one_disk_cannot_read_is_read_elsewhere() {
+    if !strace::is_possible() {
+        return;
+    }
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    fill(&mut Appender::new(1, cluster.clients()), 1, 10, 1000);
+    let ((end, _), bad) = (cluster.converge(), cluster.follower());
+    let right = read(&cluster, bad, end, true).0.unwrap();
+    // Afterwards it has nothing in memory.
+    cluster.stop(bad);
+    cluster.restart(bad);
+    let seen = tempfile::NamedTempFile::new().unwrap();
+    let fault = strace::fault("pread64", "error=EIO", "1+");
+    let strace = Strace::attach(cluster.process(bad), &fault, seen.path());
+    assert!(read(&cluster, bad, end, true).0.unwrap() == right);
+    until("a read has failed", DEADLINE, || strace.injected() > 0);
 }

@@ -20,6 +20,7 @@ pub use dial::{connect, connect_and, connect_unix, find};
 use linux as system;
 pub use listener::{Acceptor, Listener};
 pub use names::{has_several, pass_over};
+pub use options::reset_on_close;
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};

@@ -93,28 +93,30 @@ impl SendHalf {
     /// Whether all bytes are sent, and all but a last packet acknowledged (TCP on Linux only).
     /// After this call, the socket is writable only when that is so.
     pub fn try_drain(&self) -> io::Result<bool> {
-        Ok(!self.shrink()? || self.is_writable()?)
-    }
-
-    /// Makes the send buffer as small as it can be. False unless this is TCP on Linux.
-    fn shrink(&self) -> io::Result<bool> {
-        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(false) };
-        if cfg!(target_os = "linux") {
-            system::limit_unsent(half.as_ref(), 1)?;
-            sockopt::set_socket_send_buffer_size(half.as_ref(), 1)?;
+        let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(true) };
+        if !cfg!(target_os = "linux") {
+            return Ok(true);
         }
-        Ok(cfg!(target_os = "linux"))
+        system::limit_unsent(half.as_ref(), 1)?;
+        sockopt::set_socket_send_buffer_size(half.as_ref(), 1)?;
+        self.is_writable()
     }
 
-    /// Unless it is [drained](Self::try_drain), closing the socket resets the connection.
-    /// Otherwise the kernel would keep the rest for minutes.
-    pub fn reset_unless_drained(&self) -> io::Result<()> {
+    /// Undoes [`reset_on_close`] if `is_affordable` says so, given the bytes that the kernel would
+    /// keep. This has an effect only for TCP.
+    pub fn linger_if(&self, is_affordable: impl FnOnce(usize) -> bool) -> io::Result<()> {
         let (Self::Tcp(half) | Self::Tls(half, _)) = self else { return Ok(()) };
-        if self.shrink()? && !self.is_writable_within(Duration::ZERO)? {
-            sockopt::set_socket_linger(half.as_ref(), Some(Duration::ZERO))?;
+        if is_affordable(self.kernel_bytes()?) {
+            sockopt::set_socket_linger(half.as_ref(), None)?;
         }
         Ok(())
     }
+}
+
+/// Makes closing reset the connections of this listener. Otherwise the kernel keeps a closed socket
+/// and its bytes for minutes, if the other side stops answering.
+pub fn reset_on_close(listener: &std::net::TcpListener) -> io::Result<()> {
+    Ok(sockopt::set_socket_linger(listener, Some(Duration::ZERO))?)
 }
 
 fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
@@ -145,6 +147,9 @@ mod tests {
     #[tokio::test]
     async fn the_kernel_holds_little_for_a_client_that_does_not_read() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = listener.into_std().unwrap();
+        reset_on_close(&listener).unwrap();
+        let listener = tokio::net::TcpListener::from_std(listener).unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (receive, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
         receive.limit_unsent(16 << 10).unwrap();
@@ -153,7 +158,7 @@ mod tests {
         let received = sockopt::socket_recv_buffer_size(&client).unwrap();
         assert!(taken <= received + (128 << 10), "{taken} bytes");
         assert!(!send.try_drain().unwrap());
-        send.reset_unless_drained().unwrap();
+        send.linger_if(|bytes| bytes < 4096).unwrap();
         drop((receive, send));
         let end = tokio::io::copy(&mut { client }, &mut tokio::io::sink()).await;
         assert_eq!(end.unwrap_err().kind(), io::ErrorKind::ConnectionReset);

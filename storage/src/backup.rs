@@ -16,7 +16,7 @@ use loglog_proto::{Length, Offset};
 use crate::error::{IoFailure, Meant};
 use crate::meta::{Mark, Meta, MetaError, MetaImage, MetaOpenError};
 use crate::names::{self, Name};
-use crate::recovery::segment::SegmentFile;
+use crate::recovery::segment::{Found, SegmentFile};
 use crate::recovery::torn::{SegmentEnd, Verdict};
 use crate::recovery::walk::Walker;
 use crate::repair::copy;
@@ -24,7 +24,7 @@ use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
 use crate::{Finding, Note, OsVfs, VerifyReport, verify_on};
 
-/// How often the end of the log is copied before a fault there counts as damage.
+/// How often the end of the log is read or copied before a fault there counts as damage.
 const TRIES: u32 = 3;
 
 /// Why there is no complete copy.
@@ -162,19 +162,33 @@ impl Copier<'_> {
                 end += Length::new(if base == end { file.len } else { 0 });
                 continue;
             };
-            let (path, header) = (&segment.path, segment.header);
-            let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
+            end = end.max(self.end_of(&segment, at + 1 == bases.len())?);
+        }
+        Ok(end)
+    }
+
+    fn end_of(&self, segment: &Found, is_last: bool) -> Result<Offset, IoFailure> {
+        let Found { path, header, len, .. } = segment;
+        let (base, mut end) = (header.base_offset, header.base_offset);
+        let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
+        for _ in 0..TRIES {
             let mut walker = Walker::new(Mark::NEVER, header.base_index);
-            let stop = walker.walk(&*file, &segment)?;
+            let stop = walker.walk(&*file, segment)?;
             end = end.max(walker.end);
-            if let Some(stop) = stop.filter(|_| at + 1 == bases.len()) {
-                let cut = position(base, walker.end);
-                let used = used_end(&*file, path, cut, segment.len)?;
-                let tail = SegmentEnd { file: &*file, path, base, term: header.term.tag(), used };
-                let group = Some(WRITE_GROUP_BYTES_MAX);
-                if used > cut && matches!(tail.judge(&stop, group)?, Verdict::Damaged(_)) {
-                    end = end.max(walker.end + Length::new(used - cut) + Length::of(SUFFIX));
+            let Some(stop) = stop.filter(|it| is_last || it.has_read_error) else { break };
+            let cut = position(base, walker.end);
+            let used = used_end(&*file, path, cut, *len)?;
+            if used == cut {
+                break;
+            }
+            let tail = SegmentEnd { file: &*file, path, base, term: header.term.tag(), used };
+            match tail.judge(&stop, Some(WRITE_GROUP_BYTES_MAX))? {
+                Verdict::Damaged(_) => {
+                    return Ok(end.max(walker.end + Length::new(used - cut) + Length::of(SUFFIX)));
                 }
+                // A wrong read may have hidden acknowledged batches.
+                Verdict::Changed => {}
+                _ => break,
             }
         }
         Ok(end)

@@ -72,7 +72,7 @@ pub(crate) fn newest_on<'a>(
     let (mut newest, mut cluster) = (None, None);
     let mut damage = None;
     for dir in dirs {
-        let report = verify_on(vfs, dir)?;
+        let report = verify_unchanged(vfs, dir)?;
         let own = report.state.as_ref().map(|state| state.cluster);
         if own.is_some() && *cluster.get_or_insert(own) != own {
             let detail = "it belongs to another cluster than the directories before it".to_owned();
@@ -97,6 +97,16 @@ pub(crate) fn newest_on<'a>(
         Some(finding) => Err(BackupError::Damaged { finding }.into()),
         None => Ok(newest.map(|(_, dir)| dir)),
     }
+}
+
+fn verify_unchanged(vfs: &dyn Vfs, dir: &Path) -> Result<VerifyReport, BackupError> {
+    let report = verify_on(vfs, dir)?;
+    if report.has_changed {
+        let detail = "two reads gave different bytes. Stop its node, or test disk and memory, and \
+            try again";
+        return Err(BackupError::NoLog { path: dir.to_owned(), detail: detail.to_owned() });
+    }
+    Ok(report)
 }
 
 fn first_damage(report: &VerifyReport) -> Option<&Finding> {
@@ -162,7 +172,7 @@ pub fn new_cluster_on(
         Err(LockError::Io(failure)) => return Err(failure.into()),
     };
     let vfs = &**vfs;
-    let source = verify_on(vfs, from)?;
+    let source = verify_unchanged(vfs, from)?;
     let damage = first_damage(&source);
     let Some(old) = &source.state else {
         let detail = damage.map_or_else(String::new, |finding| finding.what.clone());

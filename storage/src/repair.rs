@@ -53,6 +53,7 @@ pub struct Repair {
     temporary: PathBuf,
     new: Arc<dyn VfsFile>,
     ours: Option<(Arc<dyn VfsFile>, u64)>,
+    gives_up_unreadable_bytes: bool,
 }
 
 impl DataDir {
@@ -95,7 +96,18 @@ impl Repair {
         remove_if_there(&*vfs, &temporary)?;
         let new = vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
         new.write_all_at(&header.encode(), 0).meant("write", &temporary)?;
-        Ok(Self { vfs, dir, header, from, end: from, temporary, new, ours })
+        let gives_up_unreadable_bytes = false;
+        Ok(Self {
+            vfs,
+            dir,
+            header,
+            from,
+            end: from,
+            temporary,
+            new,
+            ours,
+            gives_up_unreadable_bytes,
+        })
     }
 
     #[must_use]
@@ -128,33 +140,45 @@ impl Repair {
     }
 
     /// Whether our file has bytes beyond the copy that the disk cannot read now.
-    /// [`Repair::finish`] would put damage in their place, though the disk may read them later.
     #[must_use]
     pub fn is_short_of_unreadable_bytes(&self) -> bool {
         let from = position(self.header.base_offset, self.end);
         self.ours.as_ref().is_some_and(|(ours, len)| check_readable(&**ours, from..*len).is_err())
     }
 
+    /// Lets [`Repair::finish`] put damage in the place of such bytes, though the disk may read them
+    /// later.
+    pub const fn give_up_unreadable_bytes(&mut self) {
+        self.gives_up_unreadable_bytes = true;
+    }
+
     /// Replaces our file with the new one, durably. Returns the files that are kept aside: our old
     /// one if it held anything else, and any that began within the new one.
     ///
     /// # Errors
-    /// Those of a failed call.
+    /// Those of a failed call, or [`RepairError::Invalid`] if the disk cannot read what is to stay.
     pub fn finish(self) -> Result<Vec<PathBuf>, RepairError> {
-        let Self { vfs, dir, header, from, end, temporary, new, ours } = &self;
+        let Self { vfs, dir, header, from, end, temporary, new, ours, .. } = &self;
         let base = header.base_offset;
         if let Some((ours, len)) = ours {
-            // Recovery has just read this part, so an error here may pass.
-            let before = HEADER as u64..position(base, *from).min(*len);
-            copy(&**ours, &**new, before, temporary).map_err(|failure| {
-                if is_unreadable(&failure.source) {
-                    invalid(failure.to_string())
-                } else {
-                    failure.into()
+            // These parts were just read, so an error here may pass.
+            let keep = |range| {
+                copy(&**ours, &**new, range, temporary).map_err(|failure| {
+                    if is_unreadable(&failure.source) {
+                        invalid(failure.to_string())
+                    } else {
+                        failure.into()
+                    }
+                })
+            };
+            keep(HEADER as u64..position(base, *from).min(*len))?;
+            let rest = position(base, *end).min(*len)..*len;
+            match is_sealed_at(&**vfs, dir, header, *end)? {
+                true => {}
+                false if self.gives_up_unreadable_bytes => {
+                    salvage(&**ours, &**new, rest, temporary)?;
                 }
-            })?;
-            if !is_sealed_at(&**vfs, dir, header, *end)? {
-                salvage(&**ours, &**new, position(base, *end).min(*len)..*len, temporary)?;
+                false => keep(rest)?,
             }
         }
         let mut aside = Vec::from_iter(self.sync()?);

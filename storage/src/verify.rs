@@ -73,6 +73,8 @@ pub struct VerifyReport {
     /// Whether the directory is another tool's copy that no node has used yet. If it was copied
     /// while its node ran, it may end before the mark.
     pub is_fresh_copy: bool,
+    /// Whether two reads gave different bytes. Then the log may be longer than `end` says.
+    pub has_changed: bool,
     pub findings: Vec<Finding>,
 }
 
@@ -335,7 +337,10 @@ impl Check<'_> {
                 .judge(stop, Some(self.group_bytes_max).filter(|_| !is_copy))?
             {
                 Verdict::Damaged(detail) => (true, detail),
-                Verdict::Changed => (false, "the file changed while it was read".to_owned()),
+                Verdict::Changed => {
+                    self.report.has_changed = true;
+                    (false, "the file changed while it was read".to_owned())
+                }
                 Verdict::Unfinished => {
                     let bytes = used - cut;
                     let what =

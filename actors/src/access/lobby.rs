@@ -6,6 +6,8 @@
 //!
 //! Keeps:  a flood from one address delays a connection from another by one of its own. A flood
 //!         from many closes no connection of a peer's address, as long as that has only a few.
+//!         Closing a connection resets it, so it leaves nothing in the kernel. A
+//!         [`WatchedSendHalf`](crate::WatchedSendHalf) undoes that where it is safe.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -13,7 +15,7 @@ use std::io;
 use std::net::{IpAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use loglog_platform::{Socket, network};
+use loglog_platform::{Socket, network, reset_on_close};
 use tokio::task::yield_now;
 
 use crate::runtime::stats::lock;
@@ -78,6 +80,7 @@ impl Lobby {
     ) -> io::Result<Self> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
+        reset_on_close(&listener)?;
         let watched = tokio::net::TcpListener::from_std(listener.try_clone()?)?;
         Ok(Self {
             listener,
@@ -204,7 +207,7 @@ pub(crate) fn oldest_of_most(mut all: impl Iterator<Item = IpAddr> + Clone) -> O
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read as _;
+    use std::io::{Read as _, Write as _};
 
     use super::*;
 
@@ -251,16 +254,18 @@ mod tests {
         for (count, free, served) in [(100, 0, 100), (400, 400, 400), (400, 0, BURST_MAX + 4)] {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             rustix::net::listen(&listener, 1024).unwrap();
+            let mut lobby = Lobby::without_peers(&listener, 4).unwrap();
             let connect = |_| TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let clients: Vec<_> = (0..count).map(connect).collect();
-            let mut lobby = Lobby::without_peers(&listener, 4).unwrap();
             for _ in 0..served {
                 drop(lobby.next(free).await.unwrap());
             }
             assert_eq!(lobby.waiting.len, 0);
             for mut client in clients {
                 client.set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
-                assert_eq!(client.read(&mut [0]).unwrap(), 0, "none waits any more");
+                let end = client.read(&mut [0]).map_err(|error| error.kind());
+                assert!(matches!(end, Ok(0) | Err(io::ErrorKind::ConnectionReset)), "{end:?}");
+                assert!(client.write(&[0]).is_err(), "the kernel has forgotten it");
             }
         }
     }

@@ -122,7 +122,7 @@ fn run(
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
     let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
-    // So few connections cannot exceed it. But closed ones must leave nothing in the kernel.
+    // So few connections cannot exceed it. It only decides how they are closed.
     let kernel = KernelBudget::default();
     loop {
         let Ok(socket) = arrivals.next(0).await else {

@@ -23,6 +23,10 @@ use crate::runtime::stats::lock;
 const SHRINK_BYTES: usize = 256 << 20;
 /// Beyond this, they are reset. With 12 GiB, TCP memory pressure begins at 768 MiB.
 const RESET_BYTES: usize = 512 << 20;
+/// Beyond this, on the whole machine, every closed connection is reset.
+const LINGERING_BYTES: usize = SHRINK_BYTES / 2;
+/// The most that one closed connection may leave in the kernel: a last packet, and its end.
+const LAST_PACKET_BYTES: usize = 8 << 10;
 /// The kernel's usual first size. A smaller buffer would stall on loopback.
 const SMALL_BUFFER: usize = 128 << 10;
 /// So few stay within the budget even with 36 MiB each, so an idle node need not wake for them.
@@ -44,8 +48,8 @@ pub struct KernelBudget {
     added: Notify,
 }
 
-/// The sending side of a socket that counts for a [`KernelBudget`]. If it is dropped while the
-/// client owes acknowledgements, the connection is reset: nobody would count these bytes any more.
+/// The sending side of a socket that counts for a [`KernelBudget`]. Once it is dropped, nobody
+/// counts its bytes. So it ends without a reset only if they are few, and memory is not short.
 #[derive(Debug)]
 pub struct WatchedSendHalf {
     half: SendHalf,
@@ -155,8 +159,9 @@ impl AsyncWrite for &WatchedSendHalf {
 
 impl Drop for WatchedSendHalf {
     fn drop(&mut self) {
+        let has_memory = || tcp_bytes().is_none_or(|all| all < LINGERING_BYTES);
         // The client may be gone.
-        let _ = self.half.reset_unless_drained();
+        let _ = self.half.linger_if(|bytes| bytes <= LAST_PACKET_BYTES && has_memory());
     }
 }
 

@@ -43,6 +43,7 @@ use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_storage::is_unreadable;
 use serde_json::{Value, json};
 use slog::{debug, warn};
 use tokio::sync::watch;
@@ -334,7 +335,7 @@ impl Connection {
     /// Sends bytes of a file, off this thread.
     fn send_file(&mut self, send: FileSend, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
-        let reader = self.services.state.view.reader();
+        let (reader, offset) = (self.services.state.view.reader(), send.offset());
         let turns = Arc::clone(&self.services.disk_turns);
         let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?, || turns.are_free());
         let sending = self.services.disk_turns.run(self.owner(), work);
@@ -352,6 +353,9 @@ impl Connection {
                     warn!(ctx.log(), "closed a client's connection: an answer could not be read or \
                         sent whole";
                         "error" => %error);
+                    if is_unreadable(&error) {
+                        connection.services.damage_check.check_unasked(offset);
+                    }
                     ctx.stop();
                 }
             }

@@ -382,6 +382,10 @@ impl SocketOutbox {
 }
 
 impl FileSend {
+    pub(crate) const fn offset(&self) -> Offset {
+        self.part.offset
+    }
+
     /// Sends bytes of the file until all are sent or the client takes no more; says how many.
     /// It waits for the client only while `may_wait`.
     ///

@@ -14,7 +14,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Read;
 use loglog_proto::response::{Data, ResponseBody};
 use loglog_proto::{Offset, RequestId};
-use loglog_storage::{Located, LogReader, ReadError};
+use loglog_storage::{Located, LogReader, ReadError, is_unreadable};
 
 use super::Connection;
 use super::outbox::Outbox;
@@ -116,7 +116,7 @@ impl Connection {
                 self.read_from_disk(id, (offset, limit, committed), reader, ctx);
                 return false;
             }
-            Err(error) => self.refuse(id, not_read(offset, error, ctx)),
+            Err(error) => self.refuse(id, self.not_read(offset, error, ctx)),
         }
         true
     }
@@ -173,7 +173,7 @@ impl Connection {
                         outbox.push_file(id, (offset, committed), len);
                     }
                 }
-                Ok(Err(error)) => connection.refuse(id, not_read(offset, error, ctx)),
+                Ok(Err(error)) => connection.refuse(id, connection.not_read(offset, error, ctx)),
                 Err(error) => {
                     connection.refuse(id, Refusal::new(Code::Internal, error.to_string()))
                 }
@@ -181,19 +181,22 @@ impl Connection {
             connection.go_on(ctx);
         }));
     }
-}
 
-fn not_read(offset: Offset, error: ReadError, ctx: &Ctx<Connection>) -> Refusal {
-    match error {
-        ReadError::Trimmed { start } => Refusal::trimmed(offset, start),
-        ReadError::BeyondEnd { end } => Refusal::beyond_end(offset, end),
-        ReadError::Io(failure) if failure.is_shortage() => {
-            Refusal::new(Code::Unavailable, format!("{failure}: try again shortly"))
+    fn not_read(&self, offset: Offset, error: ReadError, ctx: &Ctx<Self>) -> Refusal {
+        let failure = match error {
+            ReadError::Trimmed { start } => return Refusal::trimmed(offset, start),
+            ReadError::BeyondEnd { end } => return Refusal::beyond_end(offset, end),
+            ReadError::Io(failure) => failure,
+        };
+        if failure.is_shortage() {
+            return Refusal::new(Code::Unavailable, format!("{failure}: try again shortly"));
         }
-        error @ ReadError::Io(_) => {
-            slog::error!(ctx.log(), "cannot read the log";
-                "offset" => offset.get(), "error" => %error);
-            Refusal::new(Code::Internal, error.to_string())
+        slog::error!(ctx.log(), "cannot read the log";
+            "offset" => offset.get(), "error" => %failure);
+        if !is_unreadable(&failure.source) || self.services.identity.others().is_empty() {
+            return Refusal::new(Code::Internal, failure.to_string());
         }
+        self.services.damage_check.check_unasked(offset);
+        Refusal::new(Code::Unavailable, format!("{failure}: read from another node"))
     }
 }

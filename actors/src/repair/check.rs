@@ -141,18 +141,17 @@ impl DamageCheck {
         Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
     }
 
-    /// Checks damage that keeps a peer from catching up. The peer asks again, so a check that is
-    /// refused now is made later. Skips the last segment (false), whose repair stops this node,
-    /// unless appends already wait.
-    #[must_use]
-    pub(crate) fn check_for_a_peer(self: &Arc<Self>, offset: Offset) -> bool {
+    /// Checks damage that one of the node's own reads has met. If the check is refused now, the next
+    /// such read starts it.
+    pub(crate) fn check_unasked(self: &Arc<Self>, offset: Offset) {
+        drop(self.check(NODE_AS_OWNER, offset));
+    }
+
+    /// Whether `offset` lies in the last segment, and appends do not wait already.
+    pub(crate) fn would_interrupt_appends(&self, offset: Offset) -> bool {
         let last = self.view.reader().and_then(|reader| reader.segments().pop());
         let is_held_up = self.view.consensus().is_some_and(|status| !status.is_paced);
-        let is_due = is_held_up || last.is_some_and(|last| offset < last.header.base_offset);
-        if is_due {
-            drop(self.check(NODE_AS_OWNER, offset));
-        }
-        is_due
+        !is_held_up && last.is_none_or(|last| offset >= last.header.base_offset)
     }
 
     /// The log, if it has committed `offset` and still keeps it.

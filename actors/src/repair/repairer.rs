@@ -81,6 +81,16 @@ pub(crate) struct Repairer {
     log: Logger,
 }
 
+/// What has come of a gap so far.
+struct Copied {
+    repair: Option<Repair>,
+    /// The node that gave the last chunk.
+    node: u32,
+    /// The first batch that has not come.
+    next: Index,
+    is_complete: bool,
+}
+
 /// Why a step, or a copy, came to nothing.
 enum Failed {
     /// Ask again, or another peer.
@@ -344,50 +354,45 @@ impl Repairer {
     /// Copies the gap, or what of it lies in its first segment, and puts it in place. `Later` where
     /// nothing of it came.
     async fn copy(&mut self, gap: &Gap, last: LogId) -> Result<(), Failed> {
-        let wanted = gap.until.map_or(gap.used.max(gap.mark.offset), |until| until.offset);
         if !self.transfer.begins_at(gap.first, gap.offset) {
             self.transfer = Transfer::new(gap.first, gap.offset);
         }
-        let mut repair = None::<Repair>;
-        let (mut node, mut next) = (0, gap.first);
-        let mut is_complete = false;
-        // If all peers fail, what has come so far is kept. The rest is the next gap.
-        while let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await {
-            is_complete = repair.as_ref().is_some_and(|repair| repair.header() != chunk.header);
-            if is_complete {
-                break;
+        let mut copied = Copied { repair: None, node: 0, next: gap.first, is_complete: false };
+        let mut rounds = Rounds::default();
+        let (repair, failures) = loop {
+            let before = self.transfer.reached();
+            self.fetch(gap, last, &mut copied).await?;
+            let why = |(peer, error): &(RaftId, BulkError)| {
+                format!("node {}: {}", peer.node(), words(error))
+            };
+            let failures = self.sources.failures.iter().map(why).collect::<Vec<_>>().join("; ");
+            let Some(repair) = copied.repair.take() else { return Err(Failed::Later(failures)) };
+            let looking = blocking(move || (repair.is_short_of_unreadable_bytes(), repair));
+            let (is_short, mut repair) = looking.await.map_err(Failed::Final)?;
+            if !is_short {
+                // If all peers have failed, the rest is the next gap.
+                break (repair, failures);
             }
-            node = peer.node().get();
-            next = chunk.next;
-            let end = chunk.end();
-            let (dir, from) = (Arc::clone(&self.dir), gap.offset);
-            let adding = blocking(move || {
-                let mut repair = match repair {
-                    Some(repair) => repair,
-                    None => dir.repair(chunk.header, from)?,
+            let is_harmless =
+                match repair::rest_of(gap, repair.header().term, copied.next, repair.end()) {
+                    Some(rest) => copied.is_complete && self.is_dispensable(&rest).await,
+                    None => true,
                 };
-                repair.append(&chunk.bytes)?;
-                Ok::<_, RepairError>(repair)
-            });
-            repair = Some(adding.await.map_err(Failed::Final)??);
-            is_complete = next > last.index || end >= wanted;
-            if is_complete {
-                break;
+            if is_harmless {
+                repair.give_up_unreadable_bytes();
+                break (repair, failures);
             }
-        }
-        let why =
-            |(peer, error): &(RaftId, BulkError)| format!("node {}: {}", peer.node(), words(error));
-        let failures = self.sources.failures.iter().map(why).collect::<Vec<_>>().join("; ");
-        let Some(repair) = repair else { return Err(Failed::Later(failures)) };
-        let looking = blocking(move || (repair.is_short_of_unreadable_bytes(), repair));
-        let (is_short, repair) = looking.await.map_err(Failed::Final)?;
-        let rest = repair::rest_of(gap, repair.header().term, next, repair.end());
-        if let Some(rest) = rest.filter(|_| is_short)
-            && !(is_complete && self.is_dispensable(&rest).await)
-        {
-            self.unreadable_since = Some(Instant::now());
-            return Err(Failed::Later(UNREADABLE.to_owned()));
-        }
+            if self.transfer.reached() != before {
+                rounds = Rounds::default();
+            }
+            if copied.is_complete || rounds.are_long() {
+                self.unreadable_since = Some(Instant::now());
+                return Err(Failed::Later(UNREADABLE.to_owned()));
+            }
+            // A part cannot be put in place, so a broken connection must not discard it.
+            copied.repair = Some(repair);
+            actix_rt::time::sleep(rounds.wait()).await;
+        };
         let (base, end_offset) = (repair.header().base_offset, repair.end());
         let dir = Arc::clone(&self.dir);
         let finishing = blocking(move || {
@@ -400,7 +405,7 @@ impl Repairer {
         let aside = finishing.await.map_err(Failed::Final)??;
         self.measures.repaired();
         warn!(self.log, "repaired a range of the log from another node";
-            "node" => node, "segment" => %base,
+            "node" => copied.node, "segment" => %base,
             "from" => gap.offset.get(), "to" => end_offset.get(), "kept_aside" => ?aside);
         if !failures.is_empty() {
             warn!(self.log, "some nodes gave no copy during this repair"; "why" => failures);
@@ -408,12 +413,42 @@ impl Repairer {
         Ok(())
     }
 
+    /// Adds to a copy until it is complete, or all peers fail.
+    async fn fetch(&mut self, gap: &Gap, last: LogId, copied: &mut Copied) -> Result<(), Failed> {
+        let wanted = gap.until.map_or(gap.used.max(gap.mark.offset), |until| until.offset);
+        while !copied.is_complete
+            && let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await
+        {
+            if copied.repair.as_ref().is_some_and(|repair| repair.header() != chunk.header) {
+                copied.is_complete = true;
+                break;
+            }
+            (copied.node, copied.next) = (peer.node().get(), chunk.next);
+            copied.is_complete = chunk.next > last.index || chunk.end() >= wanted;
+            let (dir, from, repair) = (Arc::clone(&self.dir), gap.offset, copied.repair.take());
+            let adding = blocking(move || {
+                let mut repair = match repair {
+                    Some(repair) => repair,
+                    None => dir.repair(chunk.header, from)?,
+                };
+                repair.append(&chunk.bytes)?;
+                Ok::<_, RepairError>(repair)
+            });
+            copied.repair = Some(adding.await.map_err(Failed::Final)??);
+        }
+        Ok(())
+    }
+
     fn waits(&self, gap: &Gap, why: &str) {
         let advice = match self.alternative {
             _ if self.alternative.accepts_loss || self.waits_for_disk() => "",
+            _ if gap.is_unreadable => {
+                "; the disk cannot read it now, and that may pass. Check the disk before you give \
+                 anything up (docs/guide.md)"
+            }
             Alternative { has_other_voters: false, .. } => {
-                "; no other node votes. Unless this is a read error that may pass, start once with \
-                 data.accept_loss = true to go on without what is damaged"
+                "; no other node votes. Start once with data.accept_loss = true to go on without \
+                 what is damaged"
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {

@@ -29,6 +29,43 @@ fn s26_a_leader_hands_over_to_a_voter_that_has_the_log() {
     panic!("{first:?} leads for ever");
 }
 
+/// Found by an adversary: the voter that lagged was asked, again and again.
+#[test]
+fn a_damaged_leader_asks_one_complete_voter_and_then_pauses() {
+    let (mut cluster, at) = settled();
+    calm(&mut cluster, 30);
+    let leader = &mut cluster.nodes[at].consensus;
+    assert!(leader.hand_over_to_complete_voter());
+    cluster.turn(at);
+    cluster.network.clear();
+    for _ in 0..1000 {
+        if !cluster.nodes[at].consensus.hand_over_to_complete_voter() {
+            return assert_eq!(cluster.leader(), Some(at));
+        }
+        cluster.tick(at);
+        cluster.network.retain(|(_, it)| it.kind != loglog_proto::peer::RaftKind::TimeoutNow);
+        while !cluster.network.is_empty() {
+            cluster.deliver();
+            cluster.network.retain(|(_, it)| it.kind != loglog_proto::peer::RaftKind::TimeoutNow);
+        }
+    }
+    panic!("it asks without a pause");
+}
+
+#[test]
+fn s10_a_leader_says_what_it_has_proposed_and_not_synced() {
+    let (mut cluster, at) = settled();
+    cluster.hung = Some(at);
+    let said = |cluster: &Cluster, at: usize| cluster.nodes[at].consensus.status().accepted;
+    for _ in 0..1000 {
+        if said(&cluster, at).newest() > said(&cluster, at).last {
+            return assert_eq!(said(&cluster, (at + 1) % 3).proposed, Index::ZERO);
+        }
+        cluster.step();
+    }
+    panic!("it names only what is durable");
+}
+
 #[test]
 fn a_follower_passes_on_who_is_to_lead() {
     let (mut cluster, at) = settled();

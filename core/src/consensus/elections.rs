@@ -55,7 +55,7 @@ impl<T> Consensus<T> {
         let is_loss_accepted = self.is_loss_accepted();
         let outweighs = |id| {
             id == candidate
-                || promises.held.get(&id).map_or(is_loss_accepted, |theirs| last >= theirs.last)
+                || promises.held.get(&id).map_or(is_loss_accepted, |it| last >= it.newest())
         };
         // A learner cannot lead. But if it holds more than any voter, that was perhaps
         // acknowledged. And a change that nobody here has applied may have made it a voter.

@@ -232,6 +232,8 @@ fn s39_a_copy_waits_again_when_a_voter_comes_but_not_when_one_restarts() {
     wait(&mut copy);
     copy.accepted(id(3), PeerAccepted { life: 2, ..holds(batch(1, 1)) });
     assert!(copy.may_lead());
+    copy.accepted(id(3), PeerAccepted { life: 2, proposed: Index::new(2), ..holds(batch(1, 1)) });
+    assert!(!copy.may_lead(), "a leader may yet commit that by a forgotten acknowledgement");
 }
 
 /// Found by an adversary: `meta` was copied before a member was removed, and the log afterwards.

@@ -36,6 +36,20 @@ impl<T> Consensus<T> {
         }
     }
 
+    /// Hands leadership to a voter that holds all that is committed, since this node cannot read
+    /// some of it. False if there is none, or if the last one that was asked did not take over.
+    pub fn hand_over_to_complete_voter(&mut self) -> bool {
+        if self.role != Role::Leader || self.raw.raft.lead_transferee.is_some() {
+            return true;
+        }
+        let successor = self.successor(self.committed.index, |id| !self.is_low(id));
+        if let Some(successor) = successor {
+            self.asked = Some((successor, self.ticks));
+            self.hand_over_to(successor);
+        }
+        successor.is_some()
+    }
+
     fn hand_over_to(&mut self, successor: RaftId) {
         if self.role == Role::Leader {
             self.raw.transfer_leader(successor.get());

@@ -175,6 +175,16 @@ pub struct PeerAccepted {
     pub proposed: Index,
 }
 
+impl PeerAccepted {
+    /// The last batch that this node may still commit. A leader that has not synced a batch yet may
+    /// count a forgotten acknowledgement for it later.
+    #[must_use]
+    pub fn newest(&self) -> LogId {
+        let proposed = LogId { term: self.term, index: self.proposed };
+        if self.proposed == Index::ZERO { self.last } else { self.last.max(proposed) }
+    }
+}
+
 /// A node's state, told to every peer about once a second (S36, S37).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerStanding {

@@ -30,18 +30,21 @@ pub(super) struct Damage {
 impl Recovery<'_> {
     /// What is wrong, or that the disk cannot read it now, which may pass.
     pub(super) fn explain(&self, damage: &Damage) -> String {
-        let Damage { path, cut, detail, .. } = damage;
-        let Some(Name::Segment(base)) = path.file_name().map(Name::of) else {
-            return detail.clone();
-        };
-        let Ok(file) = self.vfs.open(path, OpenMode::Read) else { return detail.clone() };
-        let from = if *cut > base { position(base, *cut) } else { 0 };
-        match check_readable(&*file, from..from + BATCH_BYTES_MAX as u64) {
-            Ok(()) => detail.clone(),
-            Err(error) => {
+        match self.read_error(damage) {
+            None => damage.detail.clone(),
+            Some(error) => {
                 format!("the disk cannot read it ({error}). See to the disk, and start again")
             }
         }
+    }
+
+    /// Why the disk cannot read the damaged batch now.
+    pub(super) fn read_error(&self, damage: &Damage) -> Option<std::io::Error> {
+        let Damage { path, cut, .. } = damage;
+        let Name::Segment(base) = Name::of(path.file_name()?) else { return None };
+        let file = self.vfs.open(path, OpenMode::Read).ok()?;
+        let from = if *cut > base { position(base, *cut) } else { 0 };
+        check_readable(&*file, from..from + BATCH_BYTES_MAX as u64).err()
     }
 
     /// Reads one segment and sets its `end`. Cuts an unfinished write if it is the last one.

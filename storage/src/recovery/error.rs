@@ -87,6 +87,8 @@ pub struct Gap {
     pub mark: Mark,
     /// The first index of each term before the gap.
     pub terms: Vec<(Index, Term)>,
+    /// Whether the disk fails to read its first batch now. That may pass.
+    pub is_unreadable: bool,
 }
 
 /// Where the next sound segment begins, and the batch before it according to its header.

@@ -307,6 +307,30 @@ fn s12_a_copy_reaches_beyond_the_mark_and_damage_there_is_refused() {
     }
 }
 
+/// Found by an adversary: the copy ended at the read error, and was called whole.
+#[test]
+fn a_backup_is_whole_or_fails_however_soon_a_read_error_passes() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (_owner, mut log) = open(&vfs, Path::new("/from"), 30_000);
+    let mut chain = Chain::new();
+    log.writer.write(&(0..12).map(|_| chain.next(1, &[5000])).collect::<Vec<_>>()).unwrap();
+    let paths: Vec<_> = log.reader.segments().into_iter().map(|it| it.path).collect();
+    for (path, failures) in paths.iter().flat_map(|path| (1..8).map(move |count| (path, count))) {
+        for is_last_header_unreadable in [false, true] {
+            let sim = sim.fork();
+            sim.make_unreadable(path, 9000).unwrap();
+            sim.limit_read_errors(path, failures).unwrap();
+            if is_last_header_unreadable {
+                sim.make_unreadable(paths.last().unwrap(), 0).unwrap();
+            }
+            if let Ok(report) = backup_on(&sim, Path::new("/from"), Path::new("/to")) {
+                assert_eq!(report.end, log.writer.end(), "{path:?} {failures}");
+            }
+        }
+    }
+}
+
 #[test]
 fn a_backup_that_ends_before_its_mark_is_damaged() {
     let sim = SimVfs::new();

@@ -172,7 +172,8 @@ fn s10_what_the_disk_cannot_read_is_damage() {
         let peer = reopen(&sim.fork(), false).unwrap();
         sim.make_unreadable(&segment(base), at).unwrap();
         let refused = reopen(&sim, false).unwrap_err();
-        assert!(matches!(refused, OpenError::Corrupt { .. }), "{base} {at}");
+        let OpenError::Corrupt { gap, .. } = &refused else { panic!("{base} {at}: {refused}") };
+        assert!(gap.is_unreadable);
         assert!(refused.to_string().contains("the disk cannot read it"), "{refused}");
         let fork = sim.fork();
         let accepted = reopen(&fork, true).unwrap().report;
@@ -206,9 +207,15 @@ fn s07_a_repair_keeps_the_very_file_that_it_cannot_read() {
     for at in [5000, 25_000] {
         sim.make_unreadable(&segment(0), at).unwrap();
     }
-    let mut repair = dir.repair(header, Offset::ZERO).unwrap();
-    repair.append(&batches[..3].iter().flat_map(framed).collect::<Vec<u8>>()).unwrap();
+    let begin = || {
+        let mut repair = dir.repair(header, Offset::ZERO).unwrap();
+        repair.append(&batches[..3].iter().flat_map(framed).collect::<Vec<u8>>()).unwrap();
+        repair
+    };
+    assert!(matches!(begin().finish(), Err(crate::RepairError::Invalid { .. })));
+    let mut repair = begin();
     assert!(repair.is_short_of_unreadable_bytes());
+    repair.give_up_unreadable_bytes();
     let aside = repair.finish().unwrap();
     sim.power_cut(crate::vfs::Survival::None, &mut rand::rng());
     assert!(sim.contents(&aside[0]).unwrap() == whole);
@@ -273,7 +280,12 @@ fn s10_what_peers_disproved_is_cut_and_nothing_else() {
     for elsewhere in [0, 200, 300, 500] {
         assert!(matches!(open(elsewhere), Err(OpenError::Corrupt { .. })), "{elsewhere}");
     }
+    let dir = DataDir::lock(Arc::new(sim.fork()), Path::new(D)).unwrap();
+    let uncommitted_from = Some(Offset::new(400));
+    let options = OpenOptions { uncommitted_from, is_cut_in_doubt: true, ..OpenOptions::default() };
+    assert!(dir.open_with(options, G).unwrap().meta.is_in_doubt());
     let cut = open(400).unwrap();
+    assert!(!cut.meta.is_in_doubt());
     let report = &cut.report;
     assert!(
         report.lost.is_none() && report.disproved.as_ref().is_some_and(|it| it.from.get() == 400)

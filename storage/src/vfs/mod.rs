@@ -197,7 +197,9 @@ pub(crate) fn check_readable(file: &dyn VfsFile, range: Range<u64>) -> io::Resul
     Ok(())
 }
 
-pub(crate) fn is_unreadable(error: &io::Error) -> bool {
+/// Whether the disk failed to read. That is damage (S10), though it may pass.
+#[must_use]
+pub fn is_unreadable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(Errno::IO.raw_os_error())
 }
 

@@ -9,8 +9,8 @@ use actix::fut::wrap_future;
 use actix::{ActorFutureExt, AsyncContext};
 use loglog_core::effects::Fetch;
 use loglog_core::{Effect, WriteGroup, old_batches};
-use loglog_proto::RaftId;
 use loglog_proto::peer::RaftMessage;
+use loglog_proto::{Offset, RaftId};
 use loglog_storage::{LogStart, Member, Meta, MetaError, ScanError};
 use slog::{info, warn};
 
@@ -159,11 +159,8 @@ impl Consensus {
                 Ok(Err(error)) => {
                     warn!(ctx.log(), "cannot read old entries for a peer that lacks them";
                         "first" => fetch.first.get(), "error" => %error);
-                    if let ScanError::Corrupt { offset, .. } = error
-                        && !consensus.parts.damage_check.check_for_a_peer(offset)
-                    {
-                        // The next leader serves the peer, and its term seals the segment.
-                        consensus.core.hand_over();
+                    if let ScanError::Corrupt { offset, .. } = error {
+                        consensus.meet_damage(offset);
                     }
                     Vec::new()
                 }
@@ -172,6 +169,15 @@ impl Consensus {
             consensus.core.fetched(fetch.number, batches);
             consensus.turn_soon(ctx);
         }));
+    }
+
+    /// Damage keeps a peer from catching up. A repair of the last segment stops this node, so it
+    /// hands over if it can: the next leader serves the peer, and its term seals the segment.
+    fn meet_damage(&mut self, offset: Offset) {
+        let check = &self.parts.damage_check;
+        if !(check.would_interrupt_appends(offset) && self.core.hand_over_to_complete_voter()) {
+            check.check_unasked(offset);
+        }
     }
 
     /// Shows how consensus stands, and logs what has changed.
