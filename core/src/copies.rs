@@ -48,7 +48,7 @@ pub fn copy(reader: &LogReader, copy: Copy) -> Result<Copied, Refusal> {
     // a part takes.
     let (limit, count_max) = if copy.skip == 0 { (limit, count_max) } else { (BATCH_BYTES, 1) };
     let read = |limit: usize, count_max: u64| {
-        let bytes = reader.read(copy.offset, limit, segment.end).map_err(refusal)?;
+        let bytes = reader.read_for_check(copy.offset, limit, segment.end).map_err(refusal)?;
         let whole = whole_batches(copy.offset, &bytes, segment.header.term, count_max);
         Ok((bytes, whole))
     };

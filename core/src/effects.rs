@@ -7,6 +7,7 @@ use std::fmt;
 use loglog_proto::error::Refusal;
 use loglog_proto::manage::Managed;
 use loglog_proto::peer::{PeerStanding, RaftMessage};
+use loglog_proto::request::Upload;
 use loglog_proto::response::Appended;
 use loglog_proto::{Index, LogId, Offset, RaftId, TermTag};
 use loglog_storage::{LogStart, Mark, Membership, MetaState};
@@ -24,18 +25,18 @@ use crate::write_queue::WriteGroup;
 /// has that ends the process, it carries out no more (S2). The order of the variants is that of the
 /// list, and these are the reasons:
 ///
-/// | order                                              | because                                             |
-/// | -------------------------------------------------- | --------------------------------------------------- |
-/// | `SaveState` before `SendToPeers`                   | a vote that is forgotten could be given twice (S14) |
-/// | `SaveState` before `Write`                         | a node's term is never behind its log's             |
-/// | `Write` before `SendToPeers`                       | all disks work at the same time (S15 allows it)     |
-/// | `SaveMark`, `SaveState`, `Trim` where it trims     | nothing is removed that recovery would look for (S36) |
-/// | `FollowMembers` before `SendToPeers`               | new members have a link by then                     |
-/// | `SaveState` before `Install`                       | the snapshot keeps term and vote (S25)              |
-/// | `PublishStatus` before `PublishCommitted`          | a node without the right log gives none of it (S40) |
-/// | `PublishCommitted` before `AnswerClients`          | what is acknowledged can be read (S16)              |
-/// | `SaveMark` behind `AnswerClients`                  | nobody waits for it: an older one makes a recovery read more |
-/// | `WriteHere` last                                   | it keeps this thread for as long as the disk takes  |
+/// | order | because |
+/// | --- | --- |
+/// | `SaveState` before `SendToPeers` | a vote that is forgotten could be given twice (S14) |
+/// | `SaveState` before `Write` | a node's term is never behind its log's |
+/// | `Write` before `SendToPeers` | all disks work at the same time (S15 allows it) |
+/// | `SaveMark`, `SaveState`, `Trim` | nothing is removed that recovery would look for (S36) |
+/// | `FollowMembers` before `SendToPeers` | new members have a link by then |
+/// | `SaveState` before `Install` | the snapshot keeps term and vote (S25) |
+/// | `PublishStatus` before `PublishCommitted` | a node without the right log gives none of it (S40) |
+/// | `PublishCommitted` before `AnswerClients` | what is acknowledged can be read (S16) |
+/// | `SaveMark` behind `AnswerClients` | an older mark only makes a recovery read more |
+/// | `WriteHere` last | it keeps this thread for as long as the disk takes |
 #[derive(Debug)]
 pub enum Effect<T> {
     /// Make term, vote, members and the log's start durable, and the mark saved last
@@ -61,6 +62,8 @@ pub enum Effect<T> {
     /// Copy a snapshot and put it in place of the log, of which nothing would join
     /// the leader's (S25).
     Install(Box<Install>),
+    /// Keep the payloads of batches that were cut, for the repeats of their appends.
+    KeepAsUploads(Vec<Upload>),
     /// Get the payloads of these batches, each named once.
     GetPayloads(Vec<Want>),
     /// Let go of uploads of these entries: they came with their payloads.

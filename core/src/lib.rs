@@ -32,6 +32,7 @@ pub mod times;
 pub mod transfer;
 pub mod turns;
 pub mod waiters;
+pub mod witnesses;
 mod write_queue;
 pub mod writers;
 

@@ -1,10 +1,10 @@
 //! Repair: what to do about a gap in the log, given what the other nodes say (S10).
 //!
 //! ```text
-//!     gap, answers ─► Copy    somebody holds the very batch, or has committed one where ours is unknown
+//!     gap, answers ─► Copy    a peer holds the batch, or has committed one where ours is unknown
 //!                  ─► Cut     what is committed elsewhere contradicts our log above the mark
 //!                  ─► Trim    nothing is missing: a file is too long
-//!                  ─► Wait    for anything else, unless too few voters hold it
+//!                  ─► Wait    for anything else, unless too few voters hold it (`witnesses`)
 //! ```
 //!
 //! Why a copy is right although nothing of it need be committed: a term has one leader, who orders
@@ -18,7 +18,7 @@
 //! Never:  cuts at or below the mark; takes silence for an answer.
 
 use loglog_proto::header::SegmentHeader;
-use loglog_proto::peer::{Located, PeerAccepted};
+use loglog_proto::peer::Located;
 use loglog_proto::{Index, LogId, Offset, Term, TermTag};
 use loglog_storage::{Gap, Until};
 
@@ -149,27 +149,6 @@ pub fn decide(gap: &Gap, answers: &[Option<PeerAnswer>]) -> Step {
         None if answers.iter().flatten().any(names_no_commit) => Step::Wait(Why::Fork),
         None => Step::Wait(Why::NotHeld),
     }
-}
-
-/// Whether too few voters hold a gap's first batch for it to have been committed. Garbage behind
-/// the end of a log looks like such a batch, and no peer can ever give it.
-///
-/// `others` holds the other voters' answers since this node stopped acknowledging. A leader may
-/// still count an old acknowledgement, so it must lack the batch even in memory. Silent voters may
-/// hold it, so the cut puts this node in doubt (S39).
-#[must_use]
-pub fn is_held_by_too_few(gap: &Gap, voters: usize, others: &[PeerAccepted]) -> bool {
-    let all_lack_it = others.iter().all(|it| it.last.index.max(it.proposed) < gap.first);
-    let witnesses = others.iter().filter(|it| !it.is_in_doubt).count();
-    let majority = voters / 2 + 1;
-    !gap.is_below_mark() && all_lack_it && voters > 0 && witnesses + majority > voters
-}
-
-/// Whether an operator may give up a gap that [`is_held_by_too_few`] cannot judge: it is not known
-/// to be committed, and no voter that answers holds it.
-#[must_use]
-pub fn may_be_given_up(gap: &Gap, others: &[PeerAccepted]) -> bool {
-    !gap.is_below_mark() && others.iter().all(|it| it.last.index < gap.first)
 }
 
 /// The gap that is left if a copy of `term` ends at `offset`, before batch `first`. `None` if the
@@ -402,31 +381,6 @@ mod tests {
         assert_eq!(decide(&gap(10), &[damaged, forked]), Step::Wait(Why::Fork), "nothing is cut");
         let before_our_mark = answer(None, id(4, 9));
         assert_eq!(decide(&gap(10), &[before_our_mark]), Step::Wait(Why::Contradiction));
-    }
-
-    /// Found by an adversary: a node waited for ever for garbage behind the end of its log.
-    #[test]
-    fn s10_a_batch_that_too_few_voters_hold_was_not_committed() {
-        let ends = |index| PeerAccepted {
-            life: 1,
-            last: id(3, index),
-            term: Term::new(3),
-            is_in_doubt: false,
-            proposed: Index::ZERO,
-        };
-        let (lacks, holds) = (ends(19), ends(20));
-        for (voters, needed) in [(1, 1), (2, 1), (3, 2), (4, 2), (5, 3)] {
-            let mut others = vec![lacks; needed];
-            assert!(is_held_by_too_few(&gap(19), voters, &others), "{voters}");
-            assert!(!is_held_by_too_few(&gap(20), voters, &others), "below the mark");
-            let has_proposed = PeerAccepted { proposed: Index::new(20), ..lacks };
-            for last in [holds, has_proposed, PeerAccepted { is_in_doubt: true, ..lacks }] {
-                others[0] = last;
-                assert!(!is_held_by_too_few(&gap(19), voters, &others), "{voters} {last:?}");
-            }
-        }
-        assert!(may_be_given_up(&gap(19), &[lacks]) && !may_be_given_up(&gap(20), &[lacks]));
-        assert!(may_be_given_up(&gap(19), &[]) && !may_be_given_up(&gap(19), &[lacks, holds]));
     }
 
     /// Found by an adversary: a peer that lagged gave a part, and the unreadable rest was replaced.

@@ -292,7 +292,13 @@ fn inside_the_program_as_one_of_three() {
         let nodes = crate::embedded::three(dir.path(), &set).await;
         // One that follows: it finds the leader through the network, and reads here.
         let follower = crate::embedded::follower(&nodes).await;
-        conforms(follower.log()).await;
+        // A leader that was elected before it knew the time writes a time mark later.
+        let (log, began) = (follower.log(), Instant::now());
+        while log.members().await.unwrap().clock_ms.is_none() {
+            assert!(began.elapsed() < DEADLINE, "the leader does not know the time");
+        }
+        log.append("behind that mark").await.unwrap();
+        conforms(log).await;
         for ended in join_all(nodes.into_iter().map(Node::shutdown)).await {
             ended.unwrap();
         }

@@ -71,3 +71,20 @@ fn s10_garbage_on_two_of_three_voters_is_cut_only_if_the_loss_is_accepted() {
     fill(&mut appender, 1, 10, 1000);
     check(&cluster, &[appender]);
 }
+
+/// Found by an adversary: the successor's own first batch passed for the damaged one.
+#[test]
+fn s10_garbage_at_a_leader_of_two_that_has_handed_over_is_cut() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 2);
+    let mut appender = Appender::new(1, cluster.clients());
+    fill(&mut appender, 1, 100, 100_000);
+    let ((end, _), leader) = (cluster.converge(), cluster.leader().0);
+    cluster.stop(leader);
+    let (base, path) = segments(&cluster, leader).pop().unwrap();
+    let file = std::fs::File::options().write(true).open(path).unwrap();
+    let behind = HEADER as u64 + end.get().saturating_sub(base);
+    file.write_all_at(&vec![0xa5; 256 << 10], behind).unwrap();
+    cluster.restart(leader);
+    fill(&mut appender, 1, 10, 1000);
+    check(&cluster, &[appender]);
+}

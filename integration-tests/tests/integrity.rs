@@ -404,15 +404,18 @@ fn s10_what_one_disk_cannot_read_is_read_elsewhere() {
         return;
     }
     let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
-    fill(&mut Appender::new(1, cluster.clients()), 1, 10, 1000);
-    let ((end, _), bad) = (cluster.converge(), cluster.follower());
-    let right = read(&cluster, bad, end, true).0.unwrap();
-    // Afterwards it has nothing in memory.
+    let mut appender = Appender::new(1, cluster.clients());
+    fill(&mut appender, 1, 10, 1000);
+    // The next leader's term seals the segment.
+    let bad = cluster.leader().0;
     cluster.stop(bad);
+    fill(&mut appender, 1, 10, 1000);
     cluster.restart(bad);
+    let (end, _) = cluster.converge();
+    let right = read(&cluster, bad, end, true).0.unwrap();
     let seen = tempfile::NamedTempFile::new().unwrap();
-    let fault = strace::fault("pread64", "error=EIO", "1+");
-    let strace = Strace::attach(cluster.process(bad), &fault, seen.path());
+    let fault = strace::fault("pread64,sendfile", "error=EIO", "1+");
+    let _strace = Strace::attach(cluster.process(bad), &fault, seen.path());
     assert!(read(&cluster, bad, end, true).0.unwrap() == right);
-    until("a read has failed", DEADLINE, || strace.injected() > 0);
+    until("it checks the segment", DEADLINE, || cluster.says(bad, "the log is damaged"));
 }

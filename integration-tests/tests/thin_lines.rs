@@ -124,6 +124,33 @@ fn a_program_beside_the_leader_appends_a_large_entry_over_thin_lines() {
     assert!(took < 2 * needed + SLACK, "the bytes need {needed:?}");
 }
 
+/// Found by an adversary: each new leader began the copy anew, so it never ended.
+#[test]
+fn a_large_append_is_not_copied_again_to_the_leader_that_had_it() {
+    const BYTES: usize = 4_000_000;
+    let Some(netns) = Netns::new(3) else { return };
+    let cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let old = cluster.leader().0;
+    netns.narrow(1000);
+    let append = || RequestBody::Append(raw::append(1, Some(payload(BYTES))));
+    let mut first = RawClient::connect(cluster.client(old));
+    first.send(append()).unwrap();
+    let is_written = || cluster.status(old).is_some_and(|it| it.durable > BYTES as u64);
+    until("the leader has written it", 10 * SLACK, is_written);
+    cluster.freeze(old);
+    let leads = |id: &u32| *id != old && cluster.status(*id).is_some_and(|it| it.role == "leader");
+    until("another node leads", 20 * SLACK, || cluster.ids().any(|id| leads(&id)));
+    cluster.thaw(old);
+    until("its batch is cut", 20 * SLACK, || {
+        cluster.status(old).is_some_and(|it| it.durable < BYTES as u64)
+    });
+    until("it is committed sooner than one copy takes", line_time(BYTES, 1000) * 3 / 4, || {
+        let mut client = RawClient::connect(cluster.client(cluster.leader().0));
+        client.socket().set_read_timeout(Some(line_time(BYTES, 1000) * 3 / 4)).unwrap();
+        matches!(client.ask(append()), ResponseBody::Appended(_))
+    });
+}
+
 /// The change waits behind the append for longer than a request may take.
 #[test]
 fn a_member_is_removed_behind_a_large_append_over_a_thin_line() {

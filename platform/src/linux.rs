@@ -45,6 +45,24 @@ pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
     socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
 }
 
+/// The number of this option in the kernel's `asm-generic/socket.h`, since Linux 5.14.
+const SO_BUF_LOCK: libc::c_int = 72;
+/// Its value if only the receive buffer is fixed.
+const RECEIVE_BUFFER_LOCK: usize = 2;
+
+sockopt_impl!(BufferLock, Both, libc::SOL_SOCKET, SO_BUF_LOCK, usize);
+
+pub(crate) fn hold_receive_buffer(socket: impl AsFd) -> io::Result<()> {
+    Ok(nix::sys::socket::setsockopt(&socket, BufferLock, &RECEIVE_BUFFER_LOCK)?)
+}
+
+pub(crate) fn release_receive_buffer(socket: impl AsFd) -> io::Result<()> {
+    if nix::sys::socket::getsockopt(&socket, BufferLock)? == RECEIVE_BUFFER_LOCK {
+        nix::sys::socket::setsockopt(&socket, BufferLock, &0)?;
+    }
+    Ok(())
+}
+
 sockopt_impl!(MemoryInfo, GetOnly, libc::SOL_SOCKET, libc::SO_MEMINFO, [u32; 6]);
 
 pub(crate) fn kernel_bytes(socket: impl AsFd) -> io::Result<usize> {

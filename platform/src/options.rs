@@ -46,6 +46,15 @@ impl Socket {
         self.send.limit_buffers(bytes)
     }
 
+    /// Keeps the kernel's receive buffer at its first size, until
+    /// [`SendHalf::release_receive_buffer`]. Packets behind a missing one would let it grow to
+    /// megabytes. This has an effect only for TCP, from Linux 5.14 on.
+    pub fn hold_receive_buffer(&self) {
+        if let SendHalf::Tcp(half) | SendHalf::Tls(half, _) = &self.send {
+            let _ = system::hold_receive_buffer(half.as_ref());
+        }
+    }
+
     /// As [`ReceiveHalf::limit_unsent`].
     pub fn limit_unsent(&self, bytes: u32) -> io::Result<()> {
         self.receive.limit_unsent(bytes)
@@ -72,6 +81,14 @@ impl SendHalf {
         // Linux doubles it.
         sockopt::set_socket_recv_buffer_size(half.as_ref(), bytes / 2)?;
         Ok(sockopt::set_socket_send_buffer_size(half.as_ref(), bytes / 2)?)
+    }
+
+    /// Undoes [`Socket::hold_receive_buffer`], but not [`SendHalf::limit_buffers`].
+    pub fn release_receive_buffer(&self) {
+        if let Self::Tcp(half) | Self::Tls(half, _) = self {
+            // It fails only where the buffer could not be held.
+            let _ = system::release_receive_buffer(half.as_ref());
+        }
     }
 
     /// Resets the connection and frees its buffers, though the socket stays open (TCP on Linux
@@ -142,6 +159,25 @@ mod tests {
         let ReceiveHalf::Tcp(half) = &socket.receive else { panic!("no TCP") };
         assert_eq!(sockopt::socket_recv_buffer_size(half.as_ref()), Ok(32 << 10));
         assert!(system::tcp_bytes().is_some());
+    }
+
+    #[tokio::test]
+    async fn a_held_receive_buffer_grows_only_once_it_is_released() {
+        use nix::{libc, setsockopt_impl, sockopt_impl};
+        sockopt_impl!(LowWater, SetOnly, libc::SOL_SOCKET, libc::SO_RCVLOWAT, usize);
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        if system::hold_receive_buffer(&client).is_err() {
+            return println!("skipped: needs Linux 5.14");
+        }
+        // A low-water mark grows the buffer at once, unless that is held.
+        let grown = |socket: &TcpStream| {
+            nix::sys::socket::setsockopt(socket, LowWater, &(1 << 20)).unwrap();
+            sockopt::socket_recv_buffer_size(socket).unwrap()
+        };
+        assert!(grown(&client) < 1 << 20);
+        system::release_receive_buffer(&client).unwrap();
+        assert!(grown(&client) >= 1 << 20);
     }
 
     #[tokio::test]

@@ -66,6 +66,14 @@ pub const fn tcp_bytes() -> Option<usize> {
     None
 }
 
+pub(crate) fn hold_receive_buffer(_: impl AsFd) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub(crate) fn release_receive_buffer(_: impl AsFd) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 pub(crate) fn reset(_: impl AsFd) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

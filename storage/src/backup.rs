@@ -158,8 +158,10 @@ impl Copier<'_> {
         for (at, &base) in bases.iter().enumerate().skip(first) {
             let file = SegmentFile::read(self.vfs, base, self.from.join(names::segment(base)))?;
             let Some(segment) = file.segment(&image.state) else {
-                // If it continues the log, its header is damaged.
-                end += Length::new(if base == end { file.len } else { 0 });
+                // If it continues the log or holds the mark, its header is damaged or was misread.
+                if base <= end {
+                    end = end.max(base + Length::new(file.len));
+                }
                 continue;
             };
             end = end.max(self.end_of(&segment, at + 1 == bases.len())?);

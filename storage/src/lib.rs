@@ -2,10 +2,10 @@
 //!
 //! ```text
 //!     DataDir ── lock, form, open ──► Recovered
-//!                                      ├─ Meta            term, vote, identity, members, start, mark
+//!                                      ├─ Meta            term, vote, members, start, mark
 //!                                      ├─ LogWriter       appends and truncates
-//!                                      ├─ SegmentKeeper   prepares the next segment, removes trimmed ones
-//!                                      └─ LogReader       bytes and entries, for any number of readers
+//!                                      ├─ SegmentKeeper   prepares and removes segments
+//!                                      └─ LogReader       bytes and entries, for many readers
 //! ```
 //!
 //! What was reported as durable survives any crash. Source: docs/format.md.

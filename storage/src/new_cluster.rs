@@ -2,7 +2,7 @@
 //! lost.
 //!
 //! ```text
-//!     from ─► every byte checked ─► segments copied, with the new cluster's id ─► meta, last ─► the copy checked
+//!     check every byte ─► copy the segments, with the new id ─► write meta ─► check the copy
 //! ```
 //!
 //! The source is not changed. The new cluster and its member have ids that no old node or client

@@ -18,7 +18,7 @@ use loglog_proto::{Index, Length, LogId, Offset, Term};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::{Scanner, Step, position};
 use crate::shared::{Segment, Shared};
-use crate::vfs::{OpenMode, Vfs, VfsFile, read_exact_at};
+use crate::vfs::{OpenMode, Vfs, VfsFile, is_unreadable, read_exact_at, read_full_at};
 
 /// Clones are cheap and equal.
 #[derive(Clone, Debug)]
@@ -113,6 +113,34 @@ impl LogReader {
     /// # Errors
     /// [`ReadError`]; `BeyondEnd` if `offset` is beyond `committed`, or not durable here.
     pub fn read(&self, offset: Offset, max: usize, committed: Offset) -> Result<Bytes, ReadError> {
+        self.read_by(read_exact_at, offset, max, committed)
+    }
+
+    /// As [`LogReader::read`], for a caller that checks the entries. What the disk cannot read
+    /// comes as damage, so the entries before it are usable.
+    ///
+    /// # Errors
+    /// As [`LogReader::read`].
+    pub fn read_for_check(
+        &self,
+        offset: Offset,
+        max: usize,
+        committed: Offset,
+    ) -> Result<Bytes, ReadError> {
+        let read = |file: &dyn VfsFile, into: &mut [u8], pos| match read_exact_at(file, into, pos) {
+            Err(error) if is_unreadable(&error) => read_full_at(file, into, pos).map(drop),
+            read => read,
+        };
+        self.read_by(read, offset, max, committed)
+    }
+
+    fn read_by(
+        &self,
+        read: impl FnOnce(&dyn VfsFile, &mut [u8], u64) -> std::io::Result<()>,
+        offset: Offset,
+        max: usize,
+        committed: Offset,
+    ) -> Result<Bytes, ReadError> {
         let Some((segment, len)) = self.find(offset, max, committed)? else {
             return Ok(Bytes::new());
         };
@@ -122,7 +150,7 @@ impl LogReader {
         let file = self.open(&segment, offset)?;
         let mut bytes = vec![0; len];
         let pos = position(segment.header.base_offset, offset);
-        read_exact_at(&*file, &mut bytes, pos).meant("read", &segment.path)?;
+        read(&*file, &mut bytes, pos).meant("read", &segment.path)?;
         Ok(bytes.into())
     }
 

@@ -193,7 +193,10 @@ impl Routes {
         });
         let served = served.await;
         drop(serving);
-        served.map_err(io::Error::other)?;
+        // A slow reader may still be taking the last answer when the next request is overdue.
+        served.or_else(
+            |error| if error.is_timeout() { Ok(()) } else { Err(io::Error::other(error)) },
+        )?;
         // If bytes are unread when a socket is closed, the client may lose the answer.
         socket.shutdown().await?;
         timeout(GRACE, place.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)

@@ -6,8 +6,8 @@
 //!
 //! Keeps:  a flood from one address delays a connection from another by one of its own. A flood
 //!         from many closes no connection of a peer's address, as long as that has only a few.
-//!         Closing a connection resets it, so it leaves nothing in the kernel. A
-//!         [`WatchedSendHalf`](crate::WatchedSendHalf) undoes that where it is safe.
+//!         A connection holds little in the kernel: its receive buffer does not grow, and closing
+//!         resets it. A [`WatchedSendHalf`](crate::WatchedSendHalf) undoes both where that is safe.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -113,7 +113,9 @@ impl Lobby {
                 if socket.peer_addr().is_ok() {
                     self.work += SERVING_WORK;
                     socket.set_nonblocking(true)?;
-                    return tokio::net::TcpStream::from_std(socket).map(Socket::from);
+                    let socket = Socket::from(tokio::net::TcpStream::from_std(socket)?);
+                    socket.hold_receive_buffer();
+                    return Ok(socket);
                 }
                 self.work += 1;
                 if self.work >= WORK_PER_TURN {

@@ -45,6 +45,8 @@ use crate::state::NodeState;
 const CONNECTIONS_MAX: usize = 64;
 /// Connections that may wait to be accepted. A flood must not fill them while an answer is made.
 const ARRIVING_MAX: i32 = 1024;
+/// Limits each kernel buffer of a connection. Most answers fit.
+const BUFFER_BYTES: usize = 256 << 10;
 /// Wait after a failed accept: the process may be out of file descriptors.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a client may leave unread what it was sent.
@@ -122,7 +124,7 @@ fn run(
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
     let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
-    // So few connections cannot exceed it. It only decides how they are closed.
+    // With their small buffers, connections cannot exceed it. It only decides how they are closed.
     let kernel = KernelBudget::default();
     loop {
         let Ok(socket) = arrivals.next(0).await else {
@@ -133,6 +135,8 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         let Some(address) = socket.peer_addr() else { continue };
         // Where it cannot be had, the client is waited for: no worse than without.
         let _ = socket.give_up_after(UNREAD_TIMEOUT);
+        // One that fails here is gone.
+        let _ = socket.limit_buffers(BUFFER_BYTES);
         connections.retain(|(_, connection)| !connection.is_finished());
         if connections.len() >= CONNECTIONS_MAX
             && let Some(at) = oldest_of_most(connections.iter().map(|(from, _)| *from))

@@ -61,6 +61,7 @@ pub struct WatchedSendHalf {
 impl KernelBudget {
     /// Counts a socket for `owner` until the result is dropped.
     pub fn watch(&self, half: SendHalf, owner: Arc<AtomicU64>) -> Arc<WatchedSendHalf> {
+        half.release_receive_buffer();
         let watched = Arc::new(WatchedSendHalf { half, owner, backlog: Mutex::default() });
         let mut all = lock(&self.sockets);
         if all.len() == all.capacity() {

@@ -43,9 +43,8 @@ use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
-use loglog_storage::is_unreadable;
 use serde_json::{Value, json};
-use slog::{debug, warn};
+use slog::debug;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -350,12 +349,7 @@ impl Connection {
                 }
                 // The answer's head is on its way, and what should follow it is not to be had.
                 Err(error) => {
-                    warn!(ctx.log(), "closed a client's connection: an answer could not be read or \
-                        sent whole";
-                        "error" => %error);
-                    if is_unreadable(&error) {
-                        connection.services.damage_check.check_unasked(offset);
-                    }
+                    connection.note_unsent(offset, &error, ctx);
                     ctx.stop();
                 }
             }

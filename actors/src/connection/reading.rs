@@ -4,6 +4,7 @@
 //! Keeps:  an answer takes no more memory than there is for answers: then it is shorter, or sent
 //!         from its file.
 
+use std::io;
 use std::time::Instant;
 
 use actix::ActorFutureExt;
@@ -182,6 +183,19 @@ impl Connection {
         }));
     }
 
+    /// The bytes of a file from `offset` on could not be sent.
+    pub(super) fn note_unsent(&self, offset: Offset, error: &io::Error, ctx: &Ctx<Self>) {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, NotConnected, TimedOut};
+        if matches!(error.kind(), BrokenPipe | ConnectionReset | NotConnected | TimedOut) {
+            return slog::debug!(ctx.log(), "the client is gone"; "error" => %error);
+        }
+        slog::warn!(ctx.log(), "closed a client's connection: an answer could not be read whole";
+            "error" => %error);
+        if is_unreadable(error) {
+            self.services.damage_check.check_unreadable(offset);
+        }
+    }
+
     fn not_read(&self, offset: Offset, error: ReadError, ctx: &Ctx<Self>) -> Refusal {
         let failure = match error {
             ReadError::Trimmed { start } => return Refusal::trimmed(offset, start),
@@ -196,7 +210,7 @@ impl Connection {
         if !is_unreadable(&failure.source) || self.services.identity.others().is_empty() {
             return Refusal::new(Code::Internal, failure.to_string());
         }
-        self.services.damage_check.check_unasked(offset);
+        self.services.damage_check.check_unreadable(offset);
         Refusal::new(Code::Unavailable, format!("{failure}: read from another node"))
     }
 }

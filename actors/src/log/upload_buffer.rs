@@ -36,6 +36,9 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a search is checked against [`Join::extend_search`]. A near node answers sooner.
 const SEARCH_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Holds the payloads that this node keeps by itself. No connection gets this number.
+const NODE_AS_CLIENT: ClientId = ClientId::MAX;
+
 pub struct UploadBuffer {
     payloads: Join<Ticket>,
     consensus: ConsensusSlot,
@@ -71,6 +74,11 @@ pub struct Uploads {
     /// Each with the duty to answer, and the credit of its bytes.
     pub uploads: Vec<(Ticket, request::Upload)>,
 }
+
+/// Payloads of batches that another leader has cut from this log.
+#[derive(Debug, Message)]
+#[rtype(result = "()")]
+pub struct CutPayloads(pub Vec<request::Upload>);
 
 /// Entries that came to this node with their payloads.
 #[derive(Debug, Message)]
@@ -252,6 +260,21 @@ impl Handler<Uploads> for UploadBuffer {
             answers.push((ticket, answer));
         }
         answer_all(answers);
+        self.expire_later(ctx);
+        self.show_bytes();
+    }
+}
+
+impl Handler<CutPayloads> for UploadBuffer {
+    type Result = ();
+
+    fn handle(&mut self, CutPayloads(uploads): CutPayloads, ctx: &mut Self::Context) {
+        for upload in uploads {
+            // What finds no space is copied from a peer.
+            if let Ok(deliveries) = self.payloads.upload(NODE_AS_CLIENT, upload, self.now_ms()) {
+                self.deliver(deliveries);
+            }
+        }
         self.expire_later(ctx);
         self.show_bytes();
     }

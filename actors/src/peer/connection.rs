@@ -340,6 +340,9 @@ impl PeerConnection {
         self.stage = Stage::Open(Peer { id: from, secret, life, generation });
         self.places.change(&self.place, Row::Copies(from));
         self.gate.is_open.store(true, Ordering::Relaxed);
+        if let Some(send) = self.send.clone() {
+            ctx.spawn(wrap_future(async move { send.lock().await.release_receive_buffer() }));
+        }
         self.answer(PeerMessage::Accepted(accepted), false, ctx);
         Ok(())
     }

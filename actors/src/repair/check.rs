@@ -141,17 +141,29 @@ impl DamageCheck {
         Ok(async { checking.await.unwrap_or_else(|error| Err(internal(&error))) })
     }
 
-    /// Checks damage that one of the node's own reads has met. If the check is refused now, the next
-    /// such read starts it.
+    /// Checks damage that one of the node's own reads has met. If the check is refused now, the
+    /// next such read starts it.
     pub(crate) fn check_unasked(self: &Arc<Self>, offset: Offset) {
         drop(self.check(NODE_AS_OWNER, offset));
     }
 
-    /// Whether `offset` lies in the last segment, and appends do not wait already.
+    /// Checks bytes that the disk has failed to read for a client. The error may pass, so it is no
+    /// reason to stop this node for a repair of the last segment.
+    pub(crate) fn check_unreadable(self: &Arc<Self>, offset: Offset) {
+        if !self.is_in_last_segment(offset) {
+            self.check_unasked(offset);
+        }
+    }
+
+    /// Whether a repair would stop this node, while appends do not wait already.
     pub(crate) fn would_interrupt_appends(&self, offset: Offset) -> bool {
-        let last = self.view.reader().and_then(|reader| reader.segments().pop());
         let is_held_up = self.view.consensus().is_some_and(|status| !status.is_paced);
-        !is_held_up && last.is_none_or(|last| offset >= last.header.base_offset)
+        !is_held_up && self.is_in_last_segment(offset)
+    }
+
+    fn is_in_last_segment(&self, offset: Offset) -> bool {
+        let last = self.view.reader().and_then(|reader| reader.segments().pop());
+        last.is_none_or(|last| offset >= last.header.base_offset)
     }
 
     /// The log, if it has committed `offset` and still keeps it.

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 use loglog_core::repair::{self, PeerAnswer, Step, Why};
 use loglog_core::sources::Rounds;
 use loglog_core::transfer::Transfer;
+use loglog_core::witnesses::Witnesses;
 use loglog_proto::error::Code;
-use loglog_proto::peer::PeerAccepted;
 use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_storage::{
     DataDir, Gap, IoFailure, OpenError, OpenOptions, Repair, RepairError, ScanError,
@@ -248,12 +248,11 @@ impl Repairer {
         let mut failed = String::new();
         loop {
             let step = repair::decide(gap, &answers);
-            if matches!(step, Step::Copy { .. } | Step::Wait(Why::NotHeld)) {
-                let (voters, others) = self.voters();
-                if repair::is_held_by_too_few(gap, voters, &others) {
-                    self.cut_in_doubt(gap, HELD_BY_TOO_FEW);
-                    return Ok(());
-                }
+            if matches!(step, Step::Copy { .. } | Step::Wait(Why::NotHeld))
+                && self.witnesses().are_too_few_holders(gap)
+            {
+                self.cut_in_doubt(gap, HELD_BY_TOO_FEW);
+                return Ok(());
             }
             let Step::Copy { peer, last } = step else {
                 return self.without_a_copy(step, gap, failed + &silent).await;
@@ -275,24 +274,22 @@ impl Repairer {
         }
     }
 
-    /// The number of voters, and what the others among them have said of their logs.
-    fn voters(&self) -> (usize, Vec<PeerAccepted>) {
+    fn witnesses(&self) -> Witnesses {
         let voters = self.identity.membership().map_or_else(Vec::new, |it| it.voters);
         let others = self.peers.iter().filter(|it| voters.iter().any(|one| one.id == it.peer.id));
-        (voters.len(), others.filter_map(|it| it.accepted).collect())
+        Witnesses { voters: voters.len(), others: others.filter_map(BulkSource::witness).collect() }
     }
 
     fn may_be_given_up(&self, gap: &Gap) -> bool {
-        !self.waits_for_disk() && repair::may_be_given_up(gap, &self.voters().1)
+        !self.waits_for_disk() && self.witnesses().allow_giving_up(gap)
     }
 
     /// Whether the repair could go on without our bytes of this gap.
     async fn is_dispensable(&mut self, gap: &Gap) -> bool {
         let (answers, _) = self.ask(gap).await;
-        let (voters, others) = self.voters();
         let Alternative { has_other_voters, accepts_loss } = self.alternative;
         !matches!(repair::decide(gap, &answers), Step::Wait(_))
-            || repair::is_held_by_too_few(gap, voters, &others)
+            || self.witnesses().are_too_few_holders(gap)
             || accepts_loss && (!has_other_voters || self.may_be_given_up(gap))
     }
 
@@ -329,15 +326,7 @@ impl Repairer {
     async fn ask(&mut self, gap: &Gap) -> (Vec<Option<PeerAnswer>>, String) {
         let (mut answers, mut silent) = (Vec::new(), String::new());
         for peer in &mut self.peers {
-            let asked = async {
-                let first = peer.locate(gap.first).await?;
-                let until = match gap.until {
-                    Some(until) => Some(peer.locate(until.last.index).await?),
-                    None => None,
-                };
-                Ok::<_, BulkError>(PeerAnswer { first, until })
-            };
-            match asked.await {
+            match peer.ask_about(gap).await {
                 Ok(answer) => answers.push(Some(answer)),
                 Err(error) => {
                     if let BulkError::Trimmed { start } = error {
@@ -452,8 +441,9 @@ impl Repairer {
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
-                "; it may have been acknowledged, so start the other voters. Only if they are lost \
-                 or log this message, too, start once with data.accept_loss = true"
+                "; it may have been acknowledged, so start the other voters. Only if each of them \
+                 is lost, is sound, or waits for this very batch, start once with \
+                 data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(

@@ -14,13 +14,15 @@ use std::time::{Duration, Instant};
 
 use loglog_core::chunk::Chunk;
 use loglog_core::line::{LineEstimate, RateSample};
+use loglog_core::repair::PeerAnswer;
 use loglog_core::sources::Failure;
 use loglog_core::transfer::Transfer;
+use loglog_core::witnesses::Witness;
 use loglog_platform::Socket;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerAccepted, PeerMessage};
 use loglog_proto::{Index, LogId, Offset, RequestId};
-use loglog_storage::Member;
+use loglog_storage::{Gap, Member};
 
 use crate::peer::{SharedIdentity, socket};
 
@@ -38,7 +40,9 @@ pub(crate) struct BulkSource {
     pub(super) peer: Member,
     connection: Option<Socket>,
     /// What the peer held when the last connection was opened.
-    pub(super) accepted: Option<PeerAccepted>,
+    accepted: Option<PeerAccepted>,
+    /// Its batch at the index about which it was asked last.
+    located: Option<LogId>,
     line: LineEstimate,
 }
 
@@ -81,7 +85,13 @@ impl BulkSource {
     /// The source that `peer` is; nothing is opened yet.
     #[must_use]
     pub(crate) fn new(identity: SharedIdentity, peer: Member) -> Self {
-        Self { identity, peer, connection: None, accepted: None, line: LineEstimate::default() }
+        let line = LineEstimate::default();
+        Self { identity, peer, connection: None, accepted: None, located: None, line }
+    }
+
+    /// What the peer has said of its log, if it has answered.
+    pub(super) fn witness(&self) -> Option<Witness> {
+        Some(Witness { accepted: self.accepted?, located: self.located })
     }
 
     /// Who it is.
@@ -114,11 +124,23 @@ impl BulkSource {
         self.copy(Transfer::new(batch.index, offset).request(batch, 1)).await.map(drop)
     }
 
-    /// Asks what the peer holds at `index`, and what it knows to be committed up to there.
+    /// Asks what the peer holds of a gap.
     ///
     /// # Errors
     /// [`BulkError`].
-    pub(crate) async fn locate(&mut self, index: Index) -> Result<Located, BulkError> {
+    pub(super) async fn ask_about(&mut self, gap: &Gap) -> Result<PeerAnswer, BulkError> {
+        self.located = None;
+        let first = self.locate(gap.first).await?;
+        self.located = first.held.map(|held| LogId { index: gap.first, ..held });
+        let until = match gap.until {
+            Some(until) => Some(self.locate(until.last.index).await?),
+            None => None,
+        };
+        Ok(PeerAnswer { first, until })
+    }
+
+    /// Asks what the peer holds at `index`, and what it knows to be committed up to there.
+    async fn locate(&mut self, index: Index) -> Result<Located, BulkError> {
         match self.ask(&PeerMessage::Locate(Locate { id: RequestId::new(1), index })).await? {
             PeerMessage::Located(located) => Ok(located),
             other => Err(socket::unexpected(other).into()),

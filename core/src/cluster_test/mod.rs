@@ -201,7 +201,7 @@ impl Cluster {
                 let is_saved = members.index <= node.meta.membership.index;
                 assert!(is_saved, "s40: no receipt for members that a crash would take away");
             }
-            Effect::DropUploads(_) | Effect::FreeSpace(_) => {}
+            Effect::KeepAsUploads(_) | Effect::DropUploads(_) | Effect::FreeSpace(_) => {}
             Effect::ReportHandOver { .. } | Effect::PublishStatus => {}
         }
     }

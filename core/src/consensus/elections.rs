@@ -4,11 +4,9 @@
 //! an older copy has forgotten, and so may one whose last write was damaged. What then keeps the
 //! log from forking without a word:
 //!
-//! ```text
-//!   no two leaders share a term                        (S38)  so term and index name one batch, always
-//!   a node in doubt about its own promises             (S39)  votes only where that can lose nothing
-//!   a node that knows of a committed batch             (S39)  votes for nobody whose log ends before it
-//! ```
+//! - No two leaders share a term, so term and index always name one batch (S38).
+//! - A node in doubt about its own promises votes only where that can lose nothing (S39).
+//! - A node that knows of a committed batch votes for no log that ends before it (S39).
 
 use bytes::Bytes;
 use loglog_proto::peer::RaftMessage;

@@ -104,6 +104,7 @@ impl<T> Consensus<T> {
         let id = log_id(&entry);
         if id.index <= self.raw.store().last().index {
             self.truncate(id.index, turn);
+            turn.cut_payloads.extend(self.uncommitted.cut(id.index));
         }
         let at = self.proposed.partition_point(|ours| ours.log_id.index < id.index);
         let ours = self.proposed.get_mut(at).filter(|ours| ours.log_id == id);
@@ -167,6 +168,9 @@ impl<T> Consensus<T> {
         if let [NewEntry { kind, payload, .. }] = &entries[..] {
             self.times.note(offset, *kind, payload);
         }
+        if self.has_others() {
+            self.uncommitted.push(id.index, &entries);
+        }
         self.write.push(NewBatch { log_id: id, offset, entries }, offset + length);
     }
 
@@ -180,6 +184,7 @@ impl<T> Consensus<T> {
         self.raw.advance_apply_to(index.get());
         self.writers.commit(offset);
         self.window.committed(offset, self.clocks.now.steady_ms);
+        self.uncommitted.commit(index);
         self.answer_orders(index, turn);
         while self.proposed.front().is_some_and(|batch| batch.log_id.index <= index) {
             let batch = self.proposed.pop_front().expect("there is a front");

@@ -25,6 +25,7 @@ use crate::control::Control;
 use crate::effects::Committed;
 use crate::payloads::gate::Gate;
 use crate::payloads::inline;
+use crate::payloads::uncommitted::UncommittedPayloads;
 use crate::times::Times;
 use crate::write_queue::{Durable, WriteQueue};
 use crate::writers::Writers;
@@ -102,6 +103,7 @@ impl<T> Consensus<T> {
             proposed: VecDeque::new(),
             gate: Gate::new(settings.gate_bytes_max),
             recent: inline::Recent::new(settings.recent_bytes_max),
+            uncommitted: UncommittedPayloads::default(),
             read_inline: HashMap::new(),
             held: VecDeque::new(),
             write: WriteQueue::new(durable, settings.groups_max, settings.group_bytes),

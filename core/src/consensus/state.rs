@@ -25,6 +25,7 @@ use crate::effects::{Answer, Committed, Install};
 use crate::membership::Reached;
 use crate::payloads::gate::Gate;
 use crate::payloads::inline;
+use crate::payloads::uncommitted::UncommittedPayloads;
 use crate::times::Times;
 use crate::write_queue::WriteQueue;
 use crate::writers::Writers;
@@ -44,6 +45,7 @@ pub struct Consensus<T> {
     pub(super) window: Window,
     pub(super) proposed: VecDeque<Proposed<T>>,
     pub(super) gate: Gate,
+    pub(super) uncommitted: UncommittedPayloads,
     /// While it leads others.
     pub(super) recent: inline::Recent,
     /// Small payloads of old batches that were read for a peer, until the messages of this

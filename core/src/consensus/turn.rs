@@ -5,6 +5,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use loglog_proto::peer::{PeerStanding, RaftMessage};
+use loglog_proto::request::Upload;
 use loglog_proto::{RaftId, Term};
 use loglog_storage::{Membership, MetaState};
 
@@ -29,6 +30,7 @@ pub(super) struct Turn<T> {
     pub(super) messages: Vec<RaftMessage>,
     pub(super) standing: Option<PeerStanding>,
     pub(super) install: Option<Box<Install>>,
+    pub(super) cut_payloads: Vec<Upload>,
     pub(super) wants: Vec<Want>,
     /// Entries that came with their payloads.
     pub(super) inline: Vec<Reference>,
@@ -92,6 +94,7 @@ impl<T> Consensus<T> {
         effects.extend(turn.standing.map(Effect::TellStanding));
         effects.extend(self.out_of_reach.take().map(Effect::FreeSpace));
         effects.extend(turn.install.map(Effect::Install));
+        effects.extend(filled(turn.cut_payloads).map(Effect::KeepAsUploads));
         effects.extend(filled(turn.wants).map(Effect::GetPayloads));
         effects.extend(filled(turn.inline).map(Effect::DropUploads));
         for (first, context) in self.due_reads() {
@@ -145,6 +148,7 @@ impl<T> Turn<T> {
             messages: Vec::new(),
             standing: None,
             install: None,
+            cut_payloads: Vec::new(),
             wants: Vec::new(),
             inline: Vec::new(),
             hands_over: None,

@@ -13,6 +13,7 @@ mod join;
 mod missing;
 pub mod runs;
 mod seek;
+pub(crate) mod uncommitted;
 pub mod upload;
 
 pub use self::batches::{Delivery, Wanted};

@@ -81,7 +81,11 @@ pub(super) fn replace(
         at += chunk.len() as u64;
     }
     new.sync_all().meant("sync", &temporary)?;
-    rename_aside(recovery, segment.header.base_offset, &segment.path)?;
+    // Linked, not renamed: a crash in between must leave the segment in its place.
+    let aside = free_name(recovery, |number| names::lost(segment.header.base_offset, number))?;
+    recovery.vfs.link(&segment.path, &aside).meant("link to", &aside)?;
+    recovery.vfs.sync_dir(recovery.dir).meant("sync", recovery.dir)?;
+    recovery.report.side_files.push(aside);
     recovery.vfs.rename(&temporary, &segment.path).meant("rename to", &segment.path)?;
     recovery.vfs.sync_dir(recovery.dir).meant("sync", recovery.dir)
 }

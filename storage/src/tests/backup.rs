@@ -314,18 +314,21 @@ fn a_backup_is_whole_or_fails_however_soon_a_read_error_passes() {
     let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
     let (_owner, mut log) = open(&vfs, Path::new("/from"), 30_000);
     let mut chain = Chain::new();
-    log.writer.write(&(0..12).map(|_| chain.next(1, &[5000])).collect::<Vec<_>>()).unwrap();
+    let batches: Vec<_> = (0..12).map(|_| chain.next(1, &[5000])).collect();
+    log.writer.write(&batches).unwrap();
+    log.meta.save_mark(Mark { index: batches[0].log_id.index, offset: batches[1].offset }).unwrap();
     let paths: Vec<_> = log.reader.segments().into_iter().map(|it| it.path).collect();
     for (path, failures) in paths.iter().flat_map(|path| (1..8).map(move |count| (path, count))) {
-        for is_last_header_unreadable in [false, true] {
+        for (at, is_last_header_unreadable) in [(0, false), (0, true), (9000, false), (9000, true)]
+        {
             let sim = sim.fork();
-            sim.make_unreadable(path, 9000).unwrap();
+            sim.make_unreadable(path, at).unwrap();
             sim.limit_read_errors(path, failures).unwrap();
             if is_last_header_unreadable {
                 sim.make_unreadable(paths.last().unwrap(), 0).unwrap();
             }
             if let Ok(report) = backup_on(&sim, Path::new("/from"), Path::new("/to")) {
-                assert_eq!(report.end, log.writer.end(), "{path:?} {failures}");
+                assert_eq!(report.end, log.writer.end(), "{path:?} {at} {failures}");
             }
         }
     }

@@ -221,6 +221,23 @@ fn s07_a_repair_keeps_the_very_file_that_it_cannot_read() {
     assert!(sim.contents(&aside[0]).unwrap() == whole);
 }
 
+/// Found by an adversary: two nodes with neighbouring bad blocks never repaired each other.
+#[test]
+fn s10_what_lies_before_an_unreadable_block_can_be_read_for_a_peer() {
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (_dir, mut log) = open(&vfs, Path::new(D), 100_000);
+    let mut chain = Chain::new();
+    log.writer.write(&(0..6).map(|_| chain.next(1, &[5000])).collect::<Vec<_>>()).unwrap();
+    let (reader, end) = (&log.reader, log.writer.end());
+    let whole = reader.read(Offset::ZERO, usize::MAX, end).unwrap();
+    reader.forget_tail();
+    sim.make_unreadable(&segment(0), 25_000).unwrap();
+    assert!(reader.read(Offset::ZERO, usize::MAX, end).is_err());
+    let found = reader.read_for_check(Offset::ZERO, usize::MAX, end).unwrap();
+    assert!(found[..20_000] == whole[..20_000] && found != whole);
+}
+
 #[test]
 fn s10_several_gaps_are_repaired_one_after_the_other() {
     let (sim, batches) = log(300, &[1, 1, 1, 2, 2, 3, 3, 3], 8);

@@ -18,7 +18,7 @@ use super::{Consensus, moment};
 use crate::log::read_waiters::Grown;
 use crate::log::segment_keeper::Trim;
 use crate::log::segment_writer::Write;
-use crate::log::upload_buffer::{Unneeded, Wanted};
+use crate::log::upload_buffer::{CutPayloads, Unneeded, Wanted};
 use crate::peer::link::Outgoing;
 use crate::repair::snapshot::Receive;
 use crate::runtime::context::Ctx;
@@ -66,6 +66,10 @@ impl Consensus {
                     generation,
                     leader,
                 });
+            }
+            Effect::KeepAsUploads(uploads) => {
+                // If they are lost, they are copied from a peer.
+                let _ = parts.uploads.tell(CutPayloads(uploads));
             }
             Effect::GetPayloads(wants) => {
                 // Lost wants are asked for again by the look at what is missing.
