@@ -33,7 +33,7 @@ use crate::write_queue::WriteGroup;
 /// | `SaveMark`, `SaveState`, `Trim` | nothing is removed that recovery would look for (S36) |
 /// | `FollowMembers` before `SendToPeers` | new members have a link by then |
 /// | `SaveState` before `Install` | the snapshot keeps term and vote (S25) |
-/// | `PublishStatus` before `PublishCommitted` | a node without the right log gives none of it (S40) |
+/// | `PublishStatus` before `PublishCommitted` | a node with the wrong log serves nothing (S40) |
 /// | `PublishCommitted` before `AnswerClients` | what is acknowledged can be read (S16) |
 /// | `SaveMark` behind `AnswerClients` | an older mark only makes a recovery read more |
 /// | `WriteHere` last | it keeps this thread for as long as the disk takes |

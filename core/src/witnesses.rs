@@ -12,12 +12,12 @@ pub struct Witnesses {
     /// The number of all voters, this node included.
     pub voters: usize,
     /// The voters that have answered.
-    pub others: Vec<Witness>,
+    pub others: Vec<VoterReport>,
 }
 
 /// One voter's answers.
 #[derive(Clone, Copy, Debug)]
-pub struct Witness {
+pub struct VoterReport {
     pub accepted: PeerAccepted,
     /// Its batch at the index about which it was asked last, if it has one there.
     pub located: Option<LogId>,
@@ -29,9 +29,12 @@ impl Witnesses {
     #[must_use]
     pub fn are_too_few_holders(&self, gap: &Gap) -> bool {
         let all_lack_it = self.others.iter().all(|it| it.lacks(gap) && !it.may_yet_commit(gap));
-        let certain = self.others.iter().filter(|it| !it.accepted.is_in_doubt).count();
+        let not_in_doubt = self.others.iter().filter(|it| !it.accepted.is_in_doubt).count();
         let majority = self.voters / 2 + 1;
-        !gap.is_below_mark() && all_lack_it && self.voters > 0 && certain + majority > self.voters
+        !gap.is_below_mark()
+            && all_lack_it
+            && self.voters > 0
+            && not_in_doubt + majority > self.voters
     }
 
     /// Whether an operator may give up a gap that [`Self::are_too_few_holders`] cannot judge: it is
@@ -44,7 +47,7 @@ impl Witnesses {
     }
 }
 
-impl Witness {
+impl VoterReport {
     /// Whether its disk lacks the gap's first batch. It may hold another leader's batch there.
     fn lacks(&self, gap: &Gap) -> bool {
         let is_another =
@@ -88,13 +91,13 @@ mod tests {
     }
 
     /// A follower whose log ends with `last`, and whose batch 20 has the same term.
-    fn ends(last: LogId) -> Witness {
+    fn ends(last: LogId) -> VoterReport {
         let (term, proposed) = (last.term, Index::ZERO);
         let accepted = PeerAccepted { life: 1, last, term, is_in_doubt: false, proposed };
-        Witness { accepted, located: (last.index.get() >= 20).then(|| id(term.get(), 20)) }
+        VoterReport { accepted, located: (last.index.get() >= 20).then(|| id(term.get(), 20)) }
     }
 
-    fn leads(mut witness: Witness, term: u64, proposed: u64) -> Witness {
+    fn leads(mut witness: VoterReport, term: u64, proposed: u64) -> VoterReport {
         witness.accepted.term = Term::new(term);
         witness.accepted.proposed = Index::new(proposed);
         witness
@@ -133,7 +136,7 @@ mod tests {
         assert!(!is_cut(successor, &unknown), "it may be ours");
         assert!(Witnesses { voters: 2, others: vec![successor] }.allow_giving_up(&unknown));
         for located in [None, Some(id(4, 21))] {
-            assert!(!is_cut(Witness { located, ..ends(id(4, 21)) }, &gap(19)), "{located:?}");
+            assert!(!is_cut(VoterReport { located, ..ends(id(4, 21)) }, &gap(19)), "{located:?}");
         }
     }
 }

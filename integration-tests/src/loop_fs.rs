@@ -153,8 +153,14 @@ impl LoopFs {
     /// # Panics
     /// If the cut was none: what was synced before is gone, or what was not is there.
     pub fn power_on(&mut self) {
-        self.unmount();
-        self.mount(&[]);
+        // `ip netns exec` of another test copies all mounts. While its program runs, a new mount
+        // gets the same file system again, which is still shut down.
+        until("it is mounted anew", 10 * DEADLINE, || {
+            self.unmount();
+            self.mount(&[]);
+            let probe = self.at.join("probe");
+            File::create(&probe).and_then(|_| std::fs::remove_file(probe)).is_ok()
+        });
         let cut = self.cuts - 1;
         let [synced, unsynced] = ["synced", "unsynced"]
             .map(|it| std::fs::read(self.at.join(proof(it, cut))).unwrap_or_default());

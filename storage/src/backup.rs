@@ -24,7 +24,8 @@ use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
 use crate::{Finding, Note, OsVfs, VerifyReport, verify_on};
 
-/// How often the end of the log is read or copied before a fault there counts as damage.
+/// How often the end of the log is copied before a fault there counts as damage, and how often it
+/// is read while it changes.
 const TRIES: u32 = 3;
 
 /// Why there is no complete copy.

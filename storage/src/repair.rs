@@ -96,7 +96,6 @@ impl Repair {
         remove_if_there(&*vfs, &temporary)?;
         let new = vfs.open(&temporary, OpenMode::CreateNew).meant("create", &temporary)?;
         new.write_all_at(&header.encode(), 0).meant("write", &temporary)?;
-        let gives_up_unreadable_bytes = false;
         Ok(Self {
             vfs,
             dir,
@@ -106,7 +105,7 @@ impl Repair {
             temporary,
             new,
             ours,
-            gives_up_unreadable_bytes,
+            gives_up_unreadable_bytes: false,
         })
     }
 

@@ -8,6 +8,7 @@
 //!         from many closes no connection of a peer's address, as long as that has only a few.
 //!         A connection holds little in the kernel: its receive buffer does not grow, and closing
 //!         resets it. A [`WatchedSendHalf`](crate::WatchedSendHalf) undoes both where that is safe.
+//!         A peer's connection releases its buffer at the hello, and always ends with a reset.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};

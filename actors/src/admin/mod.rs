@@ -124,7 +124,7 @@ fn run(
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
     let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
-    // With their small buffers, connections cannot exceed it. It only decides how they are closed.
+    // The buffers are too small to exceed this budget. It only decides whether a close resets.
     let kernel = KernelBudget::default();
     loop {
         let Ok(socket) = arrivals.next(0).await else {
@@ -135,7 +135,7 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         let Some(address) = socket.peer_addr() else { continue };
         // Where it cannot be had, the client is waited for: no worse than without.
         let _ = socket.give_up_after(UNREAD_TIMEOUT);
-        // One that fails here is gone.
+        // This fails only if the client is gone.
         let _ = socket.limit_buffers(BUFFER_BYTES);
         connections.retain(|(_, connection)| !connection.is_finished());
         if connections.len() >= CONNECTIONS_MAX

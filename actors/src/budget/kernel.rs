@@ -21,7 +21,7 @@ use crate::runtime::stats::lock;
 
 /// Beyond this, the worst holders get small buffers. Memory falls as they drain.
 const SHRINK_BYTES: usize = 256 << 20;
-/// Beyond this, they are reset. With 12 GiB, TCP memory pressure begins at 768 MiB.
+/// Beyond this, they are reset. With 12 GiB of memory, TCP memory pressure begins at 768 MiB.
 const RESET_BYTES: usize = 512 << 20;
 /// Beyond this, on the whole machine, every closed connection is reset.
 const LINGERING_BYTES: usize = SHRINK_BYTES / 2;
@@ -29,7 +29,7 @@ const LINGERING_BYTES: usize = SHRINK_BYTES / 2;
 const LAST_PACKET_BYTES: usize = 8 << 10;
 /// The kernel's usual first size. A smaller buffer would stall on loopback.
 const SMALL_BUFFER: usize = 128 << 10;
-/// So few stay within the budget even with 36 MiB each, so an idle node need not wake for them.
+/// Up to this many sockets are not measured: with 36 MiB each they stay below `RESET_BYTES`.
 const FEW_SOCKETS: usize = 12;
 /// At 10 Gbit/s, 125 MB come between two measurements.
 const MEASURE_EVERY: Duration = Duration::from_millis(100);

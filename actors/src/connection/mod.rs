@@ -283,7 +283,7 @@ impl Connection {
         }
     }
 
-    /// Keeps its place until the client has the last answer: the kernel holds it.
+    /// Keeps its place until the client has the last answer, which takes kernel memory until then.
     fn end(&mut self, ctx: &mut Ctx<Self>) {
         match self.outbox.as_ref().and_then(Outbox::still_sending) {
             Some(socket) if !self.is_flushing => self.flush_later(socket, ctx),
@@ -334,7 +334,8 @@ impl Connection {
     /// Sends bytes of a file, off this thread.
     fn send_file(&mut self, send: FileSend, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
-        let (reader, offset) = (self.services.state.view.reader(), send.offset());
+        let reader = self.services.state.view.reader();
+        let offset = send.offset();
         let turns = Arc::clone(&self.services.disk_turns);
         let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?, || turns.are_free());
         let sending = self.services.disk_turns.run(self.owner(), work);

@@ -239,8 +239,9 @@ impl StorageGroup {
             if self.generation == 0 {
                 warn!(
                     self.parts.log,
-                    "data.accept_loss cuts only a damaged end that no voter holds. Other damage is \
-                    repaired. A copied directory waits 30 election timeouts for the other voters"
+                    "data.accept_loss cuts only a damaged end that no voter is known to hold. \
+                    Other damage is repaired. A copied directory waits 30 election timeouts for \
+                    the other voters"
                 );
             }
             return false;

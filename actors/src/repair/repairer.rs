@@ -82,7 +82,7 @@ pub(crate) struct Repairer {
 }
 
 /// What has come of a gap so far.
-struct Copied {
+struct CopyProgress {
     repair: Option<Repair>,
     /// The node that gave the last chunk.
     node: u32,
@@ -346,7 +346,8 @@ impl Repairer {
         if !self.transfer.begins_at(gap.first, gap.offset) {
             self.transfer = Transfer::new(gap.first, gap.offset);
         }
-        let mut copied = Copied { repair: None, node: 0, next: gap.first, is_complete: false };
+        let mut copied =
+            CopyProgress { repair: None, node: 0, next: gap.first, is_complete: false };
         let mut rounds = Rounds::default();
         let (repair, failures) = loop {
             let before = self.transfer.reached();
@@ -403,7 +404,12 @@ impl Repairer {
     }
 
     /// Adds to a copy until it is complete, or all peers fail.
-    async fn fetch(&mut self, gap: &Gap, last: LogId, copied: &mut Copied) -> Result<(), Failed> {
+    async fn fetch(
+        &mut self,
+        gap: &Gap,
+        last: LogId,
+        copied: &mut CopyProgress,
+    ) -> Result<(), Failed> {
         let wanted = gap.until.map_or(gap.used.max(gap.mark.offset), |until| until.offset);
         while !copied.is_complete
             && let Some((peer, chunk)) = self.sources.chunk(&mut self.transfer, last).await
@@ -414,7 +420,8 @@ impl Repairer {
             }
             (copied.node, copied.next) = (peer.node().get(), chunk.next);
             copied.is_complete = chunk.next > last.index || chunk.end() >= wanted;
-            let (dir, from, repair) = (Arc::clone(&self.dir), gap.offset, copied.repair.take());
+            let (dir, from) = (Arc::clone(&self.dir), gap.offset);
+            let repair = copied.repair.take();
             let adding = blocking(move || {
                 let mut repair = match repair {
                     Some(repair) => repair,
@@ -441,9 +448,9 @@ impl Repairer {
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
-                "; it may have been acknowledged, so start the other voters. Only if each of them \
-                 is lost, is sound, or waits for this very batch, start once with \
-                 data.accept_loss = true"
+                "; it may have been acknowledged, so start the other voters. Start once with \
+                 data.accept_loss = true only if each other voter is lost, runs without damage, or \
+                 waits for the same batch"
             }
         };
         self.view.publish_wait(format!(

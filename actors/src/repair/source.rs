@@ -17,7 +17,7 @@ use loglog_core::line::{LineEstimate, RateSample};
 use loglog_core::repair::PeerAnswer;
 use loglog_core::sources::Failure;
 use loglog_core::transfer::Transfer;
-use loglog_core::witnesses::Witness;
+use loglog_core::witnesses::VoterReport;
 use loglog_platform::Socket;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerAccepted, PeerMessage};
@@ -90,8 +90,8 @@ impl BulkSource {
     }
 
     /// What the peer has said of its log, if it has answered.
-    pub(super) fn witness(&self) -> Option<Witness> {
-        Some(Witness { accepted: self.accepted?, located: self.located })
+    pub(super) fn witness(&self) -> Option<VoterReport> {
+        Some(VoterReport { accepted: self.accepted?, located: self.located })
     }
 
     /// Who it is.

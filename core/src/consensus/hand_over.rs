@@ -37,7 +37,7 @@ impl<T> Consensus<T> {
     }
 
     /// Hands leadership to a voter that holds all that is committed, since this node cannot read
-    /// some of it. False if there is none, or if the last one that was asked did not take over.
+    /// some of it. False if this node leads and finds no successor, as always with two voters.
     pub fn hand_over_to_complete_voter(&mut self) -> bool {
         if self.role != Role::Leader || self.raw.raft.lead_transferee.is_some() {
             return true;

@@ -33,7 +33,7 @@ impl Recovery<'_> {
         match self.read_error(damage) {
             None => damage.detail.clone(),
             Some(error) => {
-                format!("the disk cannot read it ({error}). See to the disk, and start again")
+                format!("the disk cannot read it ({error}). Check the disk, and start again")
             }
         }
     }

@@ -67,8 +67,8 @@ pub(super) fn describe(
             terms.push((segment.header.base_index, segment.header.term));
         }
     }
-    let (mark, is_unreadable) = (recovery.mark, recovery.read_error(damage).is_some());
-    Ok(Gap { first, offset, term, until, excess, used, mark, terms, is_unreadable })
+    let is_unreadable = recovery.read_error(damage).is_some();
+    Ok(Gap { first, offset, term, until, excess, used, mark: recovery.mark, terms, is_unreadable })
 }
 
 /// The end of what the segment's file holds, and the term of its first entry if that is sound.
