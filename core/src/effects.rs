@@ -7,15 +7,14 @@ use std::fmt;
 use loglog_proto::error::Refusal;
 use loglog_proto::manage::Managed;
 use loglog_proto::peer::{PeerStanding, RaftMessage};
-use loglog_proto::request::Upload;
 use loglog_proto::response::Appended;
 use loglog_proto::{Index, LogId, Offset, RaftId, TermTag};
 use loglog_storage::{LogStart, Mark, Membership, MetaState};
 
 use crate::batch::Reference;
 use crate::control::SnapshotContent;
-use crate::payloads::Want;
 use crate::payloads::fingerprint::Key;
+use crate::payloads::{LoggedPayload, Want};
 use crate::write_queue::WriteGroup;
 
 /// One thing that a node has to do. `T` says where an answer goes.
@@ -63,7 +62,7 @@ pub enum Effect<T> {
     /// the leader's (S25).
     Install(Box<Install>),
     /// Keep the payloads of batches that were cut, for the repeats of their appends.
-    KeepAsUploads(Vec<Upload>),
+    KeepAsUploads(Vec<LoggedPayload>),
     /// Get the payloads of these batches, each named once.
     GetPayloads(Vec<Want>),
     /// Let go of uploads of these entries: they came with their payloads.

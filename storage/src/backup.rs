@@ -156,7 +156,7 @@ impl Copier<'_> {
     fn end(&self, image: &MetaImage) -> Result<Offset, IoFailure> {
         let (bases, mut end) = (self.bases()?, image.mark.offset);
         let first = bases.partition_point(|base| *base <= end).saturating_sub(1);
-        for (at, &base) in bases.iter().enumerate().skip(first) {
+        for &base in &bases[first..] {
             let file = SegmentFile::read(self.vfs, base, self.from.join(names::segment(base)))?;
             let Some(segment) = file.segment(&image.state) else {
                 // If it continues the log or holds the mark, its header is damaged or was misread.
@@ -165,12 +165,12 @@ impl Copier<'_> {
                 }
                 continue;
             };
-            end = end.max(self.end_of(&segment, at + 1 == bases.len())?);
+            end = end.max(self.end_of(&segment)?);
         }
         Ok(end)
     }
 
-    fn end_of(&self, segment: &Found, is_last: bool) -> Result<Offset, IoFailure> {
+    fn end_of(&self, segment: &Found) -> Result<Offset, IoFailure> {
         let Found { path, header, len, .. } = segment;
         let (base, mut end) = (header.base_offset, header.base_offset);
         let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
@@ -178,7 +178,7 @@ impl Copier<'_> {
             let mut walker = Walker::new(Mark::NEVER, header.base_index);
             let stop = walker.walk(&*file, segment)?;
             end = end.max(walker.end);
-            let Some(stop) = stop.filter(|it| is_last || it.has_read_error) else { break };
+            let Some(stop) = stop else { break };
             let cut = position(base, walker.end);
             let used = used_end(&*file, path, cut, *len)?;
             if used == cut {

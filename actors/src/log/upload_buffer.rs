@@ -11,7 +11,7 @@ use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message};
 use bytes::Bytes;
 use loglog_core::batch::Reference;
 use loglog_core::payloads::upload::{ClientId, UploadLimits};
-use loglog_core::payloads::{Appender, Delivery, Join, Joined, Want};
+use loglog_core::payloads::{Appender, Delivery, Join, Joined, LoggedPayload, Want};
 use loglog_core::{Answer, Role};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{peer, request};
@@ -35,9 +35,6 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often a search is checked against [`Join::extend_search`]. A near node answers sooner.
 const SEARCH_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Holds the payloads that this node keeps by itself. No connection gets this number.
-const NODE_AS_CLIENT: ClientId = ClientId::MAX;
 
 pub struct UploadBuffer {
     payloads: Join<Ticket>,
@@ -78,7 +75,7 @@ pub struct Uploads {
 /// Payloads of batches that another leader has cut from this log.
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
-pub struct CutPayloads(pub Vec<request::Upload>);
+pub struct CutPayloads(pub Vec<LoggedPayload>);
 
 /// Entries that came to this node with their payloads.
 #[derive(Debug, Message)]
@@ -268,12 +265,10 @@ impl Handler<Uploads> for UploadBuffer {
 impl Handler<CutPayloads> for UploadBuffer {
     type Result = ();
 
-    fn handle(&mut self, CutPayloads(uploads): CutPayloads, ctx: &mut Self::Context) {
-        for upload in uploads {
-            // What finds no space is copied from a peer.
-            if let Ok(deliveries) = self.payloads.upload(NODE_AS_CLIENT, upload, self.now_ms()) {
-                self.deliver(deliveries);
-            }
+    fn handle(&mut self, CutPayloads(payloads): CutPayloads, ctx: &mut Self::Context) {
+        for payload in payloads {
+            let deliveries = self.payloads.keep_cut(payload, self.now_ms());
+            self.deliver(deliveries);
         }
         self.expire_later(ctx);
         self.show_bytes();

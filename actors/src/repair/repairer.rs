@@ -449,8 +449,8 @@ impl Repairer {
             _ if !self.may_be_given_up(gap) => "",
             _ => {
                 "; it may have been acknowledged, so start the other voters. Start once with \
-                 data.accept_loss = true only if each other voter is lost, runs without damage, or \
-                 waits for the same batch"
+                 data.accept_loss = true only if each other voter is lost, or waits for the same \
+                 batch"
             }
         };
         self.view.publish_wait(format!(

@@ -169,7 +169,7 @@ impl<T> Consensus<T> {
             self.times.note(offset, *kind, payload);
         }
         if self.has_others() {
-            self.uncommitted.push(id.index, &entries);
+            self.uncommitted.push(id, &entries);
         }
         self.write.push(NewBatch { log_id: id, offset, entries }, offset + length);
     }

@@ -5,7 +5,6 @@
 use std::collections::{HashMap, VecDeque};
 
 use loglog_proto::peer::{PeerStanding, RaftMessage};
-use loglog_proto::request::Upload;
 use loglog_proto::{RaftId, Term};
 use loglog_storage::{Membership, MetaState};
 
@@ -14,8 +13,8 @@ use crate::batch::Reference;
 #[cfg(test)]
 use crate::effects::Committed;
 use crate::effects::{Answer, Effect, Fetch, Install, Reason};
-use crate::payloads::Want;
 use crate::payloads::fingerprint::Key;
+use crate::payloads::{LoggedPayload, Want};
 use crate::write_queue::WriteGroup;
 
 /// What a turn has found out so far. The parts of consensus add to it, in any order.
@@ -30,7 +29,7 @@ pub(super) struct Turn<T> {
     pub(super) messages: Vec<RaftMessage>,
     pub(super) standing: Option<PeerStanding>,
     pub(super) install: Option<Box<Install>>,
-    pub(super) cut_payloads: Vec<Upload>,
+    pub(super) cut_payloads: Vec<LoggedPayload>,
     pub(super) wants: Vec<Want>,
     /// Entries that came with their payloads.
     pub(super) inline: Vec<Reference>,

@@ -6,6 +6,7 @@ use loglog_proto::{Index, Length, WriterId, request};
 
 use super::Want;
 use super::join::Join;
+use super::uncommitted::LoggedPayload;
 use super::upload::ClientId;
 use crate::batch::Reference;
 
@@ -19,6 +20,9 @@ const UPLOADER_MS: u64 = 1000;
 /// Larger batches are not fetched at once: an upload that is still on its way would
 /// be carried twice.
 const FETCHED_AT_ONCE: Length = Length::new(64 << 10);
+
+/// Holds the payloads that this node keeps by itself. No connection gets this number.
+const NODE_AS_CLIENT: ClientId = ClientId::MAX;
 
 /// A batch, and what it lacked, in the order of its references.
 pub type Delivery = (Want, Vec<Bytes>);
@@ -69,6 +73,19 @@ impl<T> Join<T> {
             }
         }
         Ok(deliveries)
+    }
+
+    /// Holds the payload of a batch that was cut from the log, as [`Self::upload`] does. If it
+    /// finds no space, it is copied from a peer later.
+    pub fn keep_cut(&mut self, cut: LoggedPayload, now_ms: u64) -> Vec<Delivery> {
+        let LoggedPayload { batch, upload } = cut;
+        let key = (upload.writer, upload.sequence);
+        // It may have been delivered to that very batch, and an earlier try may still seem to wait.
+        self.batches.delivered.remove(&upload.writer);
+        if self.batches.by_payload.get(&key).is_some_and(|it| it.term <= batch.term) {
+            self.batches.by_payload.remove(&key);
+        }
+        self.upload(NODE_AS_CLIENT, upload, now_ms).unwrap_or_default()
     }
 
     /// Looks for what batches lack, and has the others wait.

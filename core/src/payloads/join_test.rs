@@ -177,6 +177,25 @@ fn a_batch_is_delivered_once_its_last_payload_is_uploaded() {
     assert_eq!(join.uploads().payloads(), 0, "what was delivered is not held again");
 }
 
+/// Found by an adversary: a node kept a cut payload only at the first change of leader.
+#[test]
+fn a_cut_payload_reaches_each_later_try_and_no_earlier_one() {
+    let mut join = join();
+    let batch = |term| LogId { term: Term::new(term), index: Index::new(1) };
+    let tried = |term| vec![Want { log_id: batch(term), ..want(1, &[1]) }];
+    let cut = |term| {
+        let upload = request::Upload::one(WRITER, Sequence::new(1), payload(1));
+        super::super::LoggedPayload { batch: batch(term), upload }
+    };
+    join.want(tried(1), 0);
+    for term in 2..4 {
+        assert!(join.keep_cut(cut(term), 0).is_empty());
+        assert_eq!(join.want(tried(term + 1), 0).delivered.len(), 1, "{term}");
+    }
+    join.want(tried(5), 0);
+    assert_eq!(join.keep_cut(cut(4), 0).len(), 1, "the repeat came before the cut");
+}
+
 /// Found by an adversary: each forged upload of 2 KiB had the follower hash 4 MB.
 #[test]
 fn s31_the_uploads_for_a_batch_are_compared_with_its_fingerprint_only_once() {

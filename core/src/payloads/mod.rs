@@ -20,3 +20,4 @@ pub use self::batches::{Delivery, Wanted};
 pub use self::join::{Join, Joined, Payer};
 pub use self::missing::Want;
 pub use self::seek::Appender;
+pub use self::uncommitted::LoggedPayload;

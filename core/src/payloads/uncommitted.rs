@@ -6,9 +6,9 @@
 
 use std::collections::VecDeque;
 
-use loglog_proto::Index;
 use loglog_proto::limits::PAYLOAD_BYTES_MAX;
 use loglog_proto::request::{Part, Upload};
+use loglog_proto::{Index, LogId};
 use loglog_storage::NewEntry;
 
 /// Smaller payloads cross a line of 1 Mbit/s within two seconds.
@@ -16,42 +16,50 @@ const PAYLOAD_BYTES_MIN: usize = 256 << 10;
 /// Limits all kept payloads together. The first ones are kept, since all others wait for them.
 const KEPT_BYTES_MAX: usize = PAYLOAD_BYTES_MAX;
 
+/// A payload in the shape of an upload, and the batch that had it.
+#[derive(Clone, Debug)]
+pub struct LoggedPayload {
+    pub(super) batch: LogId,
+    pub(super) upload: Upload,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct UncommittedPayloads {
-    /// In the order of the log, each with the index of its batch.
-    kept: VecDeque<(Index, Upload)>,
+    /// In the order of the log.
+    kept: VecDeque<LoggedPayload>,
 }
 
 impl UncommittedPayloads {
     /// The log has a new last batch.
-    pub(crate) fn push(&mut self, index: Index, entries: &[NewEntry]) {
+    pub(crate) fn push(&mut self, batch: LogId, entries: &[NewEntry]) {
         for entry in entries.iter().filter(|it| it.payload.len() >= PAYLOAD_BYTES_MIN) {
             let NewEntry { writer, sequence, payload_crc: crc, .. } = *entry;
-            let bytes: usize = self.kept.iter().map(|(_, it)| it.payloads.len()).sum();
+            let bytes: usize = self.kept.iter().map(|it| it.upload.payloads.len()).sum();
             if bytes + entry.payload.len() <= KEPT_BYTES_MAX
                 && let Ok(length) = u32::try_from(entry.payload.len())
             {
                 let (parts, payloads) = (vec![Part { length, crc }], entry.payload.clone());
-                self.kept.push_back((index, Upload { writer, sequence, parts, payloads }));
+                let upload = Upload { writer, sequence, parts, payloads };
+                self.kept.push_back(LoggedPayload { batch, upload });
             }
         }
     }
 
     pub(crate) fn commit(&mut self, last: Index) {
-        self.kept.retain(|(index, _)| *index > last);
+        self.kept.retain(|it| it.batch.index > last);
     }
 
     /// The batches from `first` on are cut. Returns their payloads.
-    pub(crate) fn cut(&mut self, first: Index) -> impl Iterator<Item = Upload> {
-        let stay = self.kept.partition_point(|(index, _)| *index < first);
-        self.kept.drain(stay..).map(|(_, upload)| upload)
+    pub(crate) fn cut(&mut self, first: Index) -> impl Iterator<Item = LoggedPayload> {
+        let stay = self.kept.partition_point(|it| it.batch.index < first);
+        self.kept.drain(stay..)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use loglog_proto::entry::Kind;
-    use loglog_proto::{Sequence, WriterId};
+    use loglog_proto::{Sequence, Term, WriterId};
 
     use super::*;
 
@@ -62,11 +70,11 @@ mod tests {
             let (writer, sequence) = (WriterId::NONE, Sequence::new(number));
             let payload = vec![0; bytes].into();
             let entry = NewEntry { kind: Kind::Data, writer, sequence, payload, payload_crc: 0 };
-            payloads.push(Index::new(number), &[entry]);
+            payloads.push(LogId { term: Term::new(1), index: Index::new(number) }, &[entry]);
         }
         payloads.commit(Index::new(1));
         let mut cut = |first| -> Vec<u64> {
-            payloads.cut(Index::new(first)).map(|it| it.sequence.get()).collect()
+            payloads.cut(Index::new(first)).map(|it| it.upload.sequence.get()).collect()
         };
         assert_eq!(cut(3), [4, 6]);
         assert_eq!(cut(1), [2]);
