@@ -9,6 +9,7 @@
 //!         A connection holds little in the kernel: its receive buffer does not grow, and closing
 //!         resets it. A [`WatchedSendHalf`](crate::WatchedSendHalf) undoes both where that is safe.
 //!         A peer's connection releases its buffer at the hello, and always ends with a reset.
+//! Never:  holds the receive buffer of a connection that still waits here: that may grow.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
