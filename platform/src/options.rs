@@ -31,11 +31,18 @@ impl ReceiveHalf {
     }
 
     /// Lets the kernel hold only about so many bytes that it cannot send yet. Bytes in flight do
-    /// not count, so a far line stays busy. This has an effect only for TCP on Linux.
+    /// not count, so a far line stays busy. For TCP, this has an effect only on Linux.
     pub fn limit_unsent(&self, bytes: u32) -> io::Result<()> {
         match self {
             Self::Tcp(half) | Self::Tls(half, _) => system::limit_unsent(half.as_ref(), bytes),
-            Self::Unix(_) | Self::Simulated(_) => Ok(()),
+            Self::Unix(half) => {
+                if sockopt::socket_send_buffer_size(half.as_ref())? > bytes as usize {
+                    // Linux doubles it.
+                    sockopt::set_socket_send_buffer_size(half.as_ref(), bytes as usize / 2)?;
+                }
+                Ok(())
+            }
+            Self::Simulated(_) => Ok(()),
         }
     }
 }
@@ -159,6 +166,17 @@ mod tests {
         let ReceiveHalf::Tcp(half) = &socket.receive else { panic!("no TCP") };
         assert_eq!(sockopt::socket_recv_buffer_size(half.as_ref()), Ok(32 << 10));
         assert!(system::tcp_bytes().is_some());
+    }
+
+    /// Found by an adversary: 9,000 such clients held 1.9 GB.
+    #[tokio::test]
+    async fn the_kernel_holds_little_for_a_unix_client_that_does_not_read() {
+        let (ours, _client) = tokio::net::UnixStream::pair().unwrap();
+        let (receive, send) = Socket::from(ours).into_split();
+        receive.limit_unsent(16 << 10).unwrap();
+        send.writable().await.unwrap();
+        let taken: usize = std::iter::from_fn(|| send.try_write(&[0; 1 << 16]).ok()).sum();
+        assert!((1..=32 << 10).contains(&taken), "{taken} bytes");
     }
 
     #[tokio::test]

@@ -176,16 +176,32 @@ impl Listener {
         Self { sockets, services, connections, is_failing: false, told_full: None }
     }
 
-    fn listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
-        if let Some(port) = &self.sockets.port {
-            let arrivals = self.services.state.access.arrivals(port, Port::Clients)?;
+    /// Begins to accept. That takes file descriptors, so it is tried again while these are short.
+    fn listen(&mut self, ctx: &mut Ctx<Self>) {
+        if let Err(error) = self.try_listen(ctx) {
+            self.note_failure(&error, ctx);
+            ctx.run_later(PAUSE, Self::listen);
+        }
+    }
+
+    fn try_listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
+        let (ClientSockets { port, unix, .. }, access) =
+            (&*self.sockets, &self.services.state.access);
+        let port = port.as_ref().map(|port| access.arrivals(port, Port::Clients)).transpose()?;
+        let unix = unix.as_ref().map(|unix| unix.listener.accept()).transpose()?;
+        if let Some(arrivals) = port {
             ctx.add_stream(self.accept_all(arrivals, ClientSocket::Port));
         }
-        if let Some(unix) = &self.sockets.unix {
-            let arrivals = Arrivals::Direct(unix.listener.accept()?);
-            ctx.add_stream(self.accept_all(arrivals, ClientSocket::Unix));
+        if let Some(listener) = unix {
+            ctx.add_stream(self.accept_all(Arrivals::Direct(listener), ClientSocket::Unix));
         }
         Ok(())
+    }
+
+    fn note_failure(&mut self, error: &io::Error, ctx: &Ctx<Self>) {
+        if !std::mem::replace(&mut self.is_failing, true) {
+            warn!(ctx.log(), "cannot accept clients for now"; "error" => %error);
+        }
     }
 
     /// Clients, one after the other.
@@ -223,9 +239,7 @@ impl Actor for Listener {
         if self.sockets.port.is_some() {
             ctx.spawn(wrap_future::<_, Self>(Arc::clone(&self.services.budgets.kernel).enforce()));
         }
-        // The socket was bound before; what fails here fails again, and the supervisor gives up on
-        // it.
-        self.listen(ctx).expect("a bound socket can be listened to");
+        self.listen(ctx);
     }
 }
 
@@ -243,11 +257,7 @@ impl StreamHandler<io::Result<ClientSocket>> for Listener {
                     );
                 }
             }
-            Err(error) => {
-                if !std::mem::replace(&mut self.is_failing, true) {
-                    warn!(ctx.log(), "cannot accept clients for now"; "error" => %error);
-                }
-            }
+            Err(error) => self.note_failure(&error, ctx),
         }
     }
 }

@@ -65,7 +65,21 @@ impl PeerListener {
         });
     }
 
-    fn listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
+    /// Begins to accept. That takes file descriptors, so it is tried again while these are short.
+    fn listen(&mut self, ctx: &mut Ctx<Self>) {
+        if let Err(error) = self.try_listen(ctx) {
+            self.note_failure(&error, ctx);
+            ctx.run_later(PAUSE, Self::listen);
+        }
+    }
+
+    fn note_failure(&self, error: &io::Error, ctx: &Ctx<Self>) {
+        if self.parts.refusals.may_log("cannot accept").is_some() {
+            warn!(ctx.log(), "cannot accept a peer"; "error" => %error);
+        }
+    }
+
+    fn try_listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
         ctx.add_stream(futures_util::stream::unfold(
             (self.parts.identity.access.arrivals(&self.socket, Port::Peers)?, 1),
             |(mut arrivals, count)| async move {
@@ -90,9 +104,7 @@ impl Actor for PeerListener {
         ctx.show(|listener| {
             json!({ "connections": listener.parts.places.count(), "connections_max": CONNECTIONS_MAX })
         });
-        // The socket was bound before; what fails here fails again, and the supervisor gives up on
-        // it.
-        self.listen(ctx).expect("a bound socket can be listened to");
+        self.listen(ctx);
     }
 }
 
@@ -100,10 +112,7 @@ impl StreamHandler<io::Result<Socket>> for PeerListener {
     fn handle(&mut self, accepted: io::Result<Socket>, ctx: &mut Self::Context) {
         match accepted {
             Ok(socket) => self.accept(socket),
-            Err(error) if self.parts.refusals.may_log("cannot accept").is_some() => {
-                warn!(ctx.log(), "cannot accept a peer"; "error" => %error);
-            }
-            Err(_) => {}
+            Err(error) => self.note_failure(&error, ctx),
         }
     }
 }

@@ -448,9 +448,9 @@ impl Repairer {
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
-                "; it may have been acknowledged, so start the other voters. Start once with \
-                 data.accept_loss = true only if each other voter is lost, or waits for the same \
-                 batch"
+                "; it may have been acknowledged, so start the other voters. If each of them is \
+                 lost or waits too, save what each holds with `loglog read DIR`. Only then start \
+                 once with data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(

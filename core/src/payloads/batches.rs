@@ -23,6 +23,9 @@ const FETCHED_AT_ONCE: Length = Length::new(64 << 10);
 
 /// Holds the payloads that this node keeps by itself. No connection gets this number.
 const NODE_AS_CLIENT: ClientId = ClientId::MAX;
+/// How long a cut payload waits for its repeat. That may stand behind other large appends, each of
+/// which takes up to two minutes at 1 Mbit/s, so an upload's expiry would be too short.
+const CUT_PAYLOAD_EXPIRY_MS: u64 = 30 * 60_000;
 
 /// A batch, and what it lacked, in the order of its references.
 pub type Delivery = (Want, Vec<Bytes>);
@@ -85,7 +88,9 @@ impl<T> Join<T> {
         if self.batches.by_payload.get(&key).is_some_and(|it| it.term <= batch.term) {
             self.batches.by_payload.remove(&key);
         }
-        self.upload(NODE_AS_CLIENT, upload, now_ms).unwrap_or_default()
+        let deliveries = self.upload(NODE_AS_CLIENT, upload, now_ms).unwrap_or_default();
+        self.uploads.keep_until(key, now_ms + CUT_PAYLOAD_EXPIRY_MS);
+        deliveries
     }
 
     /// Looks for what batches lack, and has the others wait.

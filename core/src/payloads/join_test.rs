@@ -196,6 +196,31 @@ fn a_cut_payload_reaches_each_later_try_and_no_earlier_one() {
     assert_eq!(join.keep_cut(cut(4), 0).len(), 1, "the repeat came before the cut");
 }
 
+/// Found by an adversary: cut payloads expired while another writer's large append was copied.
+#[test]
+fn cut_payloads_outlast_uploads_and_yield_their_memory_to_them() {
+    let bytes = payload(1).len();
+    let mut join: Join<u64> = Join::new(UploadLimits {
+        bytes_max: 4 * bytes,
+        client_bytes_max: 2 * bytes,
+        expiry_ms: 30_000,
+    });
+    let key = |writer| (WriterId::new(writer), Sequence::new(1));
+    let upload_of = |writer| request::Upload::one(key(writer).0, key(writer).1, payload(1));
+    for writer in 1..=3 {
+        let batch = LogId { term: Term::new(1), index: Index::new(1) };
+        join.keep_cut(super::super::LoggedPayload { batch, upload: upload_of(writer) }, 0);
+    }
+    let held = |join: &Join<u64>| [1, 2, 3, 4].map(|writer| join.uploads().holds(key(writer)));
+    assert_eq!(held(&join), [true, true, true, false], "more than one client's share");
+    join.upload(CLIENT, upload_of(4), 1000).unwrap();
+    assert_eq!(held(&join), [false, true, true, true]);
+    join.expire(600_000);
+    assert_eq!(held(&join), [false, true, true, false]);
+    join.expire(3_600_000);
+    assert!(!join.may_expire());
+}
+
 /// Found by an adversary: each forged upload of 2 KiB had the follower hash 4 MB.
 #[test]
 fn s31_the_uploads_for_a_batch_are_compared_with_its_fingerprint_only_once() {

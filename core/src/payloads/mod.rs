@@ -8,6 +8,7 @@
 mod batches;
 pub mod fingerprint;
 pub(crate) mod gate;
+mod held;
 pub(crate) mod inline;
 mod join;
 mod missing;

@@ -11,17 +11,14 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use foldhash::quality::RandomState;
+use loglog_proto::Sequence;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Upload;
-use loglog_proto::{Sequence, WriterId, crc32c};
 
-use crate::append::check_crc;
+pub use super::held::ClientId;
+use super::held::{Held, Key, PartState, checked, cost};
 use crate::batch::Reference;
 use crate::payloads::Want;
-
-/// What a held upload costs beyond its bytes, and each payload in it.
-const OVERHEAD: usize = 256;
-const PART_OVERHEAD: usize = 16;
 
 /// Limits the uploads that expire in one call to a few milliseconds of work: consensus runs on the
 /// same thread.
@@ -32,16 +29,6 @@ const COPY_BELOW: usize = 64 << 10;
 /// A receive buffer's bytes. Once a quarter of the room is taken, whatever may share such a one is
 /// copied: what is held then keeps at most twice its bytes alive.
 const RECEIVE_BYTES: usize = 256 << 10;
-
-/// A larger part is copied only for the first append that names it. Otherwise repeats of a few
-/// bytes could make the node copy megabytes, again and again.
-const COPY_AGAIN_MAX: usize = 4 << 10;
-
-/// Which client a payload came from.
-pub type ClientId = u64;
-
-/// Who appends a payload, and under which number.
-type Key = (WriterId, Sequence);
 
 /// Bounds of the buffer.
 #[derive(Clone, Copy, Debug)]
@@ -59,8 +46,8 @@ pub struct UploadBuffer {
     limits: UploadLimits,
     /// By their first payload.
     held: BTreeMap<Key, Held>,
-    /// The keys of `held`, by their `arrival`.
-    order: BTreeMap<u64, Key>,
+    /// The keys of `held`, by their `expires_ms` and `arrival`.
+    order: BTreeMap<(u64, u64), Key>,
     /// Those all of which appends have named, oldest first: kept for their repeats as long as
     /// nobody needs the room.
     used: BTreeMap<u64, Key>,
@@ -70,104 +57,6 @@ pub struct UploadBuffer {
     arrivals: u64,
     /// When expired ones were looked for.
     expired_ms: u64,
-}
-
-/// What came in one upload.
-#[derive(Debug)]
-struct Held {
-    parts: Vec<HeldPart>,
-    payloads: Bytes,
-    client: ClientId,
-    at_ms: u64,
-    arrival: u64,
-    /// Payloads not let go of.
-    left: usize,
-    /// Those of them that no append has named: while there are any, all of it counts
-    /// as its client's.
-    unnamed: usize,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct HeldPart {
-    /// Where its payload ends.
-    end: u32,
-    crc: u32,
-    state: PartState,
-    is_lent: bool,
-    /// Whether an append has got it, even one that was refused.
-    is_given: bool,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum PartState {
-    Unnamed,
-    Named,
-    Gone,
-}
-
-impl Held {
-    fn cost(&self) -> usize {
-        cost(self.parts.len(), self.payloads.len())
-    }
-
-    fn is_used(&self) -> bool {
-        self.unnamed == 0
-    }
-
-    /// The part at `at`, if it is still held.
-    fn part(&self, at: usize) -> Option<&HeldPart> {
-        self.parts.get(at).filter(|part| part.state != PartState::Gone)
-    }
-
-    fn bounds(&self, at: usize) -> Range<usize> {
-        let begin = at.checked_sub(1).map_or(0, |before| self.parts[before].end);
-        begin as usize..self.parts[at].end as usize
-    }
-
-    /// A payload may outlive its upload, and pays only for itself. So a small part is copied.
-    fn payload(&self, at: usize) -> Bytes {
-        let bounds = self.bounds(at);
-        if bounds.len() < self.payloads.len() / 2 {
-            return Bytes::copy_from_slice(&self.payloads[bounds]);
-        }
-        self.payloads.slice(bounds)
-    }
-
-    /// Whether an append gets the part at `at` without a copy, and pays for the whole upload.
-    fn is_shared(&self, at: usize) -> bool {
-        let copied_once = COPY_AGAIN_MAX + 1..self.payloads.len() / 2;
-        self.parts[at].is_given && copied_once.contains(&self.bounds(at).len())
-    }
-
-    /// Whether the part at `at` is still held, and is what the reference names.
-    fn is(&self, at: usize, reference: &Reference) -> bool {
-        let length = reference.payload_len as usize;
-        self.part(at).is_some_and(|part| part.crc == reference.payload_crc)
-            && self.bounds(at).len() == length
-    }
-
-    /// Which of its parts has `key`; it begins with `first`.
-    fn place(&self, (writer, first): Key, key: Key) -> Option<usize> {
-        let at = key.1.get().checked_sub(first.get()).filter(|_| writer == key.0)?;
-        usize::try_from(at).ok().filter(|at| *at < self.parts.len())
-    }
-
-    /// Changes the state of the part at `at`, if it is still held. True if that was the last that
-    /// no append had named.
-    fn set(&mut self, at: usize, state: PartState) -> bool {
-        let Some(part) = self.parts.get_mut(at).filter(|part| part.state != PartState::Gone) else {
-            return false;
-        };
-        let was_unnamed = part.state == PartState::Unnamed;
-        part.state = state;
-        self.left -= usize::from(state == PartState::Gone);
-        self.unnamed -= usize::from(was_unnamed);
-        was_unnamed && self.unnamed == 0
-    }
-}
-
-fn cost(parts: usize, payload_bytes: usize) -> usize {
-    payload_bytes + parts * PART_OVERHEAD + OVERHEAD
 }
 
 impl UploadBuffer {
@@ -232,7 +121,8 @@ impl UploadBuffer {
         self.payloads += parts.len();
         *self.clients.entry(client).or_default() += cost;
         self.arrivals += 1;
-        self.order.insert(self.arrivals, key);
+        let expires_ms = now_ms.saturating_add(self.limits.expiry_ms);
+        self.order.insert((expires_ms, self.arrivals), key);
         let is_scarce = self.bytes > self.limits.bytes_max / 4;
         let payloads = match payloads.len() {
             0..COPY_BELOW => Bytes::copy_from_slice(&payloads),
@@ -241,7 +131,7 @@ impl UploadBuffer {
         };
         let (left, unnamed) = (parts.len(), parts.len());
         let held =
-            Held { parts, payloads, client, at_ms: now_ms, arrival: self.arrivals, left, unnamed };
+            Held { parts, payloads, client, expires_ms, arrival: self.arrivals, left, unnamed };
         self.held.insert(key, held);
         Ok(())
     }
@@ -378,6 +268,16 @@ impl UploadBuffer {
         }
     }
 
+    /// The upload that begins with `first` expires only at `expires_ms`. Meanwhile it yields to
+    /// others that need the memory.
+    pub(super) fn keep_until(&mut self, first: Key, expires_ms: u64) {
+        let Some(held) = self.held.get_mut(&first) else { return };
+        self.order.remove(&(held.expires_ms, held.arrival));
+        self.order.insert((expires_ms, held.arrival), first);
+        held.expires_ms = expires_ms;
+        self.mark_used(first);
+    }
+
     /// The upload that has, or had, `key`, and as which part.
     fn place(&self, key: Key) -> Option<(Key, &Held, usize)> {
         let (first, held) = self.held.range(..=key).next_back()?;
@@ -407,7 +307,7 @@ impl UploadBuffer {
     /// Lets go of all that came in one upload.
     fn drop_upload(&mut self, first: Key) {
         if let Some(held) = self.held.remove(&first) {
-            self.order.remove(&held.arrival);
+            self.order.remove(&(held.expires_ms, held.arrival));
             self.used.remove(&held.arrival);
             self.bytes -= held.cost();
             self.payloads -= held.left;
@@ -430,8 +330,8 @@ impl UploadBuffer {
     pub fn expire(&mut self, now_ms: u64) {
         self.expired_ms = now_ms;
         for _ in 0..EXPIRED_MAX {
-            let Some(&key) = self.order.values().next() else { return };
-            if now_ms.saturating_sub(self.held[&key].at_ms) < self.limits.expiry_ms {
+            let Some((&(expires_ms, _), &key)) = self.order.first_key_value() else { return };
+            if now_ms < expires_ms {
                 return;
             }
             self.drop_upload(key);
@@ -455,28 +355,6 @@ impl UploadBuffer {
     pub const fn bytes(&self) -> usize {
         self.bytes
     }
-}
-
-/// The parts of an upload, if its payloads match them, and the number of the last.
-fn checked(upload: &Upload) -> Result<(Vec<HeldPart>, Sequence), Refusal> {
-    let bad =
-        || Refusal::new(Code::BadRequest, loglog_proto::request::BadRequest::Parts.to_string());
-    let last = upload.last().ok_or_else(bad)?;
-    let (mut parts, mut end) = (Vec::with_capacity(upload.parts.len()), 0_u32);
-    for part in &upload.parts {
-        let begin = end as usize;
-        end = end.checked_add(part.length).ok_or_else(bad)?;
-        let payload = upload.payloads.get(begin..end as usize).ok_or_else(bad)?;
-        check_crc(Some(part.crc), crc32c(payload))?;
-        parts.push(HeldPart {
-            end,
-            crc: part.crc,
-            state: PartState::Unnamed,
-            is_lent: false,
-            is_given: false,
-        });
-    }
-    Ok((parts, last))
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 use loglog_proto::request::Part;
-use loglog_proto::{Index, Length, LogId, Offset, Term};
+use loglog_proto::{Index, Length, LogId, Offset, Term, WriterId};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 

@@ -96,6 +96,7 @@ impl PeerConnection {
         let (traffic, consensus, turn) =
             (Arc::clone(&self.traffic), self.consensus.clone(), self.turn());
         let (turns, began) = (Arc::clone(&self.turns), self.began);
+        let refusals = Arc::clone(&self.refusals);
         let serving = async move {
             let _turn = turn;
             let Some(send) = send else { return Ok(()) };
@@ -119,7 +120,8 @@ impl PeerConnection {
             let answer = answer.and_then(|part| in_turn(&turns, began, id, copy, part));
             let answer = answer.map_or_else(
                 |refusal| {
-                    if refusal.code == Code::Damaged {
+                    if refusal.code == Code::Damaged && refusals.may_log(&refusal.message).is_some()
+                    {
                         warn!(log, "a peer asked for bytes that are damaged here";
                             "batch" => %copy.last, "why" => %refusal);
                     }
