@@ -290,3 +290,33 @@ fn a_node_is_stopped_though_a_member_of_its_storage_group_hangs_and_another_has_
     assert_eq!(status.code(), Some(0));
     assert!(took < Duration::from_secs(50), "not when the disk is pleased to answer: {took:?}");
 }
+
+/// Found by an adversary: a listener that started without a free descriptor panicked again.
+#[test]
+#[cfg(target_os = "linux")]
+fn restarted_listeners_wait_for_file_descriptors() {
+    use loglog_integration_tests::{Appender, Cluster};
+    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let (leader, short) = (cluster.leader().0, cluster.follower());
+    let mut client = RawClient::connect(cluster.client(short));
+    let pid = Pid::from_raw(cluster.process(short).try_into().unwrap());
+    let none = Rlimit { current: Some(3), ..getrlimit(Resource::Nofile) };
+    let usual = prlimit(pid, Resource::Nofile, none).unwrap();
+    for (actor, message) in
+        [("listener", "cannot accept clients"), ("peer-listener", "cannot accept a peer")]
+    {
+        let fault = RequestBody::Fault { actor: actor.to_owned(), how: "handler".to_owned() };
+        assert_eq!(client.ask(fault), ResponseBody::Injected);
+        until("it names the shortage", DEADLINE, || cluster.says(short, message));
+    }
+    prlimit(pid, Resource::Nofile, usual).unwrap();
+    // The old leader has to open its link anew.
+    cluster.kill(leader);
+    cluster.restart(leader);
+    let mut appender = Appender::new(1, cluster.clients());
+    crate::repair::fill(&mut appender, 1, 10, 1000);
+    crate::repair::check(&cluster, &[appender]);
+    assert_eq!(status(&mut client).restarts, 2);
+}

@@ -324,3 +324,29 @@ fn s31_what_nobody_has_is_refused_soon_holds_nobody_up_and_writes_nothing() {
     let (end, _) = cluster.converge();
     cluster.assert_identical_files(end);
 }
+
+/// The lobby holds every receive buffer at its first size. A far peer would be slow if that stayed.
+#[test]
+fn the_receive_buffer_of_a_peer_grows() {
+    let cluster = start();
+    let peers: Vec<_> = cluster.ids().map(|id| format!("src {}", cluster.peer(id))).collect();
+    let sizes = || {
+        let filter = peers.join(" or ");
+        let output = std::process::Command::new("ss").args(["-tmH", &filter]).output().ok()?;
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        let sizes = text.split(',').filter_map(|it| it.strip_prefix("rb")?.parse::<u64>().ok());
+        Some(sizes.collect::<Vec<_>>())
+    };
+    let first_size = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_rmem").ok();
+    let first_size = first_size.and_then(|it| it.split_whitespace().nth(1)?.parse::<u64>().ok());
+    let (Some(first_size), Some(_)) = (first_size, sizes()) else {
+        return println!("skipped: needs Linux and `ss`");
+    };
+    let mut appender = Appender::new(1, cluster.clients());
+    // Such payloads travel inside the leader's messages, on connections that it has opened.
+    let payloads = vec![Bytes::from(vec![7; INLINE_BYTES_MAX]); 1000];
+    until("a buffer has grown", DEADLINE, || {
+        appender.append(&payloads, DEADLINE);
+        sizes().unwrap().into_iter().any(|size| size > first_size)
+    });
+}

@@ -3,6 +3,9 @@
 /// The unit of writing: what a disk takes without reading first, and a page of memory.
 pub(crate) const BLOCK: usize = 4096;
 
+/// A disk writes a sector as a whole or not at all.
+pub(crate) const SECTOR: usize = 512;
+
 /// The most zeros that [`zeros`] returns.
 pub(crate) const ZEROS_MAX: usize = 1 << 20;
 

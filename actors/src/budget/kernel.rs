@@ -175,6 +175,29 @@ mod tests {
 
     use super::*;
 
+    #[tokio::test]
+    async fn a_receive_buffer_grows_only_once_its_socket_is_watched() {
+        use nix::{libc, setsockopt_impl, sockopt_impl};
+        sockopt_impl!(LowWater, SetOnly, libc::SOL_SOCKET, libc::SO_RCVLOWAT, usize);
+        const SO_BUF_LOCK: libc::c_int = 72;
+        sockopt_impl!(BufferLock, SetOnly, libc::SOL_SOCKET, SO_BUF_LOCK, usize);
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut lobby = crate::access::Lobby::without_peers(&listener, 1).unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        if nix::sys::socket::setsockopt(&client, BufferLock, &0).is_err() {
+            return println!("skipped: needs Linux 5.14");
+        }
+        // A low-water mark grows the buffer at once, unless that is held.
+        let grown = |half: &SendHalf| {
+            let SendHalf::Tcp(half) = half else { panic!("no TCP") };
+            nix::sys::socket::setsockopt(half.as_ref(), LowWater, &(1 << 20)).unwrap();
+            rustix::net::sockopt::socket_recv_buffer_size(half.as_ref()).unwrap()
+        };
+        let (_receive, send) = lobby.next(0).await.unwrap().into_split();
+        assert!(grown(&send) < 1 << 20);
+        assert!(grown(&KernelBudget::default().watch(send, Arc::default())) >= 1 << 20);
+    }
+
     /// Found by adversaries: each connection could hold megabytes, in either direction.
     #[tokio::test]
     async fn the_largest_owner_is_reset_until_the_rest_fits() {

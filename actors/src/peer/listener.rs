@@ -102,7 +102,8 @@ impl Actor for PeerListener {
     fn started(&mut self, ctx: &mut Self::Context) {
         self.parts.faults.on_start(NAME);
         ctx.show(|listener| {
-            json!({ "connections": listener.parts.places.count(), "connections_max": CONNECTIONS_MAX })
+            let connections = listener.parts.places.count();
+            json!({ "connections": connections, "connections_max": CONNECTIONS_MAX })
         });
         self.listen(ctx);
     }

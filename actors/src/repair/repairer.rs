@@ -448,9 +448,10 @@ impl Repairer {
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
-                "; it may have been acknowledged, so start the other voters. If each of them is \
-                 lost or waits too, save what each holds with `loglog read DIR`. Only then start \
-                 once with data.accept_loss = true"
+                "; it may have been acknowledged, so start the other voters. If they wait at other \
+                 batches, repair by hand (docs/reliability.md). Only if each is lost, or waits for \
+                 the same batch: save what `loglog read DIR` prints on each, then start once with \
+                 data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(

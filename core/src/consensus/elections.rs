@@ -16,6 +16,7 @@ use raft::eraftpb::{Message, MessageType};
 use raft::{RawNode, StateRole};
 use rand::Rng;
 
+use super::late_votes::LateVotes;
 use super::{Consensus, LogStore, Role, Turn, own_id};
 use crate::admission::Admission;
 use crate::control::Control;
@@ -241,9 +242,12 @@ impl<T> Consensus<T> {
             // raft-rs forgets a leader only when it campaigns itself.
             raft.leader_id = raft::INVALID_ID;
         }
+        if raft.leader_id != raft::INVALID_ID {
+            self.late_votes = LateVotes::default();
+        }
         if self.role != Role::Leader && self.is_sole_voter() {
             self.lead_alone();
-        } else {
+        } else if self.raw.raft.state != StateRole::Candidate || !self.late_votes.skips_tick() {
             self.raw.tick();
         }
     }
@@ -270,6 +274,9 @@ impl<T> Consensus<T> {
             StateRole::Candidate | StateRole::Leader => false,
         };
         let is_vote = message.msg_type == MessageType::MsgRequestVoteResponse && !message.reject;
+        if is_vote && (raft.state != StateRole::Candidate || message.term < raft.term) {
+            self.late_votes.note(message.term);
+        }
         if (makes_candidate || is_vote) && !self.may_lead() {
             return;
         }

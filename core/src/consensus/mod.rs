@@ -20,6 +20,7 @@ mod disk;
 mod elections;
 mod forks;
 mod hand_over;
+mod late_votes;
 mod leader_commits;
 mod line;
 mod log_store;

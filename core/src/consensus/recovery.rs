@@ -12,6 +12,7 @@ use slog::Logger;
 
 use super::clocks::Clocks;
 use super::disk::Disk;
+use super::late_votes::LateVotes;
 use super::line::Line;
 use super::log_store::{Foundation, LogStore};
 use super::messages::{changes_members, entry};
@@ -93,6 +94,7 @@ impl<T> Consensus<T> {
             settings,
             nonce: rng.random(),
             timeout: (u64::MAX, StateRole::Follower, 0),
+            late_votes: LateVotes::default(),
             raw,
             rng,
             meta,

@@ -12,6 +12,7 @@ use rand::rngs::StdRng;
 
 use super::clocks::Clocks;
 use super::disk::Disk;
+use super::late_votes::LateVotes;
 use super::leader_commits::LeaderCommits;
 use super::line::Line;
 use super::log_store::LogStore;
@@ -38,6 +39,7 @@ pub struct Consensus<T> {
     pub(super) rng: StdRng,
     /// The election timeout drawn for this term and role (S18).
     pub(super) timeout: (u64, StateRole, usize),
+    pub(super) late_votes: LateVotes,
     pub(super) meta: MetaState,
     pub(super) writers: Writers,
     pub(super) times: Times,

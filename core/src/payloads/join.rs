@@ -253,6 +253,9 @@ impl<T: Payer> Join<T> {
                 }
             }
         };
+        if self.uploads.drop_if_other(key, request.crc) {
+            return Err(damaged.unwrap_or_else(other_upload));
+        }
         // Before the payload is taken, which may copy it.
         self.uploads.price(key).map_or(Ok(()), |bytes| pay(payer, bytes))?;
         let uploaded = self.uploads.give(key).ok_or_else(not_uploaded);
@@ -284,6 +287,13 @@ fn unsought(refusal: Refusal) -> Refusal {
     let message = "the payload does not match its CRC here, and there was no time to ask all other \
         nodes: send it again";
     if refusal.code == Code::Damaged { Refusal::new(Code::NotUploaded, message) } else { refusal }
+}
+
+/// It must not name the upload's CRC: that may be another client's.
+fn other_upload() -> Refusal {
+    let message = "the upload under this writer and sequence has another CRC-32C: send the payload \
+        with the append";
+    Refusal::new(Code::Damaged, message)
 }
 
 fn not_uploaded() -> Refusal {

@@ -270,13 +270,31 @@ fn a_chain_of_searches_ends_soon() {
     assert_eq!(found(2, 5000 + BEHIND_MS_MAX), (vec![2], vec![3, 4, 5], vec![]));
 }
 
+/// Found by an adversary: a refusal told the CRC, and bytes forged for it were acknowledged.
+#[test]
+fn s31_the_crc_of_an_upload_is_neither_told_nor_guessed() {
+    let (mut join, crc) = (join(), crc32c(&payload(1)));
+    for inline in [None, Some(payload(9))] {
+        upload(&mut join, 1, 0);
+        let guess = request::Append { crc: Some(crc ^ 1), ..append(1, inline).1 };
+        let refused = join.offer(CLIENT + 1, vec![(1, guess), append(1, None)], false).refused;
+        let codes: Vec<Code> = refused.iter().map(|(_, refusal)| refusal.code).collect();
+        assert_eq!(codes, [Code::Damaged, Code::NotUploaded], "the right guess comes too late");
+        assert!(!refused[0].1.message.contains(&format!("{crc:08x}")));
+    }
+    upload(&mut join, 1, 0);
+    for crc in [crc ^ 1, crc] {
+        let seek = peer::Seek { writer: WRITER, sequence: Sequence::new(1), crc: Some(crc) };
+        assert_eq!(join.lend(&seek), None);
+    }
+}
+
 /// Found by an adversary: appends of 30 KB made the leader fetch 15 GB.
 #[test]
 fn an_upload_is_lent_once() {
     let mut join = join();
     let seek = |crc| peer::Seek { writer: WRITER, sequence: Sequence::new(1), crc };
     upload(&mut join, 1, 0);
-    assert_eq!(join.lend(&seek(Some(crc32c(b"other")))), None);
     assert_eq!([(); 2].map(|()| join.lend(&seek(None))), [Some(payload(1)), None]);
     upload(&mut join, 1, 0);
     assert_eq!(join.lend(&seek(Some(crc32c(&payload(1))))), Some(payload(1)));

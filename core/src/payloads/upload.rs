@@ -170,11 +170,23 @@ impl UploadBuffer {
         Some((payload, crc))
     }
 
+    /// Drops the payload under `key` if its CRC-32C is not `crc`; true if it did. So no client can
+    /// guess the CRC of another's upload, and forge bytes that pass for it (S31).
+    pub(super) fn drop_if_other(&mut self, key: Key, crc: Option<u32>) -> bool {
+        let Some((first, held, at)) = self.place(key) else { return false };
+        let is_other = held.part(at).zip(crc).is_some_and(|(part, crc)| part.crc != crc);
+        if is_other {
+            self.set(first, at..at + 1, PartState::Gone);
+        }
+        is_other
+    }
+
     /// The payload under `key`, if it has this CRC-32C and was not lent before.
     pub(super) fn lend(&mut self, key: Key, crc: Option<u32>) -> Option<Bytes> {
+        self.drop_if_other(key, crc);
         let (first, _, at) = self.place(key)?;
         let held = self.held.get_mut(&first)?;
-        held.part(at).filter(|part| !part.is_lent && crc.is_none_or(|crc| crc == part.crc))?;
+        held.part(at).filter(|part| !part.is_lent)?;
         held.parts[at].is_lent = true;
         Some(held.payload(at))
     }

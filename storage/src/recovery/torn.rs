@@ -15,13 +15,12 @@ use loglog_proto::{Length, Offset, TermTag};
 
 use super::one_bit::{FIRST_WORD, flipped_byte};
 use super::walk::Stop;
-use crate::blocks::{BLOCK, blocks_to, resize};
+use crate::blocks::{BLOCK, SECTOR, blocks_to, resize};
 use crate::error::{IoFailure, Meant, to_usize};
 use crate::scan::position;
 use crate::vfs::{VfsFile, is_unreadable, read_full_at, try_read_at};
+use crate::writer::lengths::LENGTH_BYTES;
 
-/// A disk writes a sector as a whole or not at all.
-const SECTOR: usize = 512;
 /// Bytes read at once.
 const CHUNK: u64 = 1 << 20;
 
@@ -197,7 +196,9 @@ struct Remains {
 impl Remains {
     fn lack(&self) -> Option<Lack> {
         let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
-        if self.parts(SECTOR).any(|(_, sector)| sector.len() >= PREFIX && is_zero(sector)) {
+        // The begin of a length may have been synced ahead of its sector (S3).
+        let is_lost = |sector: &[u8]| is_zero(&sector[..sector.len() - LENGTH_BYTES]);
+        if self.parts(SECTOR).any(|(_, sector)| sector.len() >= PREFIX && is_lost(sector)) {
             return Some(Lack::Sector);
         }
         let lacks_bytes = |(begin, page): (usize, &[u8])| {

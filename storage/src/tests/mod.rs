@@ -4,6 +4,7 @@ mod arbitrary;
 mod backup;
 mod check;
 mod conformance;
+mod crafted;
 mod damage;
 mod faults;
 mod headers;

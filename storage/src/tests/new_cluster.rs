@@ -144,6 +144,20 @@ fn the_newest_log_is_that_of_the_last_term_and_not_the_longest() {
     assert!(refusal.to_string().contains("another cluster"), "{refusal}");
 }
 
+/// Found by an adversary: the log seemed to end at the misread entry, so a shorter one was chosen.
+#[test]
+fn no_directory_is_chosen_while_two_reads_of_one_differ() {
+    let (sim, vfs) = log();
+    let whole = verify_on(&*vfs, Path::new(FROM)).unwrap();
+    let last = whole.segments.last().unwrap();
+    let end = HEADER as u64 + whole.end.get() - last.header.base_offset.get();
+    sim.misread_once(&last.path, end - 8);
+    let dirs = [PathBuf::from(FROM)];
+    let refusal = newest_on(&*vfs, &dirs, false).unwrap_err();
+    assert!(refusal.to_string().contains("two reads gave different bytes"), "{refusal}");
+    assert_eq!(newest_on(&*vfs, &dirs, false).unwrap(), Some(&dirs[0]));
+}
+
 /// Whether no directory is chosen, because that at `at` may be the newest and is damaged.
 fn is_refused_for(vfs: &dyn Vfs, dirs: &[PathBuf], at: usize) -> bool {
     match newest_on(vfs, dirs, false) {

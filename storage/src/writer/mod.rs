@@ -13,6 +13,7 @@
 mod active;
 pub(crate) mod batch;
 mod cut;
+pub(crate) mod lengths;
 
 use std::sync::Arc;
 
@@ -214,7 +215,11 @@ impl LogWriter {
         let (mut buffer, head) = (std::mem::take(&mut self.buffer), active.head.len());
         let end = frame::fill(&mut buffer, &active.head, run, bytes);
         assert_eq!(end, self.end + bytes, "the group was framed as it was measured");
-        active.write(&mut buffer, position(active.header.base_offset, self.end))?;
+        let at = position(active.header.base_offset, self.end);
+        if let Some(mut first) = lengths::to_sync_first(buffer.bytes(), head, run) {
+            active.write(&mut first, at)?;
+        }
+        active.write(&mut buffer, at)?;
         let begin = self.end;
         self.end = end;
         self.last = run[run.len() - 1].log_id;

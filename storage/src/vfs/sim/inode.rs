@@ -62,6 +62,8 @@ pub(super) struct Inode {
     pub(super) unreadable: BTreeSet<u64>,
     /// They can be read again after so many failed reads.
     pub(super) failures_left: Option<u32>,
+    /// The next read of the byte at this position gives it wrongly.
+    pub(super) misread_at: Option<u64>,
 }
 
 impl Inode {
@@ -79,7 +81,11 @@ impl Inode {
             self.failures_left = self.failures_left.map(|left| left - 1);
             return Err(Errno::IO.into());
         }
-        Ok(self.now.read(into, pos))
+        let read = self.now.read(into, pos);
+        if let Some(at) = self.misread_at.take_if(|at| (pos..pos + read as u64).contains(at)) {
+            into[to_usize(at - pos)] ^= 0xff;
+        }
+        Ok(read)
     }
 
     pub(super) fn apply(&mut self, number: u64, op: FileOp) {

@@ -1,9 +1,11 @@
 //! A simulated file system, in memory: the worst one that POSIX allows.
 //!
 //! ```text
-//!     write ─► page cache ─(sync_data)─► disk         power_cut(survival): the disk alone is left, and of the
-//!     rename, create, remove ─(sync_dir)─► disk       rest what `survival` says;  kill(): nothing is lost,
-//!                                                     nothing becomes durable
+//!     write ─► page cache ─(sync_data)─► disk
+//!     rename, create, remove ─(sync_dir)─► disk
+//!
+//!     power_cut(survival): the disk is left, and of the rest what `survival` says
+//!     kill():              nothing is lost, nothing becomes durable
 //! ```
 //!
 //! Owns:   the whole file system; its clones share it, [`SimVfs::fork`] copies it.
@@ -154,6 +156,14 @@ impl SimVfs {
         let inode = state.find(path)?;
         state.inode(inode).failures_left = Some(failures);
         Ok(())
+    }
+
+    /// The next read of the byte at `pos` gives it wrongly, as bad memory would.
+    #[cfg(test)]
+    pub(crate) fn misread_once(&self, path: &Path, pos: u64) {
+        let mut state = self.state();
+        let inode = state.find(path).expect("the file exists");
+        state.inode(inode).misread_at = Some(pos);
     }
 
     /// Starts a transcript; gives what an earlier one holds.

@@ -1,0 +1,62 @@
+//! Keeps a power cut from shortening an entry into another valid one (S3).
+//!
+//! An entry's length may begin in the last bytes of a sector. If only that sector is lost, the
+//! length reads smaller. A payload can hold a suffix for that length, and behind it any entries: a
+//! trim, for example. So the first bytes of such a length are synced before their write group.
+
+use loglog_proto::Offset;
+use loglog_proto::entry::{EntryRef, OVERHEAD, PREFIX};
+
+use super::batch::NewBatch;
+use crate::blocks::{BlockBuffer, SECTOR, resize};
+use crate::frame::entry_bytes;
+
+/// The bytes of an entry's length, the lowest first. A zero in the byte behind them is invalid.
+pub(crate) const LENGTH_BYTES: usize = 3;
+
+/// What must be durable before `group` is written: its first `head` bytes, which are durable
+/// already, and zeros with the endangered bytes of lengths. `group` begins at a block, and holds
+/// the encoded `batches` behind its head. `None` for nearly all payloads that were not crafted.
+pub(super) fn to_sync_first(
+    group: &[u8],
+    head: usize,
+    batches: &[NewBatch],
+) -> Option<BlockBuffer> {
+    let mut first: Option<BlockBuffer> = None;
+    let (mut at, mut offset) = (head, batches.first()?.offset);
+    for len in batches.iter().flat_map(|batch| &batch.entries).map(entry_bytes) {
+        let (entry, in_first_sector) = (&group[at..at + len.as_usize()], SECTOR - at % SECTOR);
+        if in_first_sector <= LENGTH_BYTES && may_shorten(entry, offset, in_first_sector) {
+            let buffer = first.get_or_insert_with(|| with_head(group, head));
+            let zeros = at - buffer.bytes().len();
+            let memory = buffer.memory();
+            resize(memory, memory.len() + zeros);
+            memory.extend_from_slice(&entry[..in_first_sector]);
+        }
+        (at, offset) = (at + len.as_usize(), offset + len);
+    }
+    first
+}
+
+fn with_head(group: &[u8], head: usize) -> BlockBuffer {
+    let mut buffer = BlockBuffer::default();
+    buffer.empty_for(group.len());
+    buffer.memory().extend_from_slice(&group[..head]);
+    buffer
+}
+
+/// Whether `entry` may pass for a shorter one if its first `lost` bytes are zeros.
+fn may_shorten(entry: &[u8], offset: Offset, lost: usize) -> bool {
+    let payload_len = entry.len() - OVERHEAD;
+    match payload_len >> (8 * lost) << (8 * lost) {
+        shorter if shorter == payload_len => false,
+        // Many payloads begin with zeros, so the CRC decides.
+        0 => {
+            let mut empty = entry[..OVERHEAD].to_vec();
+            empty[..lost].fill(0);
+            EntryRef::decode(offset, &empty).is_ok()
+        }
+        // The CRC cannot decide: it may fit only once further sectors are lost.
+        shorter => entry[PREFIX + shorter..][..4] == (shorter as u64).to_le_bytes()[..4],
+    }
+}
