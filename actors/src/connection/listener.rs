@@ -176,7 +176,7 @@ impl Listener {
         Self { sockets, services, connections, is_failing: false, told_full: None }
     }
 
-    /// Begins to accept. That takes file descriptors, so it is tried again while these are short.
+    /// Starts to accept, and retries after any error: usually no file descriptor is free.
     fn listen(&mut self, ctx: &mut Ctx<Self>) {
         if let Err(error) = self.try_listen(ctx) {
             self.note_failure(&error, ctx);
@@ -185,8 +185,8 @@ impl Listener {
     }
 
     fn try_listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
-        let (ClientSockets { port, unix, .. }, access) =
-            (&*self.sockets, &self.services.state.access);
+        let ClientSockets { port, unix, .. } = &*self.sockets;
+        let access = &self.services.state.access;
         let port = port.as_ref().map(|port| access.arrivals(port, Port::Clients)).transpose()?;
         let unix = unix.as_ref().map(|unix| unix.listener.accept()).transpose()?;
         if let Some(arrivals) = port {

@@ -65,7 +65,7 @@ impl PeerListener {
         });
     }
 
-    /// Begins to accept. That takes file descriptors, so it is tried again while these are short.
+    /// Starts to accept, and retries after any error: usually no file descriptor is free.
     fn listen(&mut self, ctx: &mut Ctx<Self>) {
         if let Err(error) = self.try_listen(ctx) {
             self.note_failure(&error, ctx);

@@ -448,10 +448,10 @@ impl Repairer {
             }
             _ if !self.may_be_given_up(gap) => "",
             _ => {
-                "; it may have been acknowledged, so start the other voters. If they wait at other \
-                 batches, repair by hand (docs/reliability.md). Only if each is lost, or waits for \
-                 the same batch: save what `loglog read DIR` prints on each, then start once with \
-                 data.accept_loss = true"
+                "; it may have been acknowledged, so start the other voters. If they wait for \
+                 other batches, repair by hand (docs/reliability.md). Accept the loss only if \
+                 every other voter is lost or waits for the same batch: save the output of `loglog \
+                 read DIR` on every remaining node, then start once with data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(

@@ -3,7 +3,8 @@
 //! A voter syncs its vote before it sends it. If that takes longer than an election timeout, every
 //! candidate would give up too early, and no leader would ever be elected.
 
-/// A candidate waits at most 2 to this power times as long. A lost vote costs that much time, too.
+/// Limits a candidate's timeout to 8 times the usual one. More would delay elections after a lost
+/// vote.
 const DOUBLINGS_MAX: u32 = 3;
 
 /// What has happened since this node last knew a leader.
@@ -16,7 +17,7 @@ pub(super) struct LateVotes {
 }
 
 impl LateVotes {
-    /// A vote has come for an election that this node has given up.
+    /// Records a vote that arrived after its election had ended.
     pub(super) fn note(&mut self, term: u64) {
         if term > self.term {
             self.term = term;
@@ -24,7 +25,7 @@ impl LateVotes {
         }
     }
 
-    /// Whether this tick does not count for a candidate's timeout.
+    /// Counts a tick. True if the candidate's timeout must ignore it.
     pub(super) const fn skips_tick(&mut self) -> bool {
         self.candidate_ticks += 1;
         !self.candidate_ticks.is_multiple_of(1 << self.doublings)

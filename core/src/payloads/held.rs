@@ -21,7 +21,7 @@ const COPY_AGAIN_MAX: usize = 4 << 10;
 /// Which client a payload came from.
 pub type ClientId = u64;
 
-/// Who appends a payload, and under which number.
+/// The writer and sequence of a payload.
 pub(super) type Key = (WriterId, Sequence);
 
 /// What came in one upload.

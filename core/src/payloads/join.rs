@@ -263,7 +263,7 @@ impl<T: Payer> Join<T> {
         append.map_err(|refusal| damaged.unwrap_or(refusal))
     }
 
-    /// Holds what another node gave, if there is room: the append may be repeated.
+    /// Holds what another node gave, if it fits: the append may be repeated.
     fn keep(&mut self, client: ClientId, append: &Append, now_ms: u64) {
         let key = (append.writer, append.sequence);
         if self.uploads.is_among_others(key) {
@@ -291,8 +291,8 @@ fn unsought(refusal: Refusal) -> Refusal {
 
 /// It must not name the upload's CRC: that may be another client's.
 fn other_upload() -> Refusal {
-    let message = "the upload under this writer and sequence has another CRC-32C: send the payload \
-        with the append";
+    let message = "the payload uploaded under this writer and sequence had another CRC-32C and was \
+        dropped: append anew, with the payload";
     Refusal::new(Code::Damaged, message)
 }
 

@@ -26,8 +26,8 @@ const EXPIRED_MAX: usize = 8192;
 
 /// An upload below this is copied, lest a few bytes keep a whole receive buffer alive.
 const COPY_BELOW: usize = 64 << 10;
-/// A receive buffer's bytes. Once a quarter of the room is taken, whatever may share such a one is
-/// copied: what is held then keeps at most twice its bytes alive.
+/// A receive buffer's bytes. Once a quarter of the memory is taken, whatever may share such a one
+/// is copied: what is held then keeps at most twice its bytes alive.
 const RECEIVE_BYTES: usize = 256 << 10;
 
 /// Bounds of the buffer.
@@ -49,7 +49,7 @@ pub struct UploadBuffer {
     /// The keys of `held`, by their `expires_ms` and `arrival`.
     order: BTreeMap<(u64, u64), Key>,
     /// Those all of which appends have named, oldest first: kept for their repeats as long as
-    /// nobody needs the room.
+    /// nobody needs the memory.
     used: BTreeMap<u64, Key>,
     clients: HashMap<ClientId, usize, RandomState>,
     bytes: usize,
@@ -273,15 +273,14 @@ impl UploadBuffer {
     }
 
     /// An append has named `key`. An upload all of which was named no longer counts as its
-    /// client's, and yields to others that need the room.
+    /// client's, and may be evicted.
     pub fn mark_used(&mut self, key: Key) {
         if let Some((first, _, at)) = self.place(key) {
             self.set(first, at..at + 1, PartState::Named);
         }
     }
 
-    /// The upload that begins with `first` expires only at `expires_ms`. Meanwhile it yields to
-    /// others that need the memory.
+    /// The upload that begins with `first` expires only at `expires_ms`. It may be evicted sooner.
     pub(super) fn keep_until(&mut self, first: Key, expires_ms: u64) {
         let Some(held) = self.held.get_mut(&first) else { return };
         self.order.remove(&(held.expires_ms, held.arrival));

@@ -196,7 +196,7 @@ struct Remains {
 impl Remains {
     fn lack(&self) -> Option<Lack> {
         let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
-        // The begin of a length may have been synced ahead of its sector (S3).
+        // The first bytes of a length may have been synced before the rest of their sector (S3).
         let is_lost = |sector: &[u8]| is_zero(&sector[..sector.len() - LENGTH_BYTES]);
         if self.parts(SECTOR).any(|(_, sector)| sector.len() >= PREFIX && is_lost(sector)) {
             return Some(Lack::Sector);

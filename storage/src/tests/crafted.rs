@@ -35,11 +35,11 @@ fn craft(batch: &mut NewBatch, shorter: usize) {
 /// Found by an adversary: a trim inside the payload was applied, and the log was gone.
 #[test]
 fn s03_no_power_cut_shortens_an_entry() {
-    for (lost, len, shorter) in [(1, 255, 0), (1, 700, 512), (2, 700, 0), (3, 700, 0)] {
+    for (lost, len) in [(1, 255), (1, 700), (2, 700), (3, 700)] {
         let mut chain = Chain::new();
         let before = chain.next(1, &[BLOCK - lost - HEADER - OVERHEAD]);
         let mut crafted = chain.next(1, &[len]);
-        craft(&mut crafted, shorter);
+        craft(&mut crafted, len >> (8 * lost) << (8 * lost));
         let ends = [crafted.offset, Offset::new(chain.offset)];
         for operations in 0.. {
             let sim = SimVfs::new();

@@ -3,6 +3,8 @@
 //! An entry's length may begin in the last bytes of a sector. If only that sector is lost, the
 //! length reads smaller. A payload can hold a suffix for that length, and behind it any entries: a
 //! trim, for example. So the first bytes of such a length are synced before their write group.
+//!
+//! Never:  guards against a tear inside a sector, or during a truncation.
 
 use loglog_proto::Offset;
 use loglog_proto::entry::{EntryRef, OVERHEAD, PREFIX};
@@ -11,12 +13,12 @@ use super::batch::NewBatch;
 use crate::blocks::{BlockBuffer, SECTOR, resize};
 use crate::frame::entry_bytes;
 
-/// The bytes of an entry's length, the lowest first. A zero in the byte behind them is invalid.
+/// The size of an entry's length field (little-endian). The kind follows it and is never zero.
 pub(crate) const LENGTH_BYTES: usize = 3;
 
-/// What must be durable before `group` is written: its first `head` bytes, which are durable
-/// already, and zeros with the endangered bytes of lengths. `group` begins at a block, and holds
-/// the encoded `batches` behind its head. `None` for nearly all payloads that were not crafted.
+/// Returns the blocks to sync before `group`: its first `head` bytes, then zeros, with the first
+/// bytes of each length that could tear. `group` begins at a block, and holds the encoded `batches`
+/// behind its head. `None` for nearly all payloads that were not crafted.
 pub(super) fn to_sync_first(
     group: &[u8],
     head: usize,
@@ -25,7 +27,8 @@ pub(super) fn to_sync_first(
     let mut first: Option<BlockBuffer> = None;
     let (mut at, mut offset) = (head, batches.first()?.offset);
     for len in batches.iter().flat_map(|batch| &batch.entries).map(entry_bytes) {
-        let (entry, in_first_sector) = (&group[at..at + len.as_usize()], SECTOR - at % SECTOR);
+        let entry = &group[at..at + len.as_usize()];
+        let in_first_sector = SECTOR - at % SECTOR;
         if in_first_sector <= LENGTH_BYTES && may_shorten(entry, offset, in_first_sector) {
             let buffer = first.get_or_insert_with(|| with_head(group, head));
             let zeros = at - buffer.bytes().len();
