@@ -281,7 +281,7 @@ def events(payload, checked=True):
     if version == 1:
         body = payload[8:]
     elif version == 2:
-        if len(payload) < 12 or payload[11] & ~3:
+        if len(payload) < 12 or payload[11] not in (0, 1, 2, 3, 5, 7):
             raise ValueError("a pack that is cut short, or has unknown flags")
         length, flags = int.from_bytes(payload[8:11], "little"), payload[11]
         behind = len(payload) - (4 * count if flags & 1 else 0)
@@ -307,7 +307,8 @@ def events(payload, checked=True):
         if byte >= 0x80 or byte == 0 and digit > 0 or at + length > len(body):
             raise ValueError(f"event {number} has a bad length")
         event, at = body[at:at + length], at + length
-        if flags & 1 and checked and crc32c(struct.pack("<I", number) + event) != struct.unpack_from("<I", sums, 4 * number)[0]:
+        covered = struct.pack("<I", number) + event + bytes(4 if flags & 4 else 0)
+        if flags & 1 and checked and crc32c(covered) != struct.unpack_from("<I", sums, 4 * number)[0]:
             raise ValueError(f"event {number} is not what was packed")
         found.append(event)
     if at != len(body):

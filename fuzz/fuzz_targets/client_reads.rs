@@ -43,7 +43,8 @@ fn pack(payload: &[u8]) {
         }
         let again = builder.finish();
         // Blocks may differ, and what has no extras is not written as version 2.
-        let one_way = compression == Compression::None && (payload[3] == 1 || payload[11] == 1);
+        let flags = if length == 1 { 5 } else { 1 };
+        let one_way = compression == Compression::None && (payload[3] == 1 || payload[11] == flags);
         if one_way && checked.is_ok() {
             assert_eq!(again, payload, "there is one way to write a pack");
         }

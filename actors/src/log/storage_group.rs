@@ -247,14 +247,14 @@ impl StorageGroup {
             return false;
         }
         let has_learners =
-            || self.parts.dir.peek().is_ok_and(|it| !it.membership.learners.is_empty());
+            || !self.parts.dir.peek().is_ok_and(|it| it.membership.learners.is_empty());
         self.parts.settings.accept_loss && (self.are_learners_asked || !has_learners())
     }
 
-    /// Not where that cannot be told.
+    /// Also true if `meta` cannot be read: a sole voter gives up more than a member may.
     fn has_other_voters(&self) -> bool {
         let known = self.parts.dir.peek();
-        known.is_ok_and(|it| it.membership.voters.iter().any(|voter| voter.id.node() != it.node))
+        !known.is_ok_and(|it| it.membership.voters.iter().all(|voter| voter.id.node() == it.node))
     }
 
     /// Stops every member, consensus first, and waits until they are gone.

@@ -74,14 +74,20 @@ impl PackBuilder {
     #[must_use]
     pub fn finish(mut self) -> Bytes {
         let (options, events) = (self.options, self.events);
-        let (length, plain) =
-            (self.body().len(), PackOptions { compression: Compression::None, ..options });
+        let length = self.body().len();
+        let plain = PackOptions { compression: Compression::None, ..options };
+        // Only the checksum of a sole event lies right behind that event.
+        let sole_sum = <&mut [u8; SUM]>::try_from(&mut self.sums[..]).ok();
+        let has_padded_sums = sole_sum.is_some();
+        if let Some(sum) = sole_sum {
+            *sum = form::padded(u32::from_le_bytes(*sum)).to_le_bytes();
+        }
         if options.compression == Compression::Lz4 {
             let block = lz4::compress(self.body());
             if HEADER_2 + block.len() < Header::bytes(plain) + length {
                 // Without spare capacity, since it may wait long for its acknowledgement.
                 let mut payload = BytesMut::with_capacity(HEADER_2 + block.len() + self.sums.len());
-                Header { events, options, length }.encode(&mut payload);
+                Header { events, options, length, has_padded_sums }.encode(&mut payload);
                 payload.put_slice(&block);
                 payload.put_slice(&self.sums);
                 return payload.freeze();
@@ -89,7 +95,7 @@ impl PackBuilder {
         }
         self.bytes.put_slice(&self.sums);
         self.bytes.advance(HEADER_2 - Header::bytes(plain));
-        Header { events, options: plain, length }.encode(&mut self.bytes[..]);
+        Header { events, options: plain, length, has_padded_sums }.encode(&mut self.bytes[..]);
         self.bytes.freeze()
     }
 

@@ -68,7 +68,8 @@ impl Pack {
             }
         };
         let events = Events { entry, next: 0, events: header.events, checksums, body, at: 0 };
-        events.check(head, if checked { sums.as_chunks().0 } else { &[] })?;
+        let sums = if checked { sums.as_chunks().0 } else { &[] };
+        events.check(head, sums, header.has_padded_sums)?;
         Ok(events)
     }
 }
@@ -82,7 +83,7 @@ impl Events {
 
     /// Checks the body, which begins at byte `head` of the pack. The error names the first wrong
     /// event, since after a damaged length all later ones look wrong, too.
-    fn check(&self, head: usize, sums: &[[u8; SUM]]) -> Result<(), PackError> {
+    fn check(&self, head: usize, sums: &[[u8; SUM]], are_padded: bool) -> Result<(), PackError> {
         let mut at = 0;
         for number in 0..self.events {
             let Some(event) = form::event_at(&self.body, at) else {
@@ -90,8 +91,9 @@ impl Events {
             };
             let end = event.end;
             if let Some(stored) = sums.get(number as usize) {
-                let (stored, computed) =
-                    (u32::from_le_bytes(*stored), form::sum(number, &self.body[event]));
+                let stored = u32::from_le_bytes(*stored);
+                let sum = form::sum(number, &self.body[event]);
+                let computed = if are_padded { form::padded(sum) } else { sum };
                 if computed != stored {
                     let position = EventPosition { entry: self.entry, number };
                     return Err(PackError::Checksum { position, at: head + at, stored, computed });

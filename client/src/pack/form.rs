@@ -12,6 +12,7 @@ const MAGIC: [u8; 3] = *b"LPk";
 const HEADER_1: usize = 8;
 const CHECKSUMS: u8 = 1;
 const LZ4: u8 = 2;
+const PADDED_SUMS: u8 = 4;
 /// Seven bits each, which is more than [`PAYLOAD_BYTES_MAX`] needs.
 const VARINT_BYTES_MAX: usize = 4;
 
@@ -35,6 +36,8 @@ pub(super) struct Header {
     pub(super) options: PackOptions,
     /// Length of the body before compression.
     pub(super) length: usize,
+    /// Whether the checksums went through [`padded`].
+    pub(super) has_padded_sums: bool,
 }
 
 impl Header {
@@ -45,6 +48,7 @@ impl Header {
 
     pub(super) fn encode(&self, mut out: impl BufMut) {
         let flags = if self.options.checksums { CHECKSUMS } else { 0 }
+            | if self.has_padded_sums { PADDED_SUMS } else { 0 }
             | match self.options.compression {
                 Compression::None => 0,
                 Compression::Lz4 => LZ4,
@@ -75,12 +79,15 @@ impl Header {
             }
             found => return Err(PackError::Version { found }),
         };
-        if flags & !(CHECKSUMS | LZ4) != 0 {
+        let has_padded_sums = flags & PADDED_SUMS != 0;
+        if flags & !(CHECKSUMS | LZ4 | PADDED_SUMS) != 0
+            || has_padded_sums && flags & CHECKSUMS == 0
+        {
             return Err(PackError::Flags { found: flags });
         }
         let compression = if flags & LZ4 == 0 { Compression::None } else { Compression::Lz4 };
         let options = PackOptions { compression, checksums: flags & CHECKSUMS != 0 };
-        Ok((Self { events, options, length }, bytes))
+        Ok((Self { events, options, length, has_padded_sums }, bytes))
     }
 }
 
@@ -104,6 +111,12 @@ pub(super) fn encode_event(event: &[u8], mut out: impl BufMut) {
 
 pub(super) fn sum(number: u32, event: &[u8]) -> u32 {
     crc32c_append(crc32c(&number.to_le_bytes()), event)
+}
+
+/// Continues a checksum over four zero bytes. A CRC right behind its event would cancel that event
+/// in the payload's CRC, so all such packs of one length would pass for repeats of each other.
+pub(super) fn padded(sum: u32) -> u32 {
+    crc32c_append(sum, &[0; SUM])
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "takes seven bits at a time")]

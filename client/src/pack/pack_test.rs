@@ -78,6 +78,35 @@ fn golden_bytes() {
     assert!(read(&other).unwrap().map(|(_, event)| event).eq(example()));
 }
 
+/// Found by an adversary: all packs of one event and one length had the same CRC, so another
+/// client's pack passed for a repeat.
+#[test]
+fn the_crc_of_a_pack_depends_on_each_of_its_events() {
+    for options in ALL {
+        for (count, changed) in [(1, 0), (2, 0), (2, 1), (3, 2)] {
+            let crc = |byte: u8| {
+                let mut events = vec![vec![b'x'; 100]; count];
+                events[changed][99] = byte;
+                let events: Vec<&[u8]> = events.iter().map(Vec::as_slice).collect();
+                loglog_proto::crc32c(&pack(options, &events))
+            };
+            let crcs: std::collections::HashSet<u32> = (0..=255).map(crc).collect();
+            assert_eq!(crcs.len(), 256, "{options:?}, event {changed} of {count}");
+        }
+    }
+}
+
+#[test]
+fn a_sole_checksum_is_written_padded_and_read_either_way() {
+    let with_sum = |flags, covered: &[u8]| {
+        says(1, 3, flags, &[b"\x02hi", &loglog_proto::crc32c(covered).to_le_bytes()[..]].concat())
+    };
+    let (bare, padded) = (b"\0\0\0\0hi", b"\0\0\0\0hi\0\0\0\0");
+    assert_eq!(pack(SUMS, &[b"hi"]), with_sum(5, padded));
+    assert!(read(&with_sum(5, padded)).is_ok() && read(&with_sum(1, bare)).is_ok());
+    assert!(read(&with_sum(5, bare)).is_err() && read(&with_sum(1, padded)).is_err());
+}
+
 #[test]
 fn packs_of_none_are_read() {
     assert_eq!(pack(PLAIN, &[]).as_ref(), b"LPk\x01\x00\x00\x00\x00");
@@ -251,7 +280,7 @@ fn blocks_that_are_not_what_they_say_are_errors() {
         (30, b"\x1fa\x01"),                                       // cut within a distance
         (30, b"\x1fa\x01\x00"),                                   // cut within a length
         (20, b"\x1fa\x01\x00\x00"),                               // nothing behind the match
-        (1000, b"\x1fa\x01\x00\xff\xff\xff\xff\xff\xff\x00\x00"), // a longer match than there is room for
+        (1000, b"\x1fa\x01\x00\xff\xff\xff\xff\xff\xff\x00\x00"), // a match that is too long
     ];
     for (length, block) in compressed {
         let error = read(&says(1, *length, 2, block)).unwrap_err();
@@ -314,7 +343,13 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_never_panic(version in 0u8..4, events in 0u32..5, length in 0u32..200, flags in 0u8..5, body in vec(any::<u8>(), 0..60)) {
+    fn any_bytes_never_panic(
+        version in 0u8..4,
+        events in 0u32..5,
+        length in 0u32..200,
+        flags in 0u8..9,
+        body in vec(any::<u8>(), 0..60),
+    ) {
         let mut bytes = says(events, length, flags, &body);
         never_worse(&bytes)?;
         never_worse(&bytes[..bytes.len().min(13)])?;
@@ -324,7 +359,13 @@ proptest! {
     }
 
     #[test]
-    fn cut_or_changed_packs_never_panic(options in any_options(), events in any_events(), cut in any::<proptest::sample::Index>(), at in any::<proptest::sample::Index>(), to in any::<u8>()) {
+    fn cut_or_changed_packs_never_panic(
+        options in any_options(),
+        events in any_events(),
+        cut in any::<proptest::sample::Index>(),
+        at in any::<proptest::sample::Index>(),
+        to in any::<u8>(),
+    ) {
         let slices: Vec<&[u8]> = events.iter().map(Vec::as_slice).collect();
         let payload = pack(options, &slices);
         let mut bytes = payload.to_vec();
@@ -338,7 +379,11 @@ proptest! {
     }
 
     #[test]
-    fn no_flip_of_a_bit_goes_unnoticed(compression in proptest::sample::select(vec![Compression::None, Compression::Lz4]), event in vec(0u8..4, 0..100), bit in any::<proptest::sample::Index>()) {
+    fn no_flip_of_a_bit_goes_unnoticed(
+        compression in proptest::sample::select(vec![Compression::None, Compression::Lz4]),
+        event in vec(0u8..4, 0..100),
+        bit in any::<proptest::sample::Index>(),
+    ) {
         let payload = pack(PackOptions { compression, checksums: true }, &[&event]);
         let mut bytes = payload.to_vec();
         let bit = bit.index(8 * bytes.len());
