@@ -9,8 +9,8 @@ use loglog_proto::{Offset, Term, crc32c};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-use super::kit::{Chain, D, entry, open};
-use crate::blocks::BLOCK;
+use super::kit::{Chain, D, entry, lose, open};
+use crate::blocks::{BLOCK, SECTOR};
 use crate::vfs::{SimVfs, Survival};
 use crate::{NewBatch, NewEntry, Vfs};
 
@@ -60,4 +60,23 @@ fn s03_no_power_cut_shortens_an_entry() {
             }
         }
     }
+}
+
+#[test]
+fn s09_a_sector_with_only_the_begin_of_a_length_is_an_unfinished_write() {
+    let mut chain = Chain::new();
+    let synced = chain.next(1, &[100]);
+    let before = chain.next(1, &[BLOCK - 1 - HEADER - 100 - 2 * OVERHEAD]);
+    let mut crafted = chain.next(1, &[255]);
+    craft(&mut crafted, 0);
+    let end = before.offset;
+    let sim = SimVfs::new();
+    let vfs: Arc<dyn Vfs> = Arc::new(sim.clone());
+    let (owner, mut log) = open(&vfs, Path::new(D), 1 << 16);
+    log.writer.write(&[synced]).unwrap();
+    log.writer.write(&[before, crafted]).unwrap();
+    drop((owner, log));
+    let segment = Path::new(D).join(crate::names::segment(Offset::ZERO));
+    lose(&sim, &segment, BLOCK - SECTOR..BLOCK - 1);
+    assert_eq!(open(&vfs, Path::new(D), 1 << 16).1.writer.end(), end);
 }
