@@ -82,7 +82,7 @@ pub fn read_history(
             if kind == Kind::Data {
                 let reference =
                     Reference { writer, sequence, payload_len, payload_crc: entry.payload_crc };
-                writers.record(&reference, entry.offset, term);
+                writers.record(&reference, entry.payload, entry.offset, term);
             } else {
                 times.note(entry.offset, kind, entry.payload);
                 // The clock in a noop may look like a statement.

@@ -2,14 +2,16 @@
 //!
 //! Owns:   for each writer its last sequences with their places, the uncommitted tail included.
 //! Keeps:  what it answers is a function of the log's bytes in the window that it remembers: a
-//!         table that was rebuilt from the log answers as one that lived through it. Its memory is
-//!         bounded, however many writers there are.
+//!         table that was rebuilt from the log answers as one that lived through it, except
+//!         after [`Writers::note_refused`]. Its memory is bounded, however many writers there are.
 //! Never:  answers a client: [`Consensus`](crate::Consensus) does, once the answer is certain.
 
 mod weights;
 
 use std::collections::{HashMap, VecDeque};
+use std::hash::BuildHasher as _;
 
+use foldhash::quality::RandomState;
 use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::Appended;
@@ -26,7 +28,9 @@ pub struct Writers {
     /// Those that are never forgotten, and cursors.
     pub names: Names,
     /// Looked into three times an entry, and written by whoever appends: quick, and seeded.
-    writers: HashMap<WriterId, Writer, foldhash::quality::RandomState>,
+    writers: HashMap<WriterId, Writer, RandomState>,
+    /// Never leaves this process, so no client can make two payloads with one hash.
+    payload_key: RandomState,
     /// The keys of `writers`, in the order in which it is looked whether they are forgotten. May
     /// name some that are gone.
     sweep: VecDeque<WriterId>,
@@ -50,6 +54,8 @@ pub struct Writers {
 struct Writer {
     records: VecDeque<Record>,
     uncommitted: usize,
+    /// A client has sent other bytes with the sequence and the CRC of the last record.
+    is_last_crc_ambiguous: bool,
 }
 
 impl Writer {
@@ -84,16 +90,15 @@ struct Record {
     term: TermTag,
     payload_len: u32,
     payload_crc: u32,
+    /// A CRC is easy to forge, and all payloads of one length that end with their own have the
+    /// same one.
+    payload_hash: u32,
 }
 
 impl Record {
     fn appended(&self) -> Appended {
         let length = Length::of(self.payload_len as usize + OVERHEAD);
         Appended { offset: self.offset, end: self.offset + length, term: self.term }
-    }
-
-    fn is(&self, append: &Append) -> bool {
-        self.payload_len as usize == append.payload.len() && self.payload_crc == append.payload_crc
     }
 }
 
@@ -122,6 +127,7 @@ impl Writers {
         Self {
             names: Names::default(),
             writers: HashMap::default(),
+            payload_key: RandomState::default(),
             sweep: VecDeque::new(),
             tail: VecDeque::new(),
             settled_end: seen_from,
@@ -145,10 +151,10 @@ impl Writers {
     #[must_use]
     pub fn decide(&self, append: &Append, end: Offset) -> Decision {
         let window = self.window(end);
-        let records = self.writers.get(&append.writer).map(|writer| &writer.records);
-        let last = records.and_then(VecDeque::back).filter(|last| last.offset >= window);
+        let writer = self.writers.get(&append.writer);
+        let last = writer.and_then(|it| it.records.back()).filter(|last| last.offset >= window);
         let named = || self.names.last_of(append.writer);
-        let Some((records, last)) = records.zip(last) else {
+        let Some((writer, last)) = writer.zip(last) else {
             if let Some(last) = named() {
                 return self.follow(append, last, end);
             }
@@ -163,8 +169,10 @@ impl Writers {
             };
         };
         if append.sequence <= last.sequence {
-            return match listed(records, append.sequence, self.sequences_max, window) {
-                Some(record) if record.is(append) => Decision::Repeat(record.appended()),
+            return match listed(&writer.records, append.sequence, self.sequences_max, window) {
+                Some(record) if self.is_repeat(append, &record) => {
+                    Decision::Repeat(record.appended())
+                }
                 // Whoever appends under the name, and however late, learns how far the log is.
                 _ if named().is_some() => {
                     Decision::Refuse(Refusal::out_of_order(Some(last.sequence)))
@@ -183,34 +191,54 @@ impl Writers {
         if append.previous != Some(last.sequence) {
             return Decision::Refuse(Refusal::out_of_order(Some(last.sequence)));
         }
-        if append.previous_crc.is_some_and(|crc| crc != last.payload_crc) {
+        let may_name_other_bytes = |crc| crc != last.payload_crc || writer.is_last_crc_ambiguous;
+        if append.previous_crc.is_some_and(may_name_other_bytes) {
             return Decision::Refuse(Refusal::sequence_taken(last.sequence));
         }
         self.expected(append, end)
+    }
+
+    /// Notes that [`decide`](Self::decide) refused `append`. If it has the sequence and the CRC of
+    /// its writer's last entry, that CRC no longer proves whose entry this is. So the appends that
+    /// the client has sent behind it are refused too, and keep their order.
+    pub fn note_refused(&mut self, append: &Append) {
+        if let Some(writer) = self.writers.get_mut(&append.writer)
+            && let Some(last) = writer.records.back()
+            && last.sequence == append.sequence
+            && last.payload_crc == append.payload_crc
+        {
+            writer.is_last_crc_ambiguous = true;
+        }
     }
 
     /// Notes an entry that was added to the log at `offset`.
     ///
     /// # Panics
     /// If entries are not noted in the log's order.
-    pub fn record(&mut self, entry: &Reference, offset: Offset, term: TermTag) {
+    pub fn record(&mut self, entry: &Reference, payload: &[u8], offset: Offset, term: TermTag) {
         let Reference { writer, sequence, payload_len, payload_crc } = *entry;
+        let payload_hash = self.hash(payload, offset);
         if let Some(last) = self.tail.back() {
             assert!(last.offset < offset, "entries are noted in the log's order");
         }
         let entry = self.writers.entry(writer).or_insert_with(|| {
             self.sweep.push_back(writer);
             // Most of a crowd of writers append once.
-            Writer { records: VecDeque::with_capacity(1), uncommitted: 0 }
+            Writer {
+                records: VecDeque::with_capacity(1),
+                uncommitted: 0,
+                is_last_crc_ambiguous: false,
+            }
         });
         self.weights.add(offset, entry.records.back().map(|last| last.offset));
-        let record = Record { sequence, offset, term, payload_len, payload_crc };
+        let record = Record { sequence, offset, term, payload_len, payload_crc, payload_hash };
         if entry.records.len() == entry.records.capacity() {
             // Doubling would take up to twice what the weights count.
             entry.records.reserve_exact(1 + entry.records.len() / 4);
         }
         entry.records.push_back(record);
         entry.uncommitted += 1;
+        entry.is_last_crc_ambiguous = false;
         self.tail.push_back(Noted { offset, end: record.appended().end, writer, sequence });
     }
 
@@ -228,6 +256,7 @@ impl Writers {
             if let Some(entry) = self.writers.get_mut(&writer) {
                 entry.records.pop_back();
                 entry.uncommitted -= 1;
+                entry.is_last_crc_ambiguous = false;
                 self.weights.remove(offset, entry.records.back().map(|last| last.offset));
             }
         }
@@ -276,6 +305,18 @@ impl Writers {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.writers.is_empty()
+    }
+
+    fn is_repeat(&self, append: &Append, record: &Record) -> bool {
+        record.payload_len as usize == append.payload.len()
+            && record.payload_crc == append.payload_crc
+            && record.payload_hash == self.hash(&append.payload, record.offset)
+    }
+
+    /// The offset is hashed too, so a collision that a client finds by trying fits no other entry.
+    #[expect(clippy::cast_possible_truncation, reason = "a record has 32 bits to spare")]
+    fn hash(&self, payload: &[u8], offset: Offset) -> u32 {
+        self.payload_key.hash_one((offset.get(), payload)) as u32
     }
 
     /// A writer's first append in the remembered part of the log.

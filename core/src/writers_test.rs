@@ -27,7 +27,7 @@ fn table() -> Writers {
 }
 
 fn record(table: &mut Writers, writer: u64, sequence: u64, offset: u64) {
-    table.record(&reference(writer, sequence, 0), Offset::new(offset), TermTag::new(1));
+    table.record(&reference(writer, sequence, 0), &[0; 8], Offset::new(offset), TermTag::new(1));
 }
 
 fn reference(writer: u64, sequence: u64, payload_crc: u32) -> Reference {
@@ -76,11 +76,31 @@ fn s28_decides_in_order() {
     assert_eq!(table.decide(&expecting(80), later), Decision::Go);
 }
 
+/// Found by adversaries, with forged CRCs and with payloads that end with their own.
+#[test]
+fn s28_other_bytes_of_equal_length_and_crc_are_neither_a_repeat_nor_a_predecessor() {
+    let (mut table, end) = (table(), Offset::new(40));
+    record(&mut table, 7, 1, 0);
+    let same = append(7, None, 1, Some(0));
+    let other = Append { payload: Bytes::from_static(&[1; 8]), ..same.clone() };
+    let next = Append { previous_crc: Some(0), ..append(7, Some(1), 2, None) };
+    assert_eq!(code(table.decide(&other, end)), Some(Code::SequenceTaken));
+    table.note_refused(&Append { payload_crc: 1, ..other.clone() });
+    assert_eq!(table.decide(&next, end), Decision::Go);
+    table.note_refused(&other);
+    assert_eq!(code(table.decide(&next, end)), Some(Code::SequenceTaken));
+    assert!(matches!(table.decide(&same, end), Decision::Repeat(_)));
+    record(&mut table, 7, 2, 40);
+    let third = Append { previous_crc: Some(0), ..append(7, Some(2), 3, None) };
+    assert_eq!(table.decide(&third, Offset::new(80)), Decision::Go);
+    assert_eq!(size_of::<Record>(), 32, "the weights count on it");
+}
+
 #[test]
 fn s28_what_another_client_put_there_is_neither_a_repeat_nor_a_predecessor() {
     let (mut table, end) = (table(), Offset::new(80));
-    table.record(&reference(7, 1, 11), Offset::ZERO, TermTag::new(1));
-    table.record(&reference(7, 2, 22), Offset::new(40), TermTag::new(1));
+    table.record(&reference(7, 1, 11), &[0; 8], Offset::ZERO, TermTag::new(1));
+    table.record(&reference(7, 2, 22), &[0; 8], Offset::new(40), TermTag::new(1));
     let again = |payload_crc| Append { payload_crc, ..append(7, Some(1), 2, None) };
     assert!(matches!(table.decide(&again(22), end), Decision::Repeat(_)));
     assert_eq!(code(table.decide(&again(23), end)), Some(Code::SequenceTaken));
@@ -169,7 +189,8 @@ proptest! {
                     last = log.iter().map(|(writer, sequence, _)| (*writer, *sequence)).collect();
                 }
                 1 | 2 => {
-                    committed = log.iter().map(|(_, _, at)| at + 40).filter(|to| *to > committed).nth(count).unwrap_or(committed);
+                    let ends = log.iter().map(|(_, _, at)| at + 40);
+                    committed = ends.filter(|to| *to > committed).nth(count).unwrap_or(committed);
                     table.commit(Offset::new(committed));
                 }
                 _ => {
@@ -189,8 +210,10 @@ proptest! {
                 for sequence in known.saturating_sub(8)..known + 2 {
                     for previous in [None, Some(known)] {
                         if previous.is_some_and(|previous| previous >= sequence) { continue; }
-                        let asked = append(writer, previous, sequence, Some(end.saturating_sub(100)));
-                        prop_assert_eq!(table.decide(&asked, Offset::new(end)), rebuilt.decide(&asked, Offset::new(end)));
+                        let known_end = Some(end.saturating_sub(100));
+                        let asked = append(writer, previous, sequence, known_end);
+                        let end = Offset::new(end);
+                        prop_assert_eq!(table.decide(&asked, end), rebuilt.decide(&asked, end));
                     }
                 }
             }
@@ -223,11 +246,13 @@ proptest! {
                     last = log.iter().map(|(writer, sequence, _)| (*writer, *sequence)).collect();
                 }
                 1 | 2 => {
-                    committed = log.iter().map(|(_, _, at)| at + 40).filter(|to| *to > committed).nth(count).unwrap_or(committed);
+                    let ends = log.iter().map(|(_, _, at)| at + 40);
+                    committed = ends.filter(|to| *to > committed).nth(count).unwrap_or(committed);
                     table.commit(Offset::new(committed));
                 }
                 3 => {
-                    start = log.iter().map(|(_, _, at)| *at).filter(|at| *at > start && *at <= committed).nth(count).unwrap_or(start);
+                    let offsets = log.iter().map(|(_, _, at)| *at).filter(|at| *at <= committed);
+                    start = offsets.filter(|at| *at > start).nth(count).unwrap_or(start);
                     table.trim(Offset::new(start));
                 }
                 _ => {
@@ -239,7 +264,8 @@ proptest! {
                 }
             }
             let wanted = end.saturating_sub(memory.get()) / SLOT * SLOT;
-            let from = log.iter().map(|(_, _, at)| *at).take_while(|at| *at <= wanted).last().unwrap_or(0).max(start);
+            let offsets = log.iter().map(|(_, _, at)| *at);
+            let from = offsets.take_while(|at| *at <= wanted).last().unwrap_or(0).max(start);
             let mut rebuilt = new(from);
             for (writer, sequence, at) in log.iter().filter(|(_, _, at)| *at >= from) {
                 record(&mut rebuilt, *writer, *sequence, *at);
@@ -251,7 +277,8 @@ proptest! {
                 let known = last.get(&writer).copied().unwrap_or(0);
                 for sequence in [known.max(1), known + 1] {
                     let asked = append(writer, None, sequence, Some(end.saturating_sub(400)));
-                    prop_assert_eq!(table.decide(&asked, Offset::new(end)), rebuilt.decide(&asked, Offset::new(end)));
+                    let end = Offset::new(end);
+                    prop_assert_eq!(table.decide(&asked, end), rebuilt.decide(&asked, end));
                 }
             }
         }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures_util::TryStreamExt;
 use loglog_client::{Client, Entry, PipelineOptions};
 use loglog_integration_tests::{Cluster, RawClient};
+use loglog_proto::error::Code;
 use loglog_proto::request::{Append, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, Sequence, WriterId, crc32c};
@@ -81,6 +82,34 @@ fn s28_a_strangers_entry_is_not_acknowledged_as_ones_own() {
         assert_eq!(mine.len(), number, "each once, in the order of the calls");
     });
     assert!(node.stop().0.success());
+}
+
+/// Found by adversaries. Each node knows the hashes by its own key, a restarted one from its log.
+#[test]
+fn s28_other_bytes_of_equal_length_and_crc_are_no_repeat_under_any_leader() {
+    let mut cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let writer = WriterId::new(7);
+    let mine = Bytes::from_static(b"transfer 1 to Anna      ");
+    let forged = with_crc(b"transfer 9 to Mallory   ", crc32c(&mine));
+    let behind = next_of(writer, Some(Sequence::new(1)), &mine);
+    let behind = Append { previous_crc: Some(crc32c(&mine)), ..behind };
+    let mut places = Vec::new();
+    for _ in 0..3 {
+        let leader = cluster.leader().0;
+        let mut client = RawClient::connect(cluster.client(leader));
+        let mut ask = |append| client.ask(RequestBody::Append(append));
+        let ResponseBody::Appended(place) = ask(next_of(writer, None, &forged)) else { panic!() };
+        places.push(place);
+        for append in [next_of(writer, None, &mine), behind.clone()] {
+            let ResponseBody::Refused(refusal) = ask(append) else { panic!("it is acknowledged") };
+            assert_eq!(refusal.code, Code::SequenceTaken);
+        }
+        cluster.kill(leader);
+        assert_ne!(cluster.leader().0, leader);
+        cluster.restart(leader);
+        let _ = cluster.converge();
+    }
+    assert_eq!(places, [places[0]; 3]);
 }
 
 /// `bytes` with other last four, so that their CRC-32C is `crc`: it is linear in its bits.

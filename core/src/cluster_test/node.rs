@@ -165,7 +165,7 @@ pub(crate) fn recover(
         for new in &batch.entries {
             let length = Length::of(new.payload.len() + OVERHEAD);
             if new.kind == Kind::Data {
-                writers.record(&Reference::of(new), end, batch.log_id.term.tag());
+                writers.record(&Reference::of(new), &new.payload, end, batch.log_id.term.tag());
             }
             entries.push(RecoveredEntry {
                 kind: new.kind,

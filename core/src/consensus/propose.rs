@@ -109,7 +109,10 @@ impl<T> Consensus<T> {
                     turn.answers.push((token, Answer::Appended(appended)));
                 }
                 Decision::Repeat(appended) => repeats.push((token, appended)),
-                Decision::Refuse(refusal) => refusals.push((token, refusal, end)),
+                Decision::Refuse(refusal) => {
+                    self.writers.note_refused(&append);
+                    refusals.push((token, refusal, end));
+                }
                 Decision::Go if space < Some((end - begin + length).get()) => {
                     self.refused_bytes = length.get();
                     let refusal = self.no_room((end - begin + length).get());
@@ -120,7 +123,7 @@ impl<T> Consensus<T> {
                     let entry =
                         NewEntry { kind: Kind::Data, writer, sequence, payload, payload_crc };
                     let reference = Reference::of(&entry);
-                    self.writers.record(&reference, end, log_id.term.tag());
+                    self.writers.record(&reference, &entry.payload, end, log_id.term.tag());
                     waiting.push((
                         token,
                         Appended { offset: end, end: end + length, term: log_id.term.tag() },

@@ -155,7 +155,8 @@ impl<T> Consensus<T> {
                             self.gate.take(id).expect("a batch passes the gate with its payloads");
                         let mut at = self.raw.store().end();
                         for entry in &entries {
-                            self.writers.record(&Reference::of(entry), at, id.term.tag());
+                            let reference = Reference::of(entry);
+                            self.writers.record(&reference, &entry.payload, at, id.term.tag());
                             at += entry_len(entry);
                         }
                         entries
