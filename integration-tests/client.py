@@ -308,7 +308,8 @@ def events(payload, checked=True):
             raise ValueError(f"event {number} has a bad length")
         event, at = body[at:at + length], at + length
         covered = struct.pack("<I", number) + event + bytes(4 if flags & 4 else 0)
-        if flags & 1 and checked and crc32c(covered) != struct.unpack_from("<I", sums, 4 * number)[0]:
+        stored = sums[4 * number:4 * number + 4]
+        if flags & 1 and checked and struct.pack("<I", crc32c(covered)) != stored:
             raise ValueError(f"event {number} is not what was packed")
         found.append(event)
     if at != len(body):

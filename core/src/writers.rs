@@ -29,7 +29,7 @@ pub struct Writers {
     pub names: Names,
     /// Looked into three times an entry, and written by whoever appends: quick, and seeded.
     writers: HashMap<WriterId, Writer, RandomState>,
-    /// Never leaves this process, so no client can make two payloads with one hash.
+    /// Seeded per process and never shown, so collisions are hard to predict. Not cryptographic.
     payload_key: RandomState,
     /// The keys of `writers`, in the order in which it is looked whether they are forgotten. May
     /// name some that are gone.
@@ -90,8 +90,7 @@ struct Record {
     term: TermTag,
     payload_len: u32,
     payload_crc: u32,
-    /// A CRC is easy to forge, and all payloads of one length that end with their own have the
-    /// same one.
+    /// Tells apart payloads of equal CRC: forged ones, or those that end with their own CRC.
     payload_hash: u32,
 }
 
@@ -199,13 +198,14 @@ impl Writers {
     }
 
     /// Notes that [`decide`](Self::decide) refused `append`. If it has the sequence and the CRC of
-    /// its writer's last entry, that CRC no longer proves whose entry this is. So the appends that
-    /// the client has sent behind it are refused too, and keep their order.
+    /// its writer's last entry but other bytes, that CRC no longer proves whose entry this is. So
+    /// this node also refuses appends that name that CRC.
     pub fn note_refused(&mut self, append: &Append) {
-        if let Some(writer) = self.writers.get_mut(&append.writer)
-            && let Some(last) = writer.records.back()
+        if let Some(last) = self.writers.get(&append.writer).and_then(|it| it.records.back())
             && last.sequence == append.sequence
             && last.payload_crc == append.payload_crc
+            && !self.is_repeat(append, last)
+            && let Some(writer) = self.writers.get_mut(&append.writer)
         {
             writer.is_last_crc_ambiguous = true;
         }

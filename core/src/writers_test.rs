@@ -85,6 +85,7 @@ fn s28_other_bytes_of_equal_length_and_crc_are_neither_a_repeat_nor_a_predecesso
     let other = Append { payload: Bytes::from_static(&[1; 8]), ..same.clone() };
     let next = Append { previous_crc: Some(0), ..append(7, Some(1), 2, None) };
     assert_eq!(code(table.decide(&other, end)), Some(Code::SequenceTaken));
+    table.note_refused(&same);
     table.note_refused(&Append { payload_crc: 1, ..other.clone() });
     assert_eq!(table.decide(&next, end), Decision::Go);
     table.note_refused(&other);

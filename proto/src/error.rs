@@ -181,9 +181,8 @@ impl Refusal {
     #[must_use]
     pub fn sequence_taken(sequence: Sequence) -> Self {
         let message = format!(
-            "another payload stands in the log under this writer's sequence {sequence}: another \
-             client appends under \
-             the same writer id, go on under a new one"
+            "another client sent other bytes under this writer's sequence {sequence}: continue \
+             under a new writer id"
         );
         Self::new(Code::SequenceTaken, message)
     }

@@ -251,7 +251,7 @@ impl StorageGroup {
         self.parts.settings.accept_loss && (self.are_learners_asked || !has_learners())
     }
 
-    /// Also true if `meta` cannot be read: a sole voter gives up more than a member may.
+    /// Also true if `meta` cannot be read: only a sole voter may cut any damage.
     fn has_other_voters(&self) -> bool {
         let known = self.parts.dir.peek();
         !known.is_ok_and(|it| it.membership.voters.iter().all(|voter| voter.id.node() == it.node))

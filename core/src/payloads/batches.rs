@@ -24,7 +24,7 @@ const FETCHED_AT_ONCE: Length = Length::new(64 << 10);
 /// Holds the payloads that this node keeps by itself. No connection gets this number.
 const NODE_AS_CLIENT: ClientId = ClientId::MAX;
 /// How long the payload of a cut batch is kept. Its retry may queue behind other large appends,
-/// which take two minutes each at 1 Mbit/s.
+/// which take up to two minutes each at 1 Mbit/s.
 const CUT_PAYLOAD_EXPIRY_MS: u64 = 30 * 60_000;
 
 /// A batch, and what it lacked, in the order of its references.

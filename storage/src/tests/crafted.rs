@@ -63,7 +63,7 @@ fn s03_no_power_cut_shortens_an_entry() {
 }
 
 #[test]
-fn s09_a_sector_with_only_the_begin_of_a_length_is_an_unfinished_write() {
+fn s09_a_sector_with_only_the_start_of_a_length_is_an_unfinished_write() {
     let mut chain = Chain::new();
     let synced = chain.next(1, &[100]);
     let before = chain.next(1, &[BLOCK - 1 - HEADER - 100 - 2 * OVERHEAD]);

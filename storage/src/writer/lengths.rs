@@ -4,7 +4,7 @@
 //! length reads smaller. A payload can hold a suffix for that length, and behind it any entries: a
 //! trim, for example. So the first bytes of such a length are synced before their write group.
 //!
-//! Never:  guards against a tear inside a sector, or during a truncation.
+//! Tears inside a sector or during a truncation remain unguarded.
 
 use loglog_proto::Offset;
 use loglog_proto::entry::{EntryRef, OVERHEAD, PREFIX};

@@ -28,7 +28,7 @@
 //! - **SequenceTaken** means that another client appended under our writer id: a copy of this
 //!   program's memory, or somebody who read the id in the log. The same follows, since each attempt
 //!   names its predecessor with the CRC of its payload, so nothing of ours was written after the
-//!   foreign entry.
+//!   foreign entry. With equal CRCs that holds only if the same leader refused the predecessor.
 //! - **Forbidden** for a writer id that lacks the connection's prefix means that the client has
 //!   another name by now (S42). It counts as UnknownWriter.
 //! - **An impossible OutOfOrder** names a sequence before one that was known to be in the log
