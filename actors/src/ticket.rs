@@ -11,11 +11,11 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use actix::Message;
 use loglog_core::Answer;
-use loglog_core::payloads::Payer;
 use loglog_core::payloads::upload::ClientId;
-use loglog_proto::RequestId;
+use loglog_core::payloads::{OwnUploads, Payer};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_proto::{RequestId, Sequence, WriterId};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
@@ -44,6 +44,8 @@ pub struct Route {
     owner: u64,
     connection: Arc<dyn Tell<Replies>>,
     held: Held,
+    /// What the connection has uploaded, this batch included.
+    uploads: OwnUploads,
     /// For payloads that its appends got from uploads.
     paid: Mutex<Vec<Credit>>,
     /// When the batch was decoded; 0 where no times are taken.
@@ -67,11 +69,12 @@ impl Route {
         owner: u64,
         connection: Arc<dyn Tell<Replies>>,
         held: Held,
+        uploads: OwnUploads,
         state: Arc<NodeState>,
     ) -> Arc<Self> {
         let since = state.measures.now();
         let (paid, audit) = (Mutex::default(), OnceLock::new());
-        Arc::new(Self { client, owner, connection, held, paid, since, state, audit })
+        Arc::new(Self { client, owner, connection, held, uploads, paid, since, state, audit })
     }
 
     /// Logs the answer of a route that has a single request.
@@ -91,7 +94,8 @@ impl Ticket {
         static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
         let (to, replies) = unbounded_channel();
         let client = NEXT.fetch_sub(1, Ordering::Relaxed);
-        let route = Route::new(client, 0, Arc::new(to), Held::default(), state);
+        let route =
+            Route::new(client, 0, Arc::new(to), Held::default(), OwnUploads::default(), state);
         (Self::new(&route, RequestId::new(0)), replies)
     }
 
@@ -140,6 +144,10 @@ impl Payer for Ticket {
     fn delays_others(&self) -> bool {
         let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
         credits.is_some_and(|it| it.delays_others())
+    }
+
+    fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool {
+        self.route.as_ref().is_some_and(|route| route.uploads.may_include(writer, sequence))
     }
 }
 

@@ -2,7 +2,7 @@
 //! append (S41).
 //!
 //! Keeps:  a function of the log's bytes. All names stand in the log again once in half of what a
-//!         node remembers of it, and before each trim.
+//!         node remembers of it, and before a trim would remove them.
 //!
 //! Source: docs/format.md, "Control entries".
 
@@ -119,6 +119,12 @@ impl Names {
     pub(crate) fn are_due(&self, end: Offset, memory: Length) -> bool {
         let half = Length::new(memory.get() / 2);
         !self.is_empty() && end >= self.stated_at + half
+    }
+
+    /// Whether a trim up to `start` leaves all names in the log. If each trim wrote them again,
+    /// they could fill the next segment, and retention would trim for ever.
+    pub(crate) fn outlast_trim(&self, start: Offset) -> bool {
+        self.stated_at > start
     }
 
     /// All names now stand at `offset`.

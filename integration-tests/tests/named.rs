@@ -7,7 +7,7 @@ use std::time::Duration;
 use loglog::{AppendAtError, Client, Entries, PipelineOptions, block_on};
 use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::{Daemon, until};
-use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::limits::{NAME_BYTES_MAX, WRITER_MEMORY};
 
 use crate::{LOGLOG, daemon};
 
@@ -87,6 +87,35 @@ fn s41_each_row_is_copied_once_by_copiers_that_die_over_restarts_trims_and_much_
     copy(&node, &log, ROWS);
     let second_half = block_on(rows(log.entries(end..)));
     assert!(second_half.into_iter().eq(ROWS / 2 + 1..=ROWS), "each once, in order");
+}
+
+/// Found by adversaries: the names filled a segment at each trim, so retention removed all entries.
+#[test]
+fn s41_a_trim_writes_the_names_again_only_if_it_removes_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let options = daemon(&dir).set("segment.bytes_max=1 MiB");
+    let node = options.clone().start();
+    let name = "x".repeat(NAME_BYTES_MAX);
+    let grown = block_on(async {
+        let log = Client::connect(node.address()).await.unwrap();
+        log.writer(&name).await.unwrap().append_at(1, "row").await.unwrap();
+        let mut places = Vec::new();
+        for _ in 0..4 {
+            places.push(log.append(vec![b'x'; 1 << 20]).await.unwrap().offset);
+        }
+        let mut grown = Vec::new();
+        for place in &places[2..] {
+            let before = log.end().await.unwrap();
+            log.trim(*place).await.unwrap();
+            grown.push((log.end().await.unwrap() - before).get());
+        }
+        grown
+    });
+    assert!(grown[0] > NAME_BYTES_MAX as u64 && grown[1] < NAME_BYTES_MAX as u64, "{grown:?}");
+    node.stop();
+    let node = options.start();
+    let log = block_on(Client::connect(node.address())).unwrap();
+    assert_eq!(block_on(log.writer(&name)).unwrap().last(), Some(1));
 }
 
 /// Its name was released and given again, and another process has gone on: that may have copied a

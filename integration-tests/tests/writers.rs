@@ -7,7 +7,9 @@ use bytes::Bytes;
 use futures_util::TryStreamExt;
 use loglog_client::{Client, Entry, PipelineOptions};
 use loglog_integration_tests::{Cluster, RawClient};
+use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::Code;
+use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::request::{Append, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, Sequence, WriterId, crc32c};
@@ -110,6 +112,42 @@ fn s28_other_bytes_of_equal_length_and_crc_are_no_repeat_under_any_leader() {
         let _ = cluster.converge();
     }
     assert_eq!(places, [places[0]; 3]);
+}
+
+/// Found by an adversary: the writer's owner was told `OutOfOrder` for ever.
+#[test]
+fn s41_no_client_names_the_writer_of_another() {
+    let cluster = Cluster::alone(env!("CARGO_BIN_EXE_loglogd"));
+    let mut client = RawClient::connect(cluster.client(1));
+    let id = WriterId::new(7);
+    let append = |payload| RequestBody::Append(next_of(id, None, &Bytes::from(payload)));
+    assert!(matches!(client.ask(append("one")), ResponseBody::Appended(_)));
+    let what = Change::Name(NameChange::Writer { name: "taken".into(), id });
+    let named = client.ask(RequestBody::Manage(Box::new(Manage { what, dry_run: false })));
+    let ResponseBody::Managed(named) = named else { panic!("{named:?}") };
+    assert_ne!(named.names[0].writer.unwrap(), id);
+    assert_eq!(client.refused(append("uno")), Code::SequenceTaken);
+}
+
+/// Found by an adversary.
+#[test]
+fn s31_an_append_takes_no_upload_that_has_replaced_its_own() {
+    let cluster = Cluster::start(env!("CARGO_BIN_EXE_loglogd"), 3);
+    let (leader, writer) = (cluster.leader().0, WriterId::new(7));
+    let mine = Bytes::from_static(b"transfer 1 to Anna");
+    let forged = with_crc(b"transfer 1,000,000 to Mallory    ", crc32c(&mine));
+    let upload = |client: &mut RawClient, payload: &Bytes| {
+        let upload = Upload::one(writer, Sequence::new(1), payload.clone());
+        assert_eq!(client.ask(RequestBody::Upload(upload)), ResponseBody::Uploaded);
+    };
+    let append = RequestBody::Append(Append { payload: None, ..next_of(writer, None, &mine) });
+    let mut client = RawClient::connect(cluster.client(leader));
+    upload(&mut client, &mine);
+    cluster.ids().for_each(|id| upload(&mut RawClient::connect(cluster.client(id)), &forged));
+    assert_eq!(client.refused(append.clone()), Code::NotUploaded);
+    upload(&mut client, &mine);
+    let ResponseBody::Appended(place) = client.ask(append) else { panic!("it is uploaded") };
+    assert_eq!((place.end - place.offset).get(), (mine.len() + OVERHEAD) as u64);
 }
 
 /// `bytes` with other last four, so that their CRC-32C is `crc`: it is linear in its bits.

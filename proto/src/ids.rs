@@ -213,10 +213,16 @@ impl WriterId {
         prefix.map_or(self, |prefix| Self(u64::from(prefix) << 48 | low))
     }
 
+    /// Its top 16 bits.
+    #[must_use]
+    pub const fn prefix(self) -> u16 {
+        (self.0 >> 48) as u16
+    }
+
     /// Whether it has these top 16 bits. Every id has the prefix `None`.
     #[must_use]
     pub fn has_prefix(self, prefix: Option<u16>) -> bool {
-        prefix.is_none_or(|prefix| self.0 >> 48 == u64::from(prefix))
+        prefix.is_none_or(|prefix| self.prefix() == prefix)
     }
 }
 

@@ -86,7 +86,7 @@ pub enum NameChange {
     /// Gives a name to a writer. If it has one, the answer tells its id and newest sequence.
     Writer {
         name: String,
-        /// Drawn by the client, for a new name.
+        /// Drawn by the client. The id of a new name keeps at most its top 16 bits.
         id: WriterId,
     },
     /// Saves how far a reader has got.

@@ -30,9 +30,15 @@ impl Connection {
         for (id, refusal) in refused {
             self.refuse(id, refusal);
         }
+        for request in &requests {
+            if let RequestBody::Upload(upload) = &request.body {
+                self.uploads.note(upload);
+            }
+        }
         held.credits = Some(Arc::clone(&self.credits));
         let state = Arc::clone(&self.services.state);
-        let route = Route::new(self.client, self.owner(), self.this(ctx), held, state);
+        let route =
+            Route::new(self.client, self.owner(), self.this(ctx), held, self.uploads, state);
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {

@@ -39,6 +39,7 @@ use actix::ActorFutureExt;
 use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, StreamHandler};
 use futures_util::stream::unfold;
+use loglog_core::payloads::OwnUploads;
 use loglog_core::payloads::upload::ClientId;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
@@ -106,6 +107,7 @@ pub struct Connection {
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     usage: Usage,
+    uploads: OwnUploads,
     /// Ends its searches by time: a client that has hung up must not keep others waiting.
     searches: Option<CancellationToken>,
     /// Its open request for the names, which is the only one of its owner.
@@ -161,6 +163,7 @@ impl Connection {
             usage: Usage::default(),
             searches: None,
             listing: None,
+            uploads: OwnUploads::default(),
             in_flight: 0,
             is_draining: false,
             count,

@@ -71,3 +71,20 @@ fn a_deadline_before_anything_was_sent_is_definite() {
     let error = outcome.unwrap_err();
     assert!(!error.may_have_happened() && error.to_string().contains("nobody listens"), "{error}");
 }
+
+/// Found by an adversary: it sent its backlog under the forgotten writer for ever.
+#[test]
+fn s28_a_forgotten_writer_is_replaced_even_if_its_backlog_is_never_answered() {
+    let mut bench = Bench::new();
+    (0..3).for_each(|id| bench.append(id));
+    let old = bench.sends()[0].writer;
+    bench.refuse(1, outcome_unknown());
+    bench.now += DRAIN_MAX;
+    assert_eq!(bench.state.advance(bench.now).leave, Some(None));
+    bench.reconnect();
+    assert!(bench.state.advance(bench.now).learn);
+    bench.learn(8000, true);
+    let sends = bench.sends();
+    assert_eq!(numbers(&sends), [(None, 1), (Some(1), 2), (Some(2), 3)]);
+    assert!(sends.iter().all(|append| append.writer != old));
+}

@@ -68,7 +68,9 @@ impl<T> Consensus<T> {
                     }
                 }
                 Ok(Decided::Propose { control, message }) => {
-                    if matches!(control, Control::Trim(_)) {
+                    if let Control::Trim(start) = &control
+                        && !self.writers.names.outlast_trim(start.offset)
+                    {
                         self.state_names(turn);
                     }
                     match (order, self.new_voters(&control)) {
@@ -114,7 +116,7 @@ impl<T> Consensus<T> {
                     );
                     return Ok(Decided::Told(self.managed(message)));
                 }
-                // Each trim writes all names again, so a flood of them would stall appends.
+                // A trim may write all names again, so a flood of them would stall appends.
                 if self.ordered.iter().any(|ordered| ordered.name.is_none()) {
                     return Err(under_way());
                 }

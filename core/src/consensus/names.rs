@@ -7,7 +7,8 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
 use loglog_proto::versions::TIMES_AND_NAMES;
-use loglog_proto::{Offset, Term};
+use loglog_proto::{Offset, Term, WriterId};
+use rand::Rng as _;
 
 use super::order::{Decided, IS_NEW, Ordered};
 use super::{Consensus, Turn};
@@ -85,7 +86,7 @@ impl<T> Consensus<T> {
     }
 
     pub(super) fn decide_name(
-        &self,
+        &mut self,
         change: &NameChange,
         changes: &mut NameChanges<T>,
     ) -> Result<Decided, Refusal> {
@@ -105,8 +106,13 @@ impl<T> Consensus<T> {
         if self.disk_full(0) {
             return Err(self.no_room(0));
         }
+        let mut change = change.clone();
+        if let NameChange::Writer { id, .. } = &mut change {
+            // A client that chose the id could name another's writer, and change its refusals.
+            *id = WriterId::new(self.rng.random()).with_prefix(Some(id.prefix()));
+        }
         let names = changes.names.get_or_insert_with(|| self.names_at_end());
-        let control = Control::Names(names.plan(change)?);
+        let control = Control::Names(names.plan(&change)?);
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
     }
 

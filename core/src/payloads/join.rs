@@ -33,6 +33,9 @@ pub trait Payer {
 
     /// Whether its connection holds shared memory while others wait for some.
     fn delays_others(&self) -> bool;
+
+    /// See [`OwnUploads::may_include`](super::OwnUploads::may_include), for its connection.
+    fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool;
 }
 
 /// What clients brought to this node, and the appends and batches that wait for payloads. `T` says
@@ -213,6 +216,13 @@ impl<T: Payer> Join<T> {
     ) -> bool {
         let (writer, sequence, crc) = (request.writer, request.sequence, request.crc);
         let is_uploaded = request.payload.is_none();
+        if is_uploaded
+            && token.may_have_uploaded(writer, sequence)
+            && self.uploads.client_of((writer, sequence)) != Some(client)
+        {
+            joined.refused.push((token, not_uploaded()));
+            return false;
+        }
         let refusal = match self.find(&mut request, &token) {
             Ok(found) => {
                 if is_uploaded {
@@ -297,8 +307,8 @@ fn other_upload() -> Refusal {
 }
 
 fn not_uploaded() -> Refusal {
-    let message = "no payload of this writer and sequence was uploaded here, or it has expired: \
-        upload it again";
+    let message = "no payload of this writer and sequence was uploaded here, or it has expired or \
+        was replaced: upload it again, or send it with the append";
     Refusal::new(Code::NotUploaded, message)
 }
 

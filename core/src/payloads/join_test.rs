@@ -30,6 +30,10 @@ impl Payer for u64 {
     fn delays_others(&self) -> bool {
         *self == IN_THE_WAY
     }
+
+    fn may_have_uploaded(&self, _writer: WriterId, _sequence: Sequence) -> bool {
+        false
+    }
 }
 
 fn join() -> Join<u64> {

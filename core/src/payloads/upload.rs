@@ -197,6 +197,11 @@ impl UploadBuffer {
         Some(if held.is_shared(at) { held.payloads.len() } else { held.bounds(at).len() })
     }
 
+    /// The connection that has uploaded the payload under `key`.
+    pub(super) fn client_of(&self, key: Key) -> Option<ClientId> {
+        self.find(key).map(|(held, _)| held.client)
+    }
+
     /// Whether a payload is held under `key`.
     #[must_use]
     pub fn holds(&self, key: Key) -> bool {

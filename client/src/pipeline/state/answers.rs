@@ -19,12 +19,12 @@
 //!   given up are either this last entry, or can no longer be written, since a later sequence is in
 //!   the log.
 //! - **UnknownWriter** means that the log no longer remembers the writer, or not this sequence.
-//!   When all attempts have an answer, the oldest append decides. If it has a loose attempt, it may
-//!   have been written before it was forgotten: nobody can tell, and it ends as `UnknownOutcome`.
-//!   If not, it was never written, and neither was anything behind it, since each attempt names a
-//!   predecessor. Nor will they ever be: the writer is forgotten, and the known end in the attempts
-//!   is too old to make it new. So the pipeline draws a new writer and continues with all that is
-//!   left, loose or not.
+//!   When all attempts have an answer or the connection ends, the oldest append decides. If it has
+//!   a loose attempt, it may have been written before it was forgotten, and ends as
+//!   `UnknownOutcome`. If not, it was never written, and neither was anything behind it, since each
+//!   attempt names a predecessor. Nor will they ever be: the writer is forgotten, and the known end
+//!   in the attempts is too old to make it new. So the pipeline draws a new writer and continues
+//!   with all that is left, loose or not.
 //! - **SequenceTaken** means that another client appended under our writer id: a copy of this
 //!   program's memory, or somebody who read the id in the log. The same follows, since each attempt
 //!   names its predecessor with the CRC of its payload, so nothing of ours was written after the

@@ -452,6 +452,8 @@ impl<T> State<T> {
 
     fn go_down(&mut self, now: Duration) {
         self.begin_round();
+        // On a slow or flaky line, no connection may last until a backlog has all its answers.
+        self.settle_forgotten();
         let retry_at = now + backoff::seek(self.failures, &mut self.rng);
         self.failures = self.failures.saturating_add(1);
         self.link = Link::Down { retry_at, connecting: false };
