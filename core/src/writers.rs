@@ -199,15 +199,18 @@ impl Writers {
 
     /// Notes that [`decide`](Self::decide) refused `append`. If it has the sequence and the CRC of
     /// its writer's last entry but other bytes, that CRC no longer proves whose entry this is. So
-    /// this node also refuses appends that name that CRC.
+    /// this node also refuses the next append that names that CRC. Those behind it are out of order
+    /// anyway, and further refusals would only keep the entry's true owner out.
     pub fn note_refused(&mut self, append: &Append) {
-        if let Some(last) = self.writers.get(&append.writer).and_then(|it| it.records.back())
-            && last.sequence == append.sequence
+        let last = self.writers.get(&append.writer).and_then(|it| it.records.back());
+        let Some(last) = last else { return };
+        let collides = last.sequence == append.sequence
             && last.payload_crc == append.payload_crc
-            && !self.is_repeat(append, last)
+            && !self.is_repeat(append, last);
+        if (collides || append.previous == Some(last.sequence))
             && let Some(writer) = self.writers.get_mut(&append.writer)
         {
-            writer.is_last_crc_ambiguous = true;
+            writer.is_last_crc_ambiguous = collides;
         }
     }
 

@@ -91,6 +91,9 @@ fn s28_other_bytes_of_equal_length_and_crc_are_neither_a_repeat_nor_a_predecesso
     table.note_refused(&other);
     assert_eq!(code(table.decide(&next, end)), Some(Code::SequenceTaken));
     assert!(matches!(table.decide(&same, end), Decision::Repeat(_)));
+    table.note_refused(&next);
+    assert_eq!(table.decide(&next, end), Decision::Go, "the owner gets through at its next try");
+    table.note_refused(&other);
     record(&mut table, 7, 2, 40);
     let third = Append { previous_crc: Some(0), ..append(7, Some(2), 3, None) };
     assert_eq!(table.decide(&third, Offset::new(80)), Decision::Go);

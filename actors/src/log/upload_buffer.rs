@@ -56,7 +56,7 @@ pub struct Wanted(pub Vec<Want>);
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
 pub struct Offer {
-    /// Whose uploads they may name.
+    /// Their connection.
     pub client: ClientId,
     /// Each with its duty.
     pub appends: Vec<(Ticket, request::Append)>,
