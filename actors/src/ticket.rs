@@ -45,7 +45,7 @@ pub struct Route {
     connection: Arc<dyn Tell<Replies>>,
     held: Held,
     /// What the connection has uploaded, this batch included.
-    uploads: OwnUploads,
+    own_uploads: OwnUploads,
     /// For payloads that its appends got from uploads.
     paid: Mutex<Vec<Credit>>,
     /// When the batch was decoded; 0 where no times are taken.
@@ -69,12 +69,12 @@ impl Route {
         owner: u64,
         connection: Arc<dyn Tell<Replies>>,
         held: Held,
-        uploads: OwnUploads,
+        own_uploads: OwnUploads,
         state: Arc<NodeState>,
     ) -> Arc<Self> {
         let since = state.measures.now();
         let (paid, audit) = (Mutex::default(), OnceLock::new());
-        Arc::new(Self { client, owner, connection, held, uploads, paid, since, state, audit })
+        Arc::new(Self { client, owner, connection, held, own_uploads, paid, since, state, audit })
     }
 
     /// Logs the answer of a route that has a single request.
@@ -147,7 +147,7 @@ impl Payer for Ticket {
     }
 
     fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool {
-        self.route.as_ref().is_some_and(|route| route.uploads.may_include(writer, sequence))
+        self.route.as_ref().is_some_and(|route| route.own_uploads.may_include(writer, sequence))
     }
 }
 

@@ -177,7 +177,7 @@ impl Names {
             }
             (NameChange::Writer { id, .. }, None) => {
                 if *id == WriterId::NONE || self.writers.contains_key(id) {
-                    return bad("draw a random writer id, not zero".to_owned());
+                    return bad("the writer id that was drawn is taken: ask again".to_owned());
                 }
                 Some(Named::Writer { id: *id, last: None })
             }

@@ -32,13 +32,13 @@ impl Connection {
         }
         for request in &requests {
             if let RequestBody::Upload(upload) = &request.body {
-                self.uploads.note(upload);
+                self.own_uploads.note(upload);
             }
         }
         held.credits = Some(Arc::clone(&self.credits));
         let state = Arc::clone(&self.services.state);
         let route =
-            Route::new(self.client, self.owner(), self.this(ctx), held, self.uploads, state);
+            Route::new(self.client, self.owner(), self.this(ctx), held, self.own_uploads, state);
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {

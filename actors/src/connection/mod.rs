@@ -107,7 +107,7 @@ pub struct Connection {
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     usage: Usage,
-    uploads: OwnUploads,
+    own_uploads: OwnUploads,
     /// Ends its searches by time: a client that has hung up must not keep others waiting.
     searches: Option<CancellationToken>,
     /// Its open request for the names, which is the only one of its owner.
@@ -163,7 +163,7 @@ impl Connection {
             usage: Usage::default(),
             searches: None,
             listing: None,
-            uploads: OwnUploads::default(),
+            own_uploads: OwnUploads::default(),
             in_flight: 0,
             is_draining: false,
             count,

@@ -97,7 +97,7 @@ impl Connection {
         self.listing = listing.or(self.listing.take());
         let state = Arc::clone(&self.services.state);
         let route =
-            Route::new(self.client, self.owner(), self.this(ctx), held, self.uploads, state);
+            Route::new(self.client, self.owner(), self.this(ctx), held, self.own_uploads, state);
         let ticket = Ticket::new(&route, id);
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);

@@ -108,7 +108,7 @@ impl<T> Consensus<T> {
         }
         let mut change = change.clone();
         if let NameChange::Writer { id, .. } = &mut change {
-            // A client that chose the id could name another's writer, and change its refusals.
+            // A client that chose the id could name another's writer, and block it.
             *id = WriterId::new(self.rng.random()).with_prefix(Some(id.prefix()));
         }
         let names = changes.names.get_or_insert_with(|| self.names_at_end());

@@ -17,6 +17,8 @@ const WRITER: WriterId = WriterId::new(7);
 const POOR: u64 = 200;
 /// Others wait for the memory of this token's client.
 const IN_THE_WAY: u64 = 201;
+/// This token's connection has uploaded its payload.
+const UPLOADER: u64 = 202;
 
 impl Payer for u64 {
     fn pay(&self, _bytes: usize) -> bool {
@@ -32,7 +34,7 @@ impl Payer for u64 {
     }
 
     fn may_have_uploaded(&self, _writer: WriterId, _sequence: Sequence) -> bool {
-        false
+        *self == UPLOADER
     }
 }
 
@@ -313,4 +315,13 @@ fn s33_a_committed_batch_keeps_no_inline_payloads() {
     join.committed(Index::new(1));
     let kept = |index| join.batches.waiting[&mixed(index).log_id].0.covered.len();
     assert_eq!([1, 2].map(kept), [0, 1]);
+}
+
+#[test]
+fn s31_an_upload_that_was_replaced_is_neither_taken_nor_sought() {
+    let mut join = join();
+    upload(&mut join, UPLOADER, 0);
+    let mut offer = |client| sequences(&join.offer(client, vec![append(UPLOADER, None)], true));
+    assert_eq!(offer(CLIENT + 1), (vec![], vec![UPLOADER], vec![]));
+    assert_eq!(offer(CLIENT), (vec![UPLOADER], vec![], vec![]));
 }

@@ -145,7 +145,7 @@ impl LogWriter {
     /// not commit them.
     ///
     /// Consecutive batches of one segment, up to G bytes, are one write group with one write and
-    /// one sync. Lengths that could tear into valid ones take one more of each (S3).
+    /// one sync. Lengths that a lost sector would leave valid take one more of each (S3).
     ///
     /// # Errors
     /// [`WriteError::Shortage`] says how far it got, and the rest may be tried again. All others

@@ -452,7 +452,7 @@ impl<T> State<T> {
 
     fn go_down(&mut self, now: Duration) {
         self.begin_round();
-        // On a slow or flaky line, no connection may last until a backlog has all its answers.
+        // On a slow or flaky line, every connection may end before a backlog is answered.
         self.settle_forgotten();
         let retry_at = now + backoff::seek(self.failures, &mut self.rng);
         self.failures = self.failures.saturating_add(1);
