@@ -1,6 +1,7 @@
 //! A client that reads the log knows every writer's id and sequences, and may make CRCs as it
 //! likes. It harms nobody else's data with them.
 
+use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -145,6 +146,11 @@ fn s31_an_append_takes_no_upload_that_has_replaced_its_own() {
     upload(&mut client, &mine);
     cluster.ids().for_each(|id| upload(&mut RawClient::connect(cluster.client(id)), &forged));
     assert_eq!(client.refused(append.clone()), Code::NotUploaded);
+    // The node cannot know which upload a request was that it did not decode.
+    let mut unheard = RawClient::connect(cluster.client(leader));
+    unheard.socket().write_all(b"\0\0\0\x03\x92\x02\x09").unwrap();
+    assert!(matches!(unheard.receive().unwrap().body, ResponseBody::Refused(_)));
+    assert_eq!(unheard.refused(append.clone()), Code::NotUploaded);
     upload(&mut client, &mine);
     let ResponseBody::Appended(place) = client.ask(append) else { panic!("it is uploaded") };
     assert_eq!((place.end - place.offset).get(), (mine.len() + OVERHEAD) as u64);

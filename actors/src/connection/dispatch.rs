@@ -28,6 +28,7 @@ impl Connection {
         }
         self.place.heard();
         for (id, refusal) in refused {
+            self.own_uploads.note_unknown();
             self.refuse(id, refusal);
         }
         for request in &requests {

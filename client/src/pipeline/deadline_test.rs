@@ -88,3 +88,21 @@ fn s28_a_forgotten_writer_is_replaced_even_if_its_backlog_is_never_answered() {
     assert_eq!(numbers(&sends), [(None, 1), (Some(1), 2), (Some(2), 3)]);
     assert!(sends.iter().all(|append| append.writer != old));
 }
+
+/// Found by an adversary: an append behind a forged CRC was written, and then sent under a
+/// new writer.
+#[test]
+fn s28_a_shared_writer_waits_for_all_answers_and_is_kept_without_them() {
+    let mut bench = Bench::new();
+    (0..3).for_each(|id| bench.append(id));
+    let old = bench.sends()[0].writer;
+    bench.refuse(1, Refusal::sequence_taken(Sequence::new(1)));
+    bench.now += DRAIN_MAX;
+    bench.refuse(2, Refusal::out_of_order(Some(Sequence::new(1))));
+    assert_eq!(bench.state.advance(bench.now).leave, None);
+    bench.now += DRAIN_MAX;
+    bench.state.was_busy(bench.now, DRAIN_MAX);
+    assert_eq!(bench.state.advance(bench.now).leave, None);
+    bench.reconnect();
+    assert_eq!(bench.sends().iter().map(|append| append.writer).collect::<Vec<_>>(), [old; 3]);
+}

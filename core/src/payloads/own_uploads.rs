@@ -21,6 +21,11 @@ impl OwnUploads {
         *highest = upload.last().max(*highest);
     }
 
+    /// Notes a request that was refused before it was looked at. It may have been any upload.
+    pub const fn note_unknown(&mut self) {
+        self.0 = [Some(Sequence::new(u64::MAX)); SLOTS];
+    }
+
     /// True for every payload that the connection has uploaded, and for some others.
     #[must_use]
     pub fn may_include(&self, writer: WriterId, sequence: Sequence) -> bool {

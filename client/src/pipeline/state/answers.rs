@@ -28,7 +28,7 @@
 //! - **SequenceTaken** means that another client appended under our writer id: a copy of this
 //!   program's memory, or somebody who read the id in the log. The same follows, since each attempt
 //!   names its predecessor with the CRC of its payload, so nothing of ours was written after the
-//!   foreign entry. With equal CRCs that holds only if the same leader refused the predecessor.
+//!   foreign entry. Equal CRCs can break that, so all answers are awaited.
 //! - **Forbidden** for a writer id that lacks the connection's prefix means that the client has
 //!   another name by now (S42). It counts as UnknownWriter.
 //! - **An impossible OutOfOrder** names a sequence before one that was known to be in the log
@@ -89,6 +89,7 @@ impl<T> State<T> {
         if let Some(last) = last {
             self.learn_last(sequence, last);
         }
+        self.identity.is_shared |= refusal.code == Code::SequenceTaken;
         let is_foreign = matches!(self.link, Link::Up { limits, .. }
             if !self.identity.writer.has_prefix(limits.writer_prefix));
         if let Some(at) = found {
@@ -133,6 +134,16 @@ impl<T> State<T> {
                 _ => now,
             };
             *mode = Mode::Draining { since, then };
+        }
+    }
+
+    /// The connection has worked for `time`. A shared writer is replaced only once all its attempts
+    /// have an answer, however long its backlog takes. So only silence ends its drain.
+    pub(super) fn prolong_drain(&mut self, now: Duration, time: Duration) {
+        if self.identity.is_shared
+            && let Link::Up { mode: Mode::Draining { since, .. }, .. } = &mut self.link
+        {
+            *since = (*since + time).min(now);
         }
     }
 

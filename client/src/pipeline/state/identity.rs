@@ -23,6 +23,9 @@ pub(super) struct Identity {
     pub(super) exposed: bool,
     /// Whether the known end must be asked for again, because the last one was too old.
     pub(super) must_learn: bool,
+    /// Whether another client appends under this writer. If its entry has the CRC of ours, what we
+    /// sent behind ours may have been written, so only the answers can tell.
+    pub(super) is_shared: bool,
 }
 
 impl Identity {
@@ -39,6 +42,7 @@ impl Identity {
             known_end,
             exposed: false,
             must_learn: false,
+            is_shared: false,
         }
     }
 

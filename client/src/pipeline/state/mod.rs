@@ -233,6 +233,7 @@ impl<T> State<T> {
         {
             current = true;
             *outstanding = outstanding.saturating_sub(1);
+            self.prolong_drain(now, DRAIN_MAX);
         }
         match reply {
             Ok(appended) => {
@@ -258,6 +259,7 @@ impl<T> State<T> {
 
     /// The connection was busy sending for so long, until now.
     pub(crate) fn was_busy(&mut self, now: Duration, busy: Duration) {
+        self.prolong_drain(now, busy);
         if let Some(front) = self.queue.front() {
             self.moved = (self.moved.max(front.wish.called) + busy).min(now);
         }
@@ -453,7 +455,9 @@ impl<T> State<T> {
     fn go_down(&mut self, now: Duration) {
         self.begin_round();
         // On a slow or flaky line, every connection may end before a backlog is answered.
-        self.settle_forgotten();
+        if !self.identity.is_shared {
+            self.settle_forgotten();
+        }
         let retry_at = now + backoff::seek(self.failures, &mut self.rng);
         self.failures = self.failures.saturating_add(1);
         self.link = Link::Down { retry_at, connecting: false };
