@@ -7,6 +7,7 @@
 //! Source: docs/format.md, "Control entries".
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use loglog_proto::error::{Code, Refusal};
@@ -16,6 +17,10 @@ use loglog_proto::{Length, Offset, Sequence, WriterId};
 
 /// The most bytes of one statement. It travels in one frame, which must get through a flaky line.
 pub(crate) const STATEMENT_BYTES_MAX: usize = 32 << 10;
+
+/// A trim writes the names without need only if it frees this many times their bytes. The trims
+/// that this causes then end soon.
+const FREED_PER_WRITTEN_MIN: usize = 4;
 
 /// The most bytes that a name takes in a statement.
 pub(crate) const fn bytes_of(name: &str) -> usize {
@@ -121,10 +126,13 @@ impl Names {
         !self.is_empty() && end >= self.stated_at + half
     }
 
-    /// Whether a trim up to `start` leaves all names in the log. If each trim wrote them again,
-    /// they could fill the next segment, and retention would trim for ever.
-    pub(crate) fn outlast_trim(&self, start: Offset) -> bool {
-        self.stated_at > start
+    /// Whether all names are written again before `trimmed` is removed. They do even if
+    /// their last statement stays, since a lagging node may follow a later trim early. But a trim
+    /// must free much more than it writes, or retention would trim for ever.
+    pub(crate) fn are_due_before_trim(&self, trimmed: Range<Offset>) -> bool {
+        let bytes: usize = self.names.keys().map(|name| bytes_of(name)).sum();
+        self.stated_at <= trimmed.end
+            || trimmed.start + Length::of(bytes * FREED_PER_WRITTEN_MIN) <= trimmed.end
     }
 
     /// All names now stand at `offset`.
@@ -221,6 +229,15 @@ mod tests {
         let statement = names.plan(&change)?;
         names.apply(Offset::new(10), statement);
         Ok(())
+    }
+
+    #[test]
+    fn s41_only_a_small_trim_that_leaves_the_names_does_not_write_them() {
+        let mut names = Names::default();
+        writer(&mut names, "rows/orders", 7).unwrap();
+        names.stated(Offset::new(500));
+        let are_due = |from, to| names.are_due_before_trim(Offset::new(from)..Offset::new(to));
+        assert_eq!([are_due(0, 100), are_due(0, 200), are_due(490, 500)], [false, true, true]);
     }
 
     #[test]

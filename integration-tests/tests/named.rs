@@ -91,17 +91,20 @@ fn s41_each_row_is_copied_once_by_copiers_that_die_over_restarts_trims_and_much_
 
 /// Found by adversaries: the names filled a segment at each trim, so retention removed all entries.
 #[test]
-fn s41_a_trim_writes_the_names_again_only_if_it_removes_them() {
+fn s41_a_small_trim_writes_many_names_again_only_if_it_removes_them() {
     let dir = tempfile::tempdir().unwrap();
-    let options = daemon(&dir).set("segment.bytes_max=1 MiB");
+    let options = daemon(&dir).set("segment.bytes_max=64 KiB");
     let node = options.clone().start();
     let name = "x".repeat(NAME_BYTES_MAX);
     let grown = block_on(async {
         let log = Client::connect(node.address()).await.unwrap();
         log.writer(&name).await.unwrap().append_at(1, "row").await.unwrap();
+        for number in 0..300 {
+            log.writer(&format!("{number:0100}")).await.unwrap();
+        }
         let mut places = Vec::new();
         for _ in 0..4 {
-            places.push(log.append(vec![b'x'; 1 << 20]).await.unwrap().offset);
+            places.push(log.append(vec![b'x'; 64 << 10]).await.unwrap().offset);
         }
         let mut grown = Vec::new();
         for place in &places[2..] {

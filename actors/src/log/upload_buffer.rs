@@ -238,9 +238,13 @@ impl Handler<Uploads> for UploadBuffer {
 
     fn handle(&mut self, Uploads { client, uploads }: Uploads, ctx: &mut Self::Context) {
         let refuses = self.view.consensus().is_some_and(|it| it.refuses_uploads);
+        let leads = self.view.consensus().is_some_and(|it| it.role == Role::Leader);
         let now = self.now_ms();
         let mut answers = Vec::with_capacity(uploads.len());
         for (ticket, upload) in uploads {
+            if leads {
+                self.payloads.forget_delivered(upload.writer);
+            }
             let answer = match self.payloads.upload(client, upload, now) {
                 Ok(deliveries) => {
                     self.deliver(deliveries);

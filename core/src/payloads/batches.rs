@@ -78,13 +78,19 @@ impl<T> Join<T> {
         Ok(deliveries)
     }
 
+    /// Makes [`Self::upload`] hold payloads of entries that this node has written as a follower.
+    /// A leader needs them, to compare repeats with.
+    pub fn forget_delivered(&mut self, writer: WriterId) {
+        self.batches.delivered.remove(&writer);
+    }
+
     /// Holds the payload of a batch that was cut from the log, as [`Self::upload`] does. If it
     /// finds no space, it is copied from a peer later.
     pub fn keep_cut(&mut self, cut: LoggedPayload, now_ms: u64) -> Vec<Delivery> {
         let LoggedPayload { batch, upload } = cut;
         let key = (upload.writer, upload.sequence);
         // It may have been delivered to that very batch, and an earlier try may still seem to wait.
-        self.batches.delivered.remove(&upload.writer);
+        self.forget_delivered(upload.writer);
         if self.batches.by_payload.get(&key).is_some_and(|it| it.term <= batch.term) {
             self.batches.by_payload.remove(&key);
         }
