@@ -83,6 +83,18 @@ async fn payloads_go_to_every_node_at_once_and_once() {
     }
 }
 
+/// Found by an adversary: idle lanes tripled the handshakes after a change of leader.
+#[tokio::test]
+async fn small_appends_need_no_connection_to_a_follower() {
+    let cluster = FakeCluster::start().await;
+    let client = client(&cluster, 0).await;
+    for _ in 0..100 {
+        client.append("small").await.unwrap();
+    }
+    assert_eq!(counts(&client, 3).connections, 0);
+    upload_to(&client, &cluster, &cluster.nodes[2]).await;
+}
+
 #[tokio::test]
 async fn s27_appends_resume_at_the_next_leader_each_once() {
     let mut cluster = FakeCluster::start().await;
@@ -141,8 +153,8 @@ async fn a_frozen_leader_is_left_once_another_says_that_it_leads() {
 async fn a_hung_follower_costs_neither_memory_nor_latency() {
     let cluster = FakeCluster::start().await;
     let client = client(&cluster, 0).await;
-    append_all(&client, &cluster, 0..10).await;
-    until("the lanes", || counts(&client, 3).connections == 1).await;
+    append_all(&client, &cluster, 0..9).await;
+    upload_to(&client, &cluster, &cluster.nodes[2]).await;
     cluster.nodes[2].set(|behaviour| behaviour.deaf = u64::MAX);
     let bytes_max = 4 << 20;
     let pipeline = client.pipeline(PipelineOptions { bytes_max, ..PipelineOptions::default() });
@@ -174,12 +186,11 @@ async fn a_hung_follower_costs_neither_memory_nor_latency() {
 async fn a_follower_that_comes_back_gets_uploads_again() {
     let mut cluster = FakeCluster::start().await;
     let client = client(&cluster, 0).await;
-    append_all(&client, &cluster, 0..100).await;
-    until("the uploads", || !cluster.nodes[2].uploads().is_empty()).await;
+    upload_to(&client, &cluster, &cluster.nodes[2]).await;
     cluster.kill(2, 0).await;
     append_all(&client, &cluster, 0..100).await;
     cluster.nodes[2].resume().await;
-    until("the lane", || counts(&client, 3).connections == 2).await;
+    append_until(&client, "the lane", || counts(&client, 3).connections == 2).await;
     let before = cluster.nodes[2].uploads().len();
     // An append may be acknowledged before its upload is sent, which then never is. So delay the
     // commit.
@@ -213,7 +224,7 @@ async fn a_follower_that_lags_gets_no_uploads_until_its_welcome_allows_them() {
     }
     assert_eq!(counts(&newcomer, 3).connections, 0);
     behind.set(|behaviour| behaviour.refuses_uploads = false);
-    until("the lane", || counts(&client, 3).connections == 2).await;
+    append_until(&client, "the lane", || counts(&client, 3).connections == 2).await;
     upload_to(&client, &cluster, behind).await;
 }
 
@@ -319,7 +330,7 @@ async fn append_until(client: &Client, what: &str, wanted: impl Fn() -> bool) {
     let deadline = Instant::now() + LONG;
     while !wanted() {
         assert!(Instant::now() < deadline, "{what} did not come about");
-        client.append("x").await.unwrap();
+        client.append(numbered(0)).await.unwrap();
     }
 }
 

@@ -2,7 +2,8 @@
 //! cluster is accepted.
 
 use std::io::ErrorKind;
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 use bytes::BytesMut;
 use futures_util::{SinkExt as _, StreamExt as _};
@@ -14,8 +15,10 @@ use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::{Response, ResponseBody, Welcome};
 use loglog_proto::versions::PROTOCOL;
 use loglog_proto::{ClusterId, RequestId};
+use tokio::time::{Instant, sleep};
 use tokio_util::codec::{Framed, FramedParts};
 
+use super::stalls::Stalls;
 use crate::credentials::Credentials;
 use crate::endpoints::Endpoint;
 use crate::error::Error;
@@ -42,6 +45,9 @@ pub(crate) struct Greeted {
 /// which is silent.
 const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// How long an attempt waits for a pause to end. Often another one is about to succeed.
+const PAUSE_WAIT: Duration = Duration::from_secs(1);
+
 /// How a node is greeted.
 #[derive(Clone, Debug)]
 pub(crate) struct Greeting {
@@ -50,6 +56,14 @@ pub(crate) struct Greeting {
     pub(crate) credentials: Credentials,
     /// The limit for connecting, without the time to look up a name.
     pub(crate) timeout: Duration,
+    /// Shared by all connections of a client.
+    pub(crate) stalls: Arc<Mutex<Stalls>>,
+}
+
+impl Greeting {
+    fn stalls(&self) -> MutexGuard<'_, Stalls> {
+        self.stalls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// Connects to a node and says hello.
@@ -58,6 +72,14 @@ pub(crate) async fn greet(endpoint: &Endpoint, greeting: &Greeting) -> Result<Gr
         let found = patience::timeout(LOOK_UP_TIMEOUT, loglog_platform::find(address)).await;
         let found = found.map_err(|_| too_late(endpoint, LOOK_UP_TIMEOUT))?;
         found.map_err(|error| lost(endpoint, error))?;
+        let admit = || greeting.stalls().admit(address, Instant::now(), &mut rand::rng());
+        if let Err(pause) = admit() {
+            sleep(pause.min(PAUSE_WAIT)).await;
+            admit().map_err(|pause| {
+                let why = "recent handshakes stalled: check the node and the network";
+                lost(endpoint, format!("{why}; the next attempt may begin in {pause:.0?}"))
+            })?;
+        }
     }
     let exchange = patience::timeout(greeting.timeout, exchange(endpoint, greeting));
     exchange.await.unwrap_or_else(|_| Err(too_late(endpoint, greeting.timeout)))
@@ -73,12 +95,22 @@ async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, E
     let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
     match endpoint {
         Endpoint::Tcp(address) => {
+            let began = Instant::now();
+            let connect = &OnceLock::new();
             let greet = |socket| async move {
+                connect.get_or_init(|| began.elapsed());
+                greeting.stalls().note_accepted(address, began, Instant::now(), &mut rand::rng());
                 let protected = greeting.credentials.protect(socket).await;
                 let socket = protected.map_err(|error| lost_or_refused(endpoint, &error))?;
                 say_hello(socket, hello.clone(), endpoint, cluster).await
             };
             let greeted = loglog_platform::connect_and(address, greet).await;
+            let connect = connect.get().copied().unwrap_or_default();
+            let round_trip = match &greeted {
+                Ok(Ok(greeted)) => connect.min(greeted.round_trip),
+                _ => connect,
+            };
+            greeting.stalls().note_ended(address, began.elapsed(), round_trip);
             greeted.map_err(|error| lost(endpoint, error))?
         }
         Endpoint::Unix(path) => {
@@ -160,4 +192,33 @@ pub(super) fn welcome(
         return Err(Error::WrongCluster { address: address(), expected, found: welcome.cluster });
     }
     Ok(welcome)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn an_address_whose_handshakes_stall_is_left_alone() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoint = Endpoint::parse(&listener.local_addr().unwrap().to_string()).unwrap();
+        let greeting = Greeting {
+            cluster: None,
+            credentials: Credentials::default(),
+            timeout: Duration::from_secs(1),
+            stalls: Arc::default(),
+        };
+        for _ in 0..2 {
+            // TCP seems to connect slowly, as on a full line.
+            let mut attempt = std::pin::pin!(greet(&endpoint, &greeting));
+            assert!(attempt.as_mut().now_or_never().is_none());
+            sleep(Duration::from_millis(50)).await;
+            assert!(matches!(attempt.await, Err(Error::TimedOut { .. })));
+        }
+        let error = greet(&endpoint, &greeting).await.map(drop).unwrap_err();
+        assert!(error.to_string().contains("handshakes stalled"), "{error}");
+    }
 }

@@ -5,7 +5,9 @@
 //! state is valid for one log only.
 
 mod idle;
+mod inquiry;
 mod search;
+mod successor;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -18,7 +20,7 @@ use loglog_proto::window::Window;
 use loglog_proto::{ClusterId, Offset};
 use tokio::time::Instant;
 
-use crate::connection::{Connection, Greeting};
+use crate::connection::{Connection, Greeting, Stalls};
 use crate::credentials::Credentials;
 use crate::damage::{Offers, OnDamage};
 use crate::endpoints::Endpoint;
@@ -26,6 +28,7 @@ use crate::members::{Members, leads};
 use crate::patience::timeout;
 use crate::runtime::Runtime;
 use crate::upload::{Greeter, Terms, Uploads};
+use inquiry::Inquiry;
 
 #[derive(Clone, Debug)]
 pub(crate) struct HubOptions {
@@ -75,6 +78,11 @@ pub(crate) struct Hub {
     watched: Arc<()>,
     leader: Slot,
     reader: Slot,
+    /// A node that is asked who leads while the leader is silent.
+    informant: Slot,
+    /// There are two for the same reason as in [`Slot::opening`].
+    inquiries: [tokio::sync::Mutex<Option<Inquiry>>; 2],
+    stalls: Arc<Mutex<Stalls>>,
     /// The newest committed end in any answer.
     end: AtomicU64,
     /// How many bytes to read at a time.
@@ -111,6 +119,9 @@ impl Hub {
             watched: Arc::default(),
             leader: Slot::default(),
             reader: Slot::default(),
+            informant: Slot::default(),
+            inquiries: Default::default(),
+            stalls: Arc::default(),
             end: AtomicU64::new(0),
             window: Mutex::default(),
             uploads: Uploads::new(hub.clone() as Weak<dyn Greeter>),
@@ -164,16 +175,23 @@ impl Hub {
         }
         let (hub, connection) = (self.clone(), connection.clone());
         machine::spawn(async move {
-            let cluster = hub.members().cluster();
-            let hello = RequestBody::hello(cluster);
             // If there is no answer, the next request will ask again.
-            if let Ok(Ok(ResponseBody::Welcome(welcome))) =
-                timeout(hub.options.request_timeout, connection.ask(hello)).await
-                && cluster.is_none_or(|cluster| cluster == welcome.cluster)
-            {
-                hub.learn(connection.endpoint(), &welcome);
-            }
+            let _ = timeout(hub.options.request_timeout, hub.greet_again(&connection)).await;
         });
+    }
+
+    /// Asks a node what it says now about the leader and the members, without a time limit.
+    async fn greet_again(&self, connection: &Connection) -> Option<Box<Welcome>> {
+        let cluster = self.members().cluster();
+        match connection.ask(RequestBody::hello(cluster)).await {
+            Ok(ResponseBody::Welcome(welcome))
+                if cluster.is_none_or(|cluster| cluster == welcome.cluster) =>
+            {
+                self.learn(connection.endpoint(), &welcome);
+                Some(welcome)
+            }
+            _ => None,
+        }
     }
 
     /// Whether there is another node to ask.
@@ -220,14 +238,15 @@ impl Hub {
         self.leader.set(connection);
     }
 
-    /// Drops a connection to a node that does not lead or does not answer. The next search begins
-    /// at `leader`, if that is known.
+    /// Leaves a node that does not lead or does not answer. If it has named a `leader`, the next
+    /// search begins there, and the node becomes the informant.
     pub(crate) fn leave(&self, connection: &Connection, leader: Option<&str>) {
         self.leader.clear(connection);
         self.reader.clear(connection);
         if let Some(leader) = leader.and_then(|address| connection.endpoint().told(address, false))
         {
             self.members().hear_leader(leader);
+            self.informant.set(connection);
         }
     }
 
@@ -262,6 +281,7 @@ impl Hub {
             cluster: self.members().cluster(),
             credentials: self.options.credentials.clone(),
             timeout: self.options.connect_timeout,
+            stalls: Arc::clone(&self.stalls),
         }
     }
 

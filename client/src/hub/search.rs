@@ -10,7 +10,7 @@ use futures_util::stream::FuturesUnordered;
 use loglog_platform::machine;
 use loglog_proto::error::Code;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::sleep;
 
 use super::{Hub, Route};
 use crate::connection::{Connection, Habits};
@@ -22,7 +22,7 @@ use crate::upload::Greeter;
 /// How long a node may take before the next one is tried as well.
 const HEAD_START: Duration = Duration::from_millis(150);
 /// How long to wait for a silent node when all others have said that they do not lead.
-const LAST_CHANCE: Duration = Duration::from_millis(500);
+pub(super) const LAST_CHANCE: Duration = Duration::from_millis(500);
 
 impl Hub {
     /// A connection to a suitable node. Opens one if needed.
@@ -52,22 +52,6 @@ impl Hub {
         self.watch_members();
         Ok(found)
     }
-
-    /// Asks who leads, at all known addresses except those of the node behind `silent`. Returns a
-    /// connection to a node that says that it does.
-    pub(crate) async fn successor(self: &Arc<Self>, silent: &Connection) -> Option<Connection> {
-        // To connect and to say hello takes a round trip each.
-        let patience = LAST_CHANCE + 2 * silent.round_trip();
-        let silent = silent.welcome().node;
-        let others = self.members().others(silent);
-        let asking: FuturesUnordered<_> =
-            others.into_iter().map(|endpoint| open(Arc::clone(self), endpoint)).collect();
-        // The silent node may have an address that is not known to be its own.
-        let is_successor = |it: &Connection| leads(it.welcome()) && it.welcome().node != silent;
-        let claims =
-            asking.filter_map(|(_, opened)| std::future::ready(opened.ok().filter(is_successor)));
-        tokio::time::timeout(patience, std::pin::pin!(claims).next()).await.ok().flatten()
-    }
 }
 
 /// One round through all known addresses.
@@ -85,7 +69,7 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
         if let Some(endpoint) = waiting.pop_front() {
             if !started.contains(&endpoint) {
                 started.push(endpoint.clone());
-                opening.push(open(Arc::clone(hub), endpoint));
+                opening.push(attempt(Arc::clone(hub), endpoint));
             } else if !waiting.is_empty() {
                 continue;
             }
@@ -104,10 +88,12 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
                     answered.push(endpoint);
                     // This node may know others. The one that it believes to lead comes first.
                     waiting.extend(hub.members().for_leader());
-                    let leader = hub.members().leader_elsewhere(connection.endpoint(), connection.welcome());
+                    let welcome = connection.welcome();
+                    let leader = hub.members().leader_elsewhere(connection.endpoint(), welcome);
                     waiting.extend(leader.clone());
                     waiting.rotate_right(usize::from(leader.is_some()));
                     waiting.retain(|endpoint| !started.contains(endpoint));
+                    hub.informant.set(&connection);
                     does_not_lead = Some(connection);
                 }
                 Some((endpoint, Err(error))) => {
@@ -123,7 +109,7 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
                     answered.push(endpoint);
                 }
             },
-            () = sleep_until(Instant::now() + patience), if !waiting.is_empty() || does_not_lead.is_some() => {
+            () = sleep(patience), if !waiting.is_empty() || does_not_lead.is_some() => {
                 if waiting.is_empty() {
                     break;
                 }
@@ -156,7 +142,11 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
     }
 }
 
-async fn open(hub: Arc<Hub>, endpoint: Endpoint) -> (Endpoint, Result<Connection, Error>) {
+/// One attempt to connect. The client learns from the welcome.
+pub(super) async fn attempt(
+    hub: Arc<Hub>,
+    endpoint: Endpoint,
+) -> (Endpoint, Result<Connection, Error>) {
     let options = hub.options();
     let habits = Habits { quiet: options.quiet(), busy_poll: options.busy_poll };
     let opened = Connection::open(&endpoint, &hub.greeting(), habits).await;
@@ -201,36 +191,6 @@ mod tests {
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
     use crate::{Client, PipelineOptions};
-
-    /// Found by reading: a slow leader lost its clients' appends in flight to itself, if they knew
-    /// another name of it.
-    #[tokio::test]
-    async fn a_silent_leader_is_not_its_own_successor() {
-        let node = FakeNode::start(Behaviour::default()).await;
-        let same = node.address.replace("127.0.0.1", "localhost");
-        let client = Client::connect([node.address.as_str(), same.as_str()]).await.unwrap();
-        let silent = client.hub().connection(Route::Leader).await.unwrap();
-        let accepted = node.accepted();
-        assert!(client.hub().successor(&silent).await.is_none());
-        assert!(node.accepted() > accepted, "it was asked by its other name");
-    }
-
-    /// Found by reading: from far away, no other leader was found until the old one was given up.
-    #[tokio::test]
-    async fn a_successor_may_be_far_away() {
-        let log = FakeLog::new(Length::new(1 << 20));
-        let far =
-            Behaviour { far: LAST_CHANCE + Duration::from_millis(100), ..Behaviour::default() };
-        let id = |node| NodeId::new(node).unwrap();
-        let one = FakeNode::of(log.clone(), id(1), far.clone()).await;
-        let _other = FakeNode::of(log.clone(), id(2), far).await;
-        log.set_leader(Some(id(1)));
-        let client = Client::connect(one.address.as_str()).await.unwrap();
-        let silent = client.hub().connection(Route::Leader).await.unwrap();
-        log.set_leader(Some(id(2)));
-        let found = client.hub().successor(&silent).await.expect("it leads");
-        assert_eq!(found.welcome().node, id(2));
-    }
 
     /// Found by reading: if another node is near, each search ended before such a leader could
     /// answer.

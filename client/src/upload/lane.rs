@@ -33,7 +33,7 @@ pub(super) struct Lane {
 #[derive(Debug)]
 struct Queue {
     chunks: VecDeque<Arc<Chunk>>,
-    /// Whether the node is connected, or is being connected for the first time.
+    /// False during the pause after a failed or lost connection.
     open: bool,
     /// The queue is searched when it has so many bytes.
     search_at: usize,
@@ -142,11 +142,17 @@ impl Lane {
         self.wake.notified().await;
     }
 
+    /// Reopens the lane and waits for a chunk.
+    pub(super) async fn reopen_and_wait(&self) {
+        self.lock().open = true;
+        while self.queued.load(Ordering::Relaxed) == 0 {
+            self.offered().await;
+        }
+    }
+
     /// The node is connected.
     pub(super) fn opened(&self) {
-        let mut queue = self.lock();
-        queue.open = true;
-        queue.counts.connections += 1;
+        self.lock().counts.connections += 1;
     }
 
     /// The node is not connected. It will fetch what it misses.

@@ -85,10 +85,11 @@ enum Ending {
     Refused,
 }
 
-/// Uploads until it is cancelled.
+/// Uploads until it is cancelled. It connects only with a payload, since most clients never upload.
 async fn run(lane: Arc<Lane>, client: Weak<dyn Greeter>) {
     let (mut failures, mut refusals) = (0, 0_u32);
     loop {
+        lane.reopen_and_wait().await;
         let Some(terms) = client.upgrade().map(|client| client.terms()) else { return };
         let member = lane.member();
         let mut ending = Ending::Lost;

@@ -1,0 +1,140 @@
+//! Spaces out a client's attempts to connect to an address whose handshakes do not finish.
+//!
+//! Many clients behind one thin line all connect when the leader changes. If each repeats its
+//! handshakes at a fixed pace, they fill the line, and none finishes. An attempt counts as stalled
+//! from the moment that it is accepted, unless it then ends quickly. So abandoned attempts count,
+//! and so do slow successes. Attempts that reach no machine cost little, and cause no pause.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rand::Rng;
+use tokio::time::Instant;
+
+/// The pause after the second stall, a little longer than an attempt. The first causes none: on a
+/// healthy line, too, attempts overlap or are abandoned.
+const PAUSE_MIN: Duration = Duration::from_secs(8);
+/// Each further stall multiplies the pause by this, so that it reaches its limit within a minute.
+const PAUSE_GROWTH: u32 = 3;
+/// At this pace, 2,000 clients can repeat TLS handshakes over 1 Mbit/s.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// A pause grows to at most this multiple of the time that TCP took to connect. A quick connection
+/// shows that the line is free and the node hangs, so the client is back soon after the node.
+const PAUSE_PER_CONNECT_MAX: u32 = 200;
+/// A handshake that takes more round trips has lost packets. TCP, TLS and the hello take one each.
+const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 4;
+/// Extra time for a handshake's cryptography. It is less than TCP takes to resend a packet.
+const HANDSHAKE_WORK: Duration = Duration::from_millis(150);
+/// An older stall says nothing about the line.
+const STALL_LIFETIME: Duration = Duration::from_secs(120);
+
+/// The addresses whose last accepted attempt has stalled.
+#[derive(Debug, Default)]
+pub(crate) struct Stalls(BTreeMap<String, Stall>);
+
+#[derive(Debug)]
+struct Stall {
+    last_accepted: Instant,
+    pause: Duration,
+    next_attempt: Instant,
+}
+
+impl Stall {
+    fn begin_pause(&mut self, now: Instant, rng: &mut impl Rng) {
+        self.next_attempt = now + self.pause.mul_f64(rng.random_range(0.5..=1.5));
+    }
+}
+
+impl Stalls {
+    /// Lets an attempt begin.
+    ///
+    /// # Errors
+    /// Returns the remaining time if the address is paused.
+    pub(super) fn admit(
+        &mut self,
+        address: &str,
+        now: Instant,
+        rng: &mut impl Rng,
+    ) -> Result<(), Duration> {
+        self.0.retain(|_, stall| now < stall.last_accepted + STALL_LIFETIME);
+        match self.0.get_mut(address) {
+            Some(stall) if now < stall.next_attempt => return Err(stall.next_attempt - now),
+            Some(stall) => stall.begin_pause(now, rng),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// TCP has connected the attempt that began at `began`.
+    pub(super) fn note_accepted(
+        &mut self,
+        address: &str,
+        began: Instant,
+        now: Instant,
+        rng: &mut impl Rng,
+    ) {
+        let Some(stall) = self.0.get_mut(address) else {
+            let first = Stall { last_accepted: now, pause: Duration::ZERO, next_attempt: now };
+            self.0.insert(address.to_owned(), first);
+            return;
+        };
+        let grown = (PAUSE_GROWTH * stall.pause).clamp(PAUSE_MIN, PAUSE_MAX);
+        stall.pause = grown.min(PAUSE_PER_CONNECT_MAX * (now - began)).max(stall.pause);
+        stall.last_accepted = now;
+        stall.begin_pause(now, rng);
+    }
+
+    /// An attempt has succeeded or failed after `took`. `round_trip` is the shortest that it has
+    /// measured.
+    pub(super) fn note_ended(&mut self, address: &str, took: Duration, round_trip: Duration) {
+        if took <= HANDSHAKE_WORK + HANDSHAKE_ROUND_TRIPS_MAX * round_trip {
+            self.0.remove(address);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::SeedableRng;
+    use rand::rngs::SmallRng;
+
+    use super::*;
+
+    /// Tries twice a second for five minutes, without success. Returns how many attempts began.
+    fn attempts(stalls: &mut Stalls, connect: Option<Duration>) -> usize {
+        let (start, rng) = (Instant::now(), &mut SmallRng::seed_from_u64(1));
+        let mut attempt = |now: &Instant| {
+            let is_admitted = stalls.admit("a:1", *now, rng).is_ok();
+            if is_admitted && let Some(connect) = connect {
+                stalls.note_accepted("a:1", *now, *now + connect, rng);
+            }
+            is_admitted
+        };
+        (0..600).map(|step| start + Duration::from_millis(500) * step).filter(&mut attempt).count()
+    }
+
+    /// Found by an adversary: 400 clients behind 1 Mbit/s never got back after a change of leader.
+    #[test]
+    fn only_stalls_on_a_slow_line_make_attempts_rare() {
+        let attempts = |connect| attempts(&mut Stalls::default(), connect);
+        assert!((6..=12).contains(&attempts(Some(Duration::from_secs(1)))));
+        assert_eq!(attempts(Some(Duration::from_millis(1))), 600, "a near node hangs");
+        assert_eq!(attempts(None), 600, "the line is down");
+    }
+
+    #[test]
+    fn a_pause_is_for_one_address_and_ends_with_a_handshake_without_losses() {
+        let (mut stalls, began, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
+        let round_trip = Duration::from_millis(600);
+        let now = began + round_trip;
+        for _ in 0..2 {
+            assert!(stalls.admit("a:1", now, rng).is_ok());
+            stalls.note_accepted("a:1", began, now, rng);
+        }
+        for (round_trips, is_admitted) in [(5, false), (3, true)] {
+            assert!(stalls.admit("b:1", now, rng).is_ok());
+            stalls.note_ended("a:1", round_trips * round_trip, round_trip);
+            assert_eq!(stalls.admit("a:1", now, rng).is_ok(), is_admitted);
+        }
+    }
+}
