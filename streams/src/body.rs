@@ -4,13 +4,15 @@
 use hyper::StatusCode;
 use serde::de::IgnoredAny;
 
-use crate::command::Format;
+use crate::command::{DATA_BYTES_MAX, Format};
 use crate::reply::Failure;
 
 /// Just below a power of two, in which the store allocates.
 const PIECE_BYTES: usize = 62 << 10;
 /// A JSON message is checked and read as a whole.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
+// Gateways ignore larger entries. The other half is for the bytes that arrive with a message.
+const _: () = assert!(MESSAGE_BYTES_MAX <= DATA_BYTES_MAX / 2);
 
 pub(crate) struct Cutter {
     format: Format,

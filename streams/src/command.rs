@@ -6,6 +6,10 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 const MAGIC: &[u8] = b"LLs1";
+/// The most data in one entry, since a reader holds that much.
+pub(crate) const DATA_BYTES_MAX: usize = 2 << 20;
+/// The longest path or header value. Each later command for a stream copies these.
+pub(crate) const TEXT_BYTES_MAX: usize = 1024;
 
 /// When a request began, in milliseconds since 1970, and a random number.
 pub(crate) type RequestKey = (u64, u64);
@@ -104,13 +108,29 @@ impl Command {
         payload.into()
     }
 
-    /// The command and its data. `None` for the entries of other programs.
+    /// The command and its data. `None` for the entries of other programs, and for larger ones than
+    /// a gateway writes.
     pub(crate) fn decode(payload: &[u8]) -> Option<(Self, &[u8])> {
         let mut rest = payload.strip_prefix(MAGIC)?;
         let mut decoder = rmp_serde::Deserializer::new(&mut rest);
         // Deeper nesting is not ours, and could overflow the stack.
         decoder.set_max_depth(16);
-        Some((Self::deserialize(&mut decoder).ok()?, rest))
+        let command = Self::deserialize(&mut decoder).ok()?;
+        let fits = command.texts().all(|text| text.len() <= TEXT_BYTES_MAX);
+        (fits && rest.len() <= DATA_BYTES_MAX).then_some((command, rest))
+    }
+
+    fn texts(&self) -> impl Iterator<Item = &String> {
+        let of_action = match &self.action {
+            Action::Create(Create { content_type, fork, .. }) => {
+                [Some(content_type), fork.as_ref().map(|it| &it.source), None]
+            }
+            Action::Append(Append { content_type, order, producer, .. }) => {
+                [Some(content_type), order.as_ref(), producer.as_ref().map(|it| &it.id)]
+            }
+            Action::Delete | Action::Piece | Action::Touch | Action::Tick => [None; 3],
+        };
+        of_action.into_iter().flatten().chain([&self.path])
     }
 }
 
@@ -150,5 +170,25 @@ mod tests {
         assert_eq!(command.encode(b"hi"), bytes[..]);
         assert_eq!(Command::decode(bytes).unwrap().1, b"hi");
         assert!((0..bytes.len() - 2).all(|length| Command::decode(&bytes[..length]).is_none()));
+    }
+
+    /// Found by an adversary: a content type of 16 MB in the log stopped every gateway for good.
+    #[test]
+    fn only_what_a_gateway_may_write_is_a_command() {
+        let is_command = |path: &str, action, data_bytes| {
+            let path = path.to_owned();
+            let command = Command { request: (1, 2), now_ms: 3, path, pieces: 0, action };
+            Command::decode(&command.encode(&vec![0; data_bytes])).is_some()
+        };
+        for (extra, expected) in [(0, true), (1, false)] {
+            let text = "x".repeat(TEXT_BYTES_MAX + extra);
+            let content_type = text.clone();
+            let create = Create { content_type, lifetime: None, is_closed: false, fork: None };
+            let append = Append { order: Some(text.clone()), ..Append::default() };
+            assert_eq!(is_command("/s", Action::Create(create), 0), expected);
+            assert_eq!(is_command("/s", Action::Append(append), 0), expected);
+            assert_eq!(is_command(&text, Action::Touch, 0), expected);
+            assert_eq!(is_command("/s", Action::Piece, DATA_BYTES_MAX + extra), expected);
+        }
     }
 }

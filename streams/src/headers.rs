@@ -3,12 +3,10 @@
 use chrono::DateTime;
 use hyper::HeaderMap;
 
-use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress};
+use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress, TEXT_BYTES_MAX};
 use crate::reply::Failure;
 use crate::rules::Rejection;
 
-/// Paths and header values are stored with each append.
-pub(crate) const TEXT_BYTES_MAX: usize = 1024;
 /// The protocol's numbers are exact in JavaScript.
 const NUMBER_MAX: u64 = (1 << 53) - 1;
 

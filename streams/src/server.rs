@@ -25,10 +25,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
+use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connections, LOBBY_PLACES, Place};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
-use crate::headers::{self, TEXT_BYTES_MAX};
+use crate::headers;
 use crate::metrics::{self, Metrics};
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
