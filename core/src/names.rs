@@ -126,13 +126,14 @@ impl Names {
         !self.is_empty() && end >= self.stated_at + half
     }
 
-    /// Whether all names are written again before `trimmed` is removed. They do even if
+    /// Whether all names are written again before `trimmed` is removed. They are written even if
     /// their last statement stays, since a lagging node may follow a later trim early. But a trim
-    /// must free much more than it writes, or retention would trim for ever.
-    pub(crate) fn are_due_before_trim(&self, trimmed: Range<Offset>) -> bool {
+    /// must free much more than it writes, or retention would trim for ever. And on a full disk the
+    /// names could block the trim that frees it.
+    pub(crate) fn are_due_before_trim(&self, trimmed: Range<Offset>, is_disk_full: bool) -> bool {
         let bytes: usize = self.names.keys().map(|name| bytes_of(name)).sum();
-        self.stated_at <= trimmed.end
-            || trimmed.start + Length::of(bytes * FREED_PER_WRITTEN_MIN) <= trimmed.end
+        let is_cheap = trimmed.start + Length::of(bytes * FREED_PER_WRITTEN_MIN) <= trimmed.end;
+        self.stated_at <= trimmed.end || is_cheap && !is_disk_full
     }
 
     /// All names now stand at `offset`.
@@ -232,12 +233,16 @@ mod tests {
     }
 
     #[test]
-    fn s41_only_a_small_trim_that_leaves_the_names_does_not_write_them() {
+    fn s41_a_trim_that_leaves_the_names_writes_them_unless_it_is_small_or_urgent() {
         let mut names = Names::default();
         writer(&mut names, "rows/orders", 7).unwrap();
         names.stated(Offset::new(500));
-        let are_due = |from, to| names.are_due_before_trim(Offset::new(from)..Offset::new(to));
-        assert_eq!([are_due(0, 100), are_due(0, 200), are_due(490, 500)], [false, true, true]);
+        for (is_disk_full, expected) in [(false, [false, true, true]), (true, [false, false, true])]
+        {
+            let trims =
+                [0..100, 0..200, 490..500].map(|it| Offset::new(it.start)..Offset::new(it.end));
+            assert_eq!(trims.map(|trim| names.are_due_before_trim(trim, is_disk_full)), expected);
+        }
     }
 
     #[test]

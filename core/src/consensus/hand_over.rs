@@ -59,13 +59,25 @@ impl<T> Consensus<T> {
 
     /// A tick has passed.
     pub(super) fn watch_line(&mut self) {
-        let (own, voters) = (own_id(&self.meta), self.meta.membership.voters.iter());
-        // The leader's own log grows whatever becomes of the others'.
-        let followers = voters.map(|it| it.id).filter(|id| *id != own);
-        let held = followers.map(|id| self.matched(id)).sum();
+        // A follower's progress beyond the first batch that the majority lacks commits nothing.
+        let lacked = self.held_by_majority() + 1;
+        let held = self.held_by_followers().map(|matched| matched.min(lacked)).sum();
         let is_all =
             self.role != Role::Leader || self.committed.index == self.raw.store().last().index;
         self.line.tick(held, is_all);
+    }
+
+    /// The last index of each other voter. The leader's own log grows whatever becomes of theirs.
+    fn held_by_followers(&self) -> impl Iterator<Item = u64> {
+        let voters = self.meta.membership.voters.iter().map(|it| it.id);
+        voters.filter(|id| *id != own_id(&self.meta)).map(|id| self.matched(id))
+    }
+
+    /// The last index that this node and enough followers for a majority hold.
+    fn held_by_majority(&self) -> u64 {
+        let needed = self.meta.membership.voters.len() / 2;
+        let holders = |index: &u64| self.held_by_followers().filter(|it| it >= index).count();
+        self.held_by_followers().filter(|index| holders(index) >= needed).max().unwrap_or(0)
     }
 
     /// Lets another lead if this node's disk or line is what holds up the log.
@@ -85,7 +97,9 @@ impl<T> Consensus<T> {
         };
         let lossy = || {
             let is_lossy = self.line.ticks > UNTAKEN_TIMEOUTS * self.settings.election_ticks;
-            is_lossy.then(|| self.successor(self.committed.index, |id| !self.is_low(id))).flatten()
+            // A follower that still gets batches is on this node's side of the fault.
+            let is_eligible = |id| !self.is_low(id) && self.matched(id) <= self.held_by_majority();
+            is_lossy.then(|| self.successor(self.committed.index, is_eligible)).flatten()
         };
         let successor = stuck
             .map(|it| (it, Reason::DiskStuck))

@@ -19,7 +19,7 @@ pub enum Flow {
 #[derive(Debug, Default)]
 pub(super) struct Line {
     pub(super) ticks: usize,
-    /// The sum of the followers' last indexes.
+    /// The sum of the followers' last indexes, each up to the first that the majority lacks.
     held: u64,
     /// How much of a batch each follower had when it asked for more the last time.
     received: BTreeMap<RaftId, u64>,

@@ -69,10 +69,10 @@ impl<T> Consensus<T> {
                 }
                 Ok(Decided::Propose { control, message }) => {
                     if let Control::Trim(start) = &control
-                        && self
-                            .writers
-                            .names
-                            .are_due_before_trim(self.meta.start.offset..start.offset)
+                        && self.writers.names.are_due_before_trim(
+                            self.meta.start.offset..start.offset,
+                            self.disk_full(0),
+                        )
                     {
                         self.state_names(turn);
                     }
