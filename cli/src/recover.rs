@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use loglog_proto::{ClusterId, Incarnation};
+use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::{ClusterId, Incarnation, Offset};
 use loglog_storage::{BackupError, Finding, NewClusterError, new_cluster, newest};
 use serde_json::json;
 
@@ -66,6 +67,7 @@ pub(crate) fn run(args: &Args) -> Outcome {
     let start = report.state.as_ref().map_or(0, |state| state.start.offset.get());
     let node = report.state.as_ref().map_or(0, |state| state.node.get());
     let cluster = report.state.as_ref().map(|state| state.cluster.to_string()).unwrap_or_default();
+    warn_of_missing_names(Offset::new(start), report.end);
     let mut output = Output::new();
     if args.json {
         output.json(&json!({
@@ -105,4 +107,11 @@ pub(crate) fn run(args: &Args) -> Outcome {
 fn damage(finding: &Finding) -> String {
     let place = finding.offset.map(|offset| format!(" at log offset {offset}")).unwrap_or_default();
     format!("{} is damaged{place}: {}", finding.path.display(), finding.what)
+}
+
+/// Leaders write all names once in [`WRITER_MEMORY`] bytes, so a shorter log may lack them.
+pub(crate) fn warn_of_missing_names(start: Offset, end: Offset) {
+    if start > end.saturating_back(WRITER_MEMORY) {
+        tell!("loglog: names from before offset {start} may be missing: check `loglog names list`");
+    }
 }

@@ -24,7 +24,7 @@ use crate::moment;
 use crate::notices::Notices;
 use crate::output::{Output, after_change};
 use crate::progress::progress;
-use crate::recover::draw_identity;
+use crate::recover::{draw_identity, warn_of_missing_names};
 use crate::table::grouped;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
@@ -88,9 +88,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
         stop => stop,
     })?;
     let (mut output, dir) = (Output::new(), args.dir.display());
-    if start > end.saturating_back(WRITER_MEMORY) {
-        tell!("loglog: names from before offset {start} may be missing: check `loglog names list`");
-    }
+    warn_of_missing_names(start, end);
     let shown = if args.json {
         output.json(&json!({
             "directory": dir.to_string(), "cluster": cluster.to_string(), "node": 1,
