@@ -95,12 +95,8 @@ impl<T> Consensus<T> {
                 .filter(|bytes| *bytes > 0)
                 .and_then(|it| self.successor_with_room(it))
         };
-        let lossy = || {
-            let is_lossy = self.line.ticks > UNTAKEN_TIMEOUTS * self.settings.election_ticks;
-            // A follower that still gets batches is on this node's side of the fault.
-            let is_eligible = |id| !self.is_low(id) && self.matched(id) <= self.held_by_majority();
-            is_lossy.then(|| self.successor(self.committed.index, is_eligible)).flatten()
-        };
+        let is_lossy = self.line.ticks > UNTAKEN_TIMEOUTS * self.settings.election_ticks;
+        let lossy = || is_lossy.then(|| self.successor_beyond_fault()).flatten();
         let successor = stuck
             .map(|it| (it, Reason::DiskStuck))
             .or_else(|| full().map(|it| (it, Reason::DiskFull)))
@@ -116,6 +112,15 @@ impl<T> Consensus<T> {
             self.drain(turn);
         }
         turn.hands_over = successor;
+    }
+
+    /// A successor for a leader whose batches are lost. Followers that still get them are on its
+    /// side of the fault, and are chosen only if the others are no majority.
+    fn successor_beyond_fault(&self) -> Option<RaftId> {
+        let with_at_most = |held| {
+            self.successor(self.committed.index, |id| !self.is_low(id) && self.matched(id) <= held)
+        };
+        with_at_most(self.held_by_majority()).or_else(|| with_at_most(u64::MAX))
     }
 
     /// Who could take an append of so many bytes that this disk has no room for.
