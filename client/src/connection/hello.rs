@@ -2,7 +2,7 @@
 //! cluster is accepted.
 
 use std::io::ErrorKind;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::BytesMut;
@@ -95,23 +95,21 @@ async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, E
     let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
     match endpoint {
         Endpoint::Tcp(address) => {
-            let began = Instant::now();
-            let connect = &OnceLock::new();
-            let greet = |socket| async move {
-                connect.get_or_init(|| began.elapsed());
-                greeting.stalls().note_accepted(address, began, Instant::now(), &mut rand::rng());
-                let protected = greeting.credentials.protect(socket).await;
-                let socket = protected.map_err(|error| lost_or_refused(endpoint, &error))?;
-                say_hello(socket, hello.clone(), endpoint, cluster).await
+            let greet = |socket, connect| async move {
+                let accepted = Instant::now();
+                greeting.stalls().note_accepted(address, connect, accepted, &mut rand::rng());
+                let greeted = match greeting.credentials.protect(socket).await {
+                    Ok(socket) => say_hello(socket, hello.clone(), endpoint, cluster).await,
+                    Err(error) => Err(lost_or_refused(endpoint, &error)),
+                };
+                let round_trip = greeted.as_ref().map_or(connect, |it| connect.min(it.round_trip));
+                greeting.stalls().note_ended(address, connect + accepted.elapsed(), round_trip);
+                greeted
             };
-            let greeted = loglog_platform::connect_and(address, greet).await;
-            let connect = connect.get().copied().unwrap_or_default();
-            let round_trip = match &greeted {
-                Ok(Ok(greeted)) => connect.min(greeted.round_trip),
-                _ => connect,
-            };
-            greeting.stalls().note_ended(address, began.elapsed(), round_trip);
-            greeted.map_err(|error| lost(endpoint, error))?
+            loglog_platform::connect_and(address, greet).await.map_err(|error| {
+                greeting.stalls().forget(address);
+                lost(endpoint, error)
+            })?
         }
         Endpoint::Unix(path) => {
             let connected = loglog_platform::connect_unix(path).await;

@@ -25,6 +25,9 @@ const PAUSE_PER_CONNECT_MAX: u32 = 200;
 const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 4;
 /// Extra time for a handshake's cryptography. It is less than TCP takes to resend a packet.
 const HANDSHAKE_WORK: Duration = Duration::from_millis(150);
+/// A shorter handshake is no stall, whatever its round trips: a proxy or a busy node may delay it.
+/// TCP resends a lost first packet after this time.
+const STALL_MIN: Duration = Duration::from_secs(1);
 /// An older stall says nothing about the line.
 const STALL_LIFETIME: Duration = Duration::from_secs(120);
 
@@ -36,6 +39,8 @@ pub(crate) struct Stalls(BTreeMap<String, Stall>);
 struct Stall {
     last_accepted: Instant,
     pause: Duration,
+    /// The pause before the last attempt was accepted.
+    pause_before: Duration,
     next_attempt: Instant,
 }
 
@@ -65,21 +70,27 @@ impl Stalls {
         Ok(())
     }
 
-    /// TCP has connected the attempt that began at `began`.
+    /// TCP has connected an attempt, which took `connect`.
     pub(super) fn note_accepted(
         &mut self,
         address: &str,
-        began: Instant,
+        connect: Duration,
         now: Instant,
         rng: &mut impl Rng,
     ) {
         let Some(stall) = self.0.get_mut(address) else {
-            let first = Stall { last_accepted: now, pause: Duration::ZERO, next_attempt: now };
+            let first = Stall {
+                last_accepted: now,
+                pause: Duration::ZERO,
+                pause_before: Duration::ZERO,
+                next_attempt: now,
+            };
             self.0.insert(address.to_owned(), first);
             return;
         };
+        stall.pause_before = stall.pause;
         let grown = (PAUSE_GROWTH * stall.pause).clamp(PAUSE_MIN, PAUSE_MAX);
-        stall.pause = grown.min(PAUSE_PER_CONNECT_MAX * (now - began)).max(stall.pause);
+        stall.pause = grown.min(PAUSE_PER_CONNECT_MAX * connect).max(stall.pause);
         stall.last_accepted = now;
         stall.begin_pause(now, rng);
     }
@@ -88,8 +99,19 @@ impl Stalls {
     /// measured.
     pub(super) fn note_ended(&mut self, address: &str, took: Duration, round_trip: Duration) {
         if took <= HANDSHAKE_WORK + HANDSHAKE_ROUND_TRIPS_MAX * round_trip {
-            self.0.remove(address);
+            self.forget(address);
+        } else if took < STALL_MIN
+            && let Some(stall) = self.0.get_mut(address)
+        {
+            // It does not show that the line is free, so earlier stalls still count.
+            stall.pause = stall.pause_before;
+            stall.next_attempt = stall.last_accepted;
         }
+    }
+
+    /// Ends the pause, as when nothing listens at the address any more.
+    pub(super) fn forget(&mut self, address: &str) {
+        self.0.remove(address);
     }
 }
 
@@ -106,7 +128,7 @@ mod tests {
         let mut attempt = |now: &Instant| {
             let is_admitted = stalls.admit("a:1", *now, rng).is_ok();
             if is_admitted && let Some(connect) = connect {
-                stalls.note_accepted("a:1", *now, *now + connect, rng);
+                stalls.note_accepted("a:1", connect, *now + connect, rng);
             }
             is_admitted
         };
@@ -123,13 +145,23 @@ mod tests {
     }
 
     #[test]
+    fn handshakes_with_a_node_far_behind_a_proxy_cause_no_pause() {
+        let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
+        let connect = Duration::from_millis(20);
+        for _ in 0..10 {
+            assert!(stalls.admit("a:1", now, rng).is_ok());
+            stalls.note_accepted("a:1", connect, now, rng);
+            stalls.note_ended("a:1", 20 * connect, connect);
+        }
+    }
+
+    #[test]
     fn a_pause_is_for_one_address_and_ends_with_a_handshake_without_losses() {
-        let (mut stalls, began, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
+        let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
         let round_trip = Duration::from_millis(600);
-        let now = began + round_trip;
         for _ in 0..2 {
             assert!(stalls.admit("a:1", now, rng).is_ok());
-            stalls.note_accepted("a:1", began, now, rng);
+            stalls.note_accepted("a:1", round_trip, now, rng);
         }
         for (round_trips, is_admitted) in [(5, false), (3, true)] {
             assert!(stalls.admit("b:1", now, rng).is_ok());
