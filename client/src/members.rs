@@ -57,6 +57,11 @@ impl Members {
         &self.learnt
     }
 
+    #[cfg(test)]
+    pub(crate) fn has_answered(&self, endpoint: &Endpoint) -> bool {
+        self.answered.iter().any(|known| known.endpoint == *endpoint)
+    }
+
     /// All addresses but those where this node is known to be. Behind mapped ports the members' own
     /// addresses may lead nowhere, and only the given ones to a node.
     pub(crate) fn others(&self, node: NodeId) -> Vec<Endpoint> {

@@ -213,7 +213,7 @@ mod tests {
             // TCP seems to connect slowly, as on a full line.
             let mut attempt = std::pin::pin!(greet(&endpoint, &greeting));
             assert!(attempt.as_mut().now_or_never().is_none());
-            sleep(Duration::from_millis(50)).await;
+            sleep(Duration::from_millis(200)).await;
             assert!(matches!(attempt.await, Err(Error::TimedOut { .. })));
         }
         let error = greet(&endpoint, &greeting).await.map(drop).unwrap_err();

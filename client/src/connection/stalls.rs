@@ -2,8 +2,8 @@
 //!
 //! Many clients behind one thin line all connect when the leader changes. If each repeats its
 //! handshakes at a fixed pace, they fill the line, and none finishes. An attempt counts as stalled
-//! from the moment that it is accepted, unless it then ends quickly. So abandoned attempts count,
-//! and so do slow successes. Attempts that reach no machine cost little, and cause no pause.
+//! from the moment that it is accepted, unless it then ends quickly. So attempts that still run
+//! count, and so do slow successes. Attempts that reach no machine cost little, and cause no pause.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use rand::Rng;
 use tokio::time::Instant;
 
 /// The pause after the second stall, a little longer than an attempt. The first causes none: on a
-/// healthy line, too, attempts overlap or are abandoned.
+/// healthy line, too, attempts overlap.
 const PAUSE_MIN: Duration = Duration::from_secs(8);
 /// Each further stall multiplies the pause by this, so that it reaches its limit within a minute.
 const PAUSE_GROWTH: u32 = 3;
@@ -20,7 +20,7 @@ const PAUSE_GROWTH: u32 = 3;
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// A pause grows to at most this multiple of the time that TCP took to connect. A quick connection
 /// shows that the line is free and the node hangs, so the client is back soon after the node.
-const PAUSE_PER_CONNECT_MAX: u32 = 200;
+const PAUSE_PER_CONNECT_MAX: u32 = 50;
 /// A handshake that takes more round trips has lost packets. TCP, TLS and the hello take one each.
 const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 4;
 /// Extra time for a handshake's cryptography. It is less than TCP takes to resend a packet.
@@ -33,7 +33,11 @@ const STALL_LIFETIME: Duration = Duration::from_secs(120);
 
 /// The addresses whose last accepted attempt has stalled.
 #[derive(Debug, Default)]
-pub(crate) struct Stalls(BTreeMap<String, Stall>);
+pub(crate) struct Stalls {
+    by_address: BTreeMap<String, Stall>,
+    /// The leader's address, according to the last node that named one.
+    leader: Option<String>,
+}
 
 #[derive(Debug)]
 struct Stall {
@@ -61,13 +65,33 @@ impl Stalls {
         now: Instant,
         rng: &mut impl Rng,
     ) -> Result<(), Duration> {
-        self.0.retain(|_, stall| now < stall.last_accepted + STALL_LIFETIME);
-        match self.0.get_mut(address) {
+        self.by_address.retain(|_, stall| now < stall.last_accepted + STALL_LIFETIME);
+        if self.leader.as_deref() != Some(address)
+            && let Some(until) = self.reserved_for_leader_until()
+        {
+            return Err(until - now);
+        }
+        match self.by_address.get_mut(address) {
             Some(stall) if now < stall.next_attempt => return Err(stall.next_attempt - now),
             Some(stall) => stall.begin_pause(now, rng),
             None => {}
         }
         Ok(())
+    }
+
+    /// If handshakes stall with the leader and with another node, the line is full. Attempts at
+    /// other nodes would only triple the load, so they wait until those stalls are forgotten.
+    fn reserved_for_leader_until(&self) -> Option<Instant> {
+        let leader = self.leader.as_ref()?;
+        let paused = || self.by_address.iter().filter(|(_, stall)| stall.pause >= PAUSE_MIN);
+        let (_, of_leader) = paused().find(|(address, _)| *address == leader)?;
+        let others = paused().filter(|(address, _)| *address != leader);
+        let last_other = others.map(|(_, stall)| stall.last_accepted).max()?;
+        Some(last_other.min(of_leader.last_accepted) + STALL_LIFETIME)
+    }
+
+    pub(crate) fn note_leader(&mut self, address: &str) {
+        self.leader = Some(address.to_owned());
     }
 
     /// TCP has connected an attempt, which took `connect`.
@@ -78,14 +102,14 @@ impl Stalls {
         now: Instant,
         rng: &mut impl Rng,
     ) {
-        let Some(stall) = self.0.get_mut(address) else {
+        let Some(stall) = self.by_address.get_mut(address) else {
             let first = Stall {
                 last_accepted: now,
                 pause: Duration::ZERO,
                 pause_before: Duration::ZERO,
                 next_attempt: now,
             };
-            self.0.insert(address.to_owned(), first);
+            self.by_address.insert(address.to_owned(), first);
             return;
         };
         stall.pause_before = stall.pause;
@@ -101,7 +125,7 @@ impl Stalls {
         if took <= HANDSHAKE_WORK + HANDSHAKE_ROUND_TRIPS_MAX * round_trip {
             self.forget(address);
         } else if took < STALL_MIN
-            && let Some(stall) = self.0.get_mut(address)
+            && let Some(stall) = self.by_address.get_mut(address)
         {
             // It does not show that the line is free, so earlier stalls still count.
             stall.pause = stall.pause_before;
@@ -111,7 +135,7 @@ impl Stalls {
 
     /// Ends the pause, as when nothing listens at the address any more.
     pub(super) fn forget(&mut self, address: &str) {
-        self.0.remove(address);
+        self.by_address.remove(address);
     }
 }
 
@@ -142,6 +166,23 @@ mod tests {
         assert!((6..=12).contains(&attempts(Some(Duration::from_secs(1)))));
         assert_eq!(attempts(Some(Duration::from_millis(1))), 600, "a near node hangs");
         assert_eq!(attempts(None), 600, "the line is down");
+    }
+
+    #[test]
+    fn on_a_full_line_only_the_leader_is_tried_but_not_for_ever() {
+        let (mut stalls, began, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
+        stalls.note_leader("leader:1");
+        for address in ["leader:1", "leader:1", "a:1", "a:1"] {
+            assert!(stalls.admit("b:1", began, rng).is_ok());
+            stalls.note_accepted(address, STALL_MIN, began, rng);
+        }
+        let later = began + PAUSE_MAX;
+        assert!(
+            stalls.admit("a:1", later, rng).is_err() && stalls.admit("b:1", later, rng).is_err()
+        );
+        assert!(stalls.admit("leader:1", later, rng).is_ok());
+        stalls.note_accepted("leader:1", STALL_MIN, later, rng);
+        assert!(stalls.admit("a:1", began + STALL_LIFETIME, rng).is_ok());
     }
 
     #[test]

@@ -245,8 +245,15 @@ impl Hub {
         self.reader.clear(connection);
         if let Some(leader) = leader.and_then(|address| connection.endpoint().told(address, false))
         {
+            self.note_leader(&leader);
             self.members().hear_leader(leader);
             self.informant.set(connection);
+        }
+    }
+
+    fn note_leader(&self, leader: &Endpoint) {
+        if let Endpoint::Tcp(address) = leader {
+            self.stalls.lock().unwrap_or_else(PoisonError::into_inner).note_leader(address);
         }
     }
 
@@ -306,6 +313,10 @@ impl Greeter for Hub {
             members.learnt().to_vec()
         };
         self.uploads.members_are(learnt);
+        let elsewhere = self.members().leader_elsewhere(endpoint, welcome);
+        if let Some(leader) = elsewhere.as_ref().or(leads(welcome).then_some(endpoint)) {
+            self.note_leader(leader);
+        }
     }
 }
 

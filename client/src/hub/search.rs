@@ -34,11 +34,7 @@ impl Hub {
         // A task of its own: the caller may not go on with this future for a while, as in
         // `select!`, and others wait for the same connection.
         machine::spawn(async move { drop(tell.send(hub.open_connection(route).await)) });
-        let ended = |_| Error::Lost {
-            address: "the cluster".to_owned(),
-            why: "the runtime has ended".to_owned(),
-        };
-        told.await.map_err(ended)?
+        told.await.map_err(|_| runtime_ended())?
     }
 
     async fn open_connection(self: &Arc<Self>, route: Route) -> Result<Connection, Error> {
@@ -142,18 +138,25 @@ async fn search(hub: &Arc<Hub>, route: Route) -> Result<Connection, Error> {
     }
 }
 
-/// One attempt to connect. The client learns from the welcome.
+/// One attempt to connect. The client learns from the welcome. The attempt goes on if the caller
+/// gives up, since an abandoned one would count as stalled.
 pub(super) async fn attempt(
     hub: Arc<Hub>,
     endpoint: Endpoint,
 ) -> (Endpoint, Result<Connection, Error>) {
-    let options = hub.options();
-    let habits = Habits { quiet: options.quiet(), busy_poll: options.busy_poll };
-    let opened = Connection::open(&endpoint, &hub.greeting(), habits).await;
-    if let Ok(connection) = &opened {
-        hub.learn(&endpoint, connection.welcome());
-    }
-    (endpoint, opened)
+    let to = endpoint.clone();
+    let opening = machine::spawn(async move {
+        let options = hub.options();
+        let habits = Habits { quiet: options.quiet(), busy_poll: options.busy_poll };
+        let connection = Connection::open(&to, &hub.greeting(), habits).await?;
+        hub.learn(&to, connection.welcome());
+        Ok(connection)
+    });
+    (endpoint, opening.await.unwrap_or_else(|_| Err(runtime_ended())))
+}
+
+fn runtime_ended() -> Error {
+    Error::Lost { address: "the cluster".to_owned(), why: "the runtime has ended".to_owned() }
 }
 
 /// Whether no later attempt can succeed, either.
@@ -191,6 +194,24 @@ mod tests {
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
     use crate::{Client, PipelineOptions};
+
+    /// Found by an adversary: a reader that changed nodes paused the far ones, which it overtook.
+    #[tokio::test]
+    async fn an_attempt_that_is_overtaken_still_finishes() {
+        let log = FakeLog::new(Length::new(1 << 20));
+        let id = |node| NodeId::new(node).unwrap();
+        let slow = Behaviour { far: LAST_CHANCE, ..Behaviour::default() };
+        let far = FakeNode::of(log.clone(), id(1), slow).await;
+        let near = FakeNode::of(log.clone(), id(2), Behaviour::default()).await;
+        let client = Client::connect([far.address.as_str(), near.address.as_str()]).await.unwrap();
+        let endpoint = Endpoint::parse(&far.address).unwrap();
+        let has_answered = async {
+            while !client.hub().members().has_answered(&endpoint) {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(20 * LAST_CHANCE, has_answered).await.expect("its welcome arrives");
+    }
 
     /// Found by reading: if another node is near, each search ended before such a leader could
     /// answer.

@@ -62,7 +62,7 @@ impl Hub {
                 return Inquiry::new(Some(other), Duration::ZERO);
             }
         }
-        // Finish the remaining handshakes: their traffic is already spent.
+        // A node that answers late is the informant of the next inquiry.
         let hub = Arc::clone(self);
         machine::spawn(async move {
             while let Some(other) = others.next().await {
