@@ -192,6 +192,17 @@ fn s37_a_full_leader_is_followed_by_one_that_has_room() {
     panic!("nothing is committed while the leader's disk is full");
 }
 
+/// Found by an adversary: it refused all names, and after a minute trimmed what cursors held.
+#[test]
+fn s37_a_leader_below_its_reserve_hands_over_though_nobody_appends() {
+    let (mut cluster, at) = settled();
+    calm(&mut cluster, 500);
+    assert_eq!(cluster.leader(), Some(at));
+    cluster.nodes[at].consensus.set_available(Settings::default().free_min - 1);
+    calm(&mut cluster, 500);
+    assert!(cluster.leader().is_some_and(|now| now != at), "{:?}", cluster.leaders);
+}
+
 /// Steps of the others, as long as one is away.
 fn without(cluster: &mut Cluster, away: usize, steps: usize) {
     let id = cluster.nodes[away].id;

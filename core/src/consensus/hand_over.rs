@@ -90,11 +90,8 @@ impl<T> Consensus<T> {
         let last = Index::new(self.raw.raft.raft_log.last_index());
         // A voter that has synced what this disk has not.
         let stuck = is_stuck.then(|| self.successor(last, |_| true)).flatten();
-        let full = || {
-            Some(self.refused_bytes)
-                .filter(|bytes| *bytes > 0)
-                .and_then(|it| self.successor_with_room(it))
-        };
+        // Below the reserve it waits for no append: changes of names are refused too.
+        let full = || self.successor_with_room(self.refused_bytes);
         let is_lossy = self.line.ticks > UNTAKEN_TIMEOUTS * self.settings.election_ticks;
         let lossy = || is_lossy.then(|| self.successor_beyond_fault()).flatten();
         let successor = stuck
