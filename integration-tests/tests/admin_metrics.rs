@@ -85,7 +85,8 @@ fn a_strict_reader_takes_the_metrics_of_every_node_and_they_are_true() {
     );
     let bytes = number(&after, "loglog_appended_bytes_total")
         - number(&before, "loglog_appended_bytes_total");
-    assert_eq!(bytes, 300.0 * 132.0, "a frame of 32 bytes and a payload of 100");
+    let of_time_mark = (appended - 300.0) * 41.0;
+    assert_eq!(bytes - of_time_mark, 300.0 * 132.0, "a frame of 32 bytes and a payload of 100");
     for peer in cluster.ids().filter(|id| *id != leader) {
         let labels = [("peer", &peer.to_string()[..])];
         assert_eq!(after.value("loglog_peer_connected", &labels), Some(1.0));

@@ -87,6 +87,10 @@ enum Ending {
 
 /// Uploads until it is cancelled. It connects only with a payload, since most clients never upload.
 async fn run(lane: Arc<Lane>, client: Weak<dyn Greeter>) {
+    if let Endpoint::Tcp(address) = &lane.member().endpoint {
+        // The name is remembered, since the name server may be silent when this node comes to lead.
+        let _ = loglog_platform::find(address).await;
+    }
     let (mut failures, mut refusals) = (0, 0_u32);
     loop {
         lane.reopen_and_wait().await;
