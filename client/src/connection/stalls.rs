@@ -16,8 +16,8 @@ use tokio::time::Instant;
 const PAUSE_MIN: Duration = Duration::from_secs(8);
 /// Each further stall multiplies the pause by this, so that it reaches its limit within a minute.
 const PAUSE_GROWTH: u32 = 3;
-/// At this pace, 2,000 clients can repeat TLS handshakes over 1 Mbit/s.
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// At this pace, 1,000 clients can repeat TLS handshakes over 1 Mbit/s.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// A pause grows to at most this multiple of the time that TCP took to connect. A quick connection
 /// shows that the line is free and the node hangs, so the client is back soon after the node.
 const PAUSE_PER_CONNECT_MAX: u32 = 50;
@@ -29,7 +29,7 @@ const HANDSHAKE_WORK: Duration = Duration::from_millis(150);
 /// TCP resends a lost first packet after this time.
 const STALL_MIN: Duration = Duration::from_secs(1);
 /// An older stall says nothing about the line.
-const STALL_LIFETIME: Duration = Duration::from_secs(120);
+const STALL_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The addresses whose last accepted attempt has stalled.
 #[derive(Debug, Default)]
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn only_stalls_on_a_slow_line_make_attempts_rare() {
         let attempts = |connect| attempts(&mut Stalls::default(), connect);
-        assert!((6..=12).contains(&attempts(Some(Duration::from_secs(1)))));
+        assert!((8..=18).contains(&attempts(Some(Duration::from_secs(1)))));
         assert_eq!(attempts(Some(Duration::from_millis(1))), 600, "a near node hangs");
         assert_eq!(attempts(None), 600, "the line is down");
     }
