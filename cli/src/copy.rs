@@ -1,12 +1,14 @@
 //! `loglog copy`: copies the entries of logs into another log.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
 use indicatif::ProgressBar;
 use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error};
+use loglog_proto::ClusterId;
 
 use crate::connect::{Endpoints, builder, stop};
 use crate::exit::{Exit, Outcome, Stop};
@@ -53,6 +55,9 @@ pub(crate) struct Args {
     source_tls: Option<PathBuf>,
 }
 
+/// The address of each source that has been opened, by its cluster id.
+type Opened = RefCell<HashMap<ClusterId, String>>;
+
 #[derive(Clone, Copy, Default)]
 struct Period {
     since: Option<SystemTime>,
@@ -72,8 +77,9 @@ fn period(text: &str) -> Result<Period, String> {
 
 pub(crate) async fn run(args: Args) -> Outcome {
     let bar = progress(None, false);
+    let opened = Opened::default();
     if let [source] = &args.sources[..] {
-        return copy(source, &args, &bar).await;
+        return copy(source, &args, &opened, &bar).await;
     }
     if matches!(args.from, From::At(_)) {
         return Err(Stop::new(
@@ -82,17 +88,18 @@ pub(crate) async fn run(args: Args) -> Outcome {
         ));
     }
     // The others go on if one source fails.
-    let each = args.sources.iter().map(async |source| match copy(source, &args, &bar).await {
-        Err(Stop::Failure(exit, why)) => {
-            Notices::new(&bar).always(format_args!("{source}: {why}"));
-            Err(Stop::new(exit, format!("{source} is not copied")))
-        }
-        outcome => outcome,
-    });
+    let each =
+        args.sources.iter().map(async |source| match copy(source, &args, &opened, &bar).await {
+            Err(Stop::Failure(exit, why)) => {
+                Notices::new(&bar).always(format_args!("{source}: {why}"));
+                Err(Stop::new(exit, format!("{source} is not copied")))
+            }
+            outcome => outcome,
+        });
     join_all(each).await.into_iter().collect()
 }
 
-async fn copy(address: &str, args: &Args, bar: &ProgressBar) -> Outcome {
+async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) -> Outcome {
     let notices = Notices::new(bar);
     let (from, to) = (Endpoints::of(address), Endpoints::of(&args.target));
     let open_source = async || {
@@ -107,6 +114,14 @@ async fn copy(address: &str, args: &Args, bar: &ProgressBar) -> Outcome {
     let (options, source) = notices.retry(Duration::MAX, open_source).await?;
     let target = notices.retry(Duration::MAX, async || to.connect().await).await?;
     let copier = Copier::new(source, target, &args.name, options).await.map_err(stop_copy)?;
+    let id = copier.source_id();
+    if let Some(other) = opened.borrow_mut().insert(id, address.to_owned()) {
+        let why = format!(
+            "{other} has the same cluster id {id}. If both are one log, name it once. Otherwise \
+             copy each with its own --name"
+        );
+        return Err(Stop::new(Exit::Usage, why));
+    }
     let shown = Cell::new(None);
     let tell = |event: CopyEvent<'_>| match event {
         CopyEvent::Copied(offset) => {

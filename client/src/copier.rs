@@ -129,6 +129,12 @@ impl Copier {
         Ok(Self { source, target, name: name.to_owned(), source_id: from, cursor, options, copied })
     }
 
+    /// The source's cluster id. Two logs with one id need copiers with different names.
+    #[must_use]
+    pub const fn source_id(&self) -> ClusterId {
+        self.source_id
+    }
+
     async fn writer(&self) -> Result<NamedWriter, Error> {
         self.target.writer(&format!("{}/{}", self.name, self.source_id)).await
     }

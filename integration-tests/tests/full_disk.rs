@@ -201,6 +201,9 @@ fn s36_a_full_follower_catches_up_after_a_trim_beyond_its_commit() {
 fn s37_a_full_btrfs_is_read_and_trimmed_and_takes_appends_again() {
     let dir = tempfile::tempdir().unwrap();
     let Some(_mount) = LoopFs::make(Kind::Btrfs, dir.path(), 512 << 20) else { return };
+    // The test reads the node's messages, which the full disk would lose.
+    let messages = tempfile::NamedTempFile::new().unwrap();
+    std::os::unix::fs::symlink(messages.path(), dir.path().join("data.log")).unwrap();
     let options = daemon(&dir).set("segment.bytes_max=1 MiB").set("data.free_min=4 MiB");
     let mut node = options.start();
     let mut writer = Writer::new(node.address());

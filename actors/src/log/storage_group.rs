@@ -298,7 +298,7 @@ impl StorageGroup {
     pub(crate) fn run(&mut self) {
         let (recovered, history) = self.recovered.take().expect("the log was recovered");
         let torn_bytes = recovered.report.torn_bytes;
-        let Recovered { meta, writer, keeper, reader, tail, .. } = recovered;
+        let Recovered { meta, mut writer, keeper, reader, tail, .. } = recovered;
         let parts = &self.parts;
         let (peers, damage_check) = parts.peers.clone().expect("the peers are known");
         // A snapshot may have changed them.

@@ -180,3 +180,14 @@ fn s45_a_target_without_a_position_neither_skips_nor_doubles() {
     run!(0, "copy {} {to} --once --from {}", source.address(), ends[1]);
     assert!(numbers(&core).into_iter().eq(3..9));
 }
+
+/// Found by an adversary: two such sources shared a writer, so the target got half of the entries.
+#[test]
+fn s45_a_second_source_with_the_same_cluster_id_is_refused() {
+    let dir = Scratch::new();
+    let (target, _) = dir.node("target", &[]);
+    let twins = ["one", "other"].map(|name| dir.node(name, &["cluster.id=10910910910910ab"]).0);
+    let [one, other] = twins.each_ref().map(|twin| twin.address());
+    let said = run!(2, "copy --once {one} {other} {}", target.address());
+    assert!(said.contains("has the same cluster id"), "{said}");
+}

@@ -44,24 +44,25 @@ impl Clocks {
         self.now.ahead_ms(self.now.unix_ms)
     }
 
-    /// There is no other clock.
+    /// Takes this node's clock for the time. That is right only for the sole member.
     pub(super) const fn follow_own(&mut self) {
         self.medians = Some((self.own_ahead_ms(), self.own_ahead_ms()));
     }
 
-    /// `clocks` has the distance of each that is known now, this node's among them.
-    pub(super) fn compare(&mut self, mut clocks: Vec<(i64, NodeId)>, voters: usize) {
+    /// `clocks` has the distance of each that is known now, this node's among them. They set the
+    /// time only if `has_most_voters`, so a joining node never relies on its own clock alone.
+    pub(super) fn compare(&mut self, mut clocks: Vec<(i64, NodeId)>, has_most_voters: bool) {
         clocks.sort_unstable();
         let (lower, upper) = (clocks[(clocks.len() - 1) / 2].0, clocks[clocks.len() / 2].0);
         let agree = upper.saturating_sub(lower) < WRONG_FROM_S.cast_signed() * 1000;
-        if clocks.len() > voters / 2 && agree {
+        if has_most_voters && agree {
             self.medians = Some((lower, upper));
         }
         self.wrong = wrong_clock(clocks, self.wrong);
     }
 
     /// What time it is since 1970: by this node's clock, unless most others say that it is wrong.
-    /// `None` until most clocks were known once, and agreed.
+    /// `None` until the clocks of most voters were known once, and agreed.
     pub(super) fn time(&self) -> Option<Duration> {
         let (lower, upper) = self.medians?;
         let ahead_ms = self.own_ahead_ms().clamp(lower, upper);
@@ -127,7 +128,7 @@ mod tests {
         let mut clocks = Clocks { now: moment(own_ms, 10_000), ..Clocks::default() };
         let others = others_ms.iter().map(|it| clocks.now.ahead_ms(moment(*it, 10_000).unix_ms));
         let all = others.chain([clocks.own_ahead_ms()]).zip((1..).filter_map(NodeId::new));
-        clocks.compare(all.collect(), voters);
+        clocks.compare(all.collect(), others_ms.len() + 1 > voters / 2);
         clocks.now = moment(set_to_ms, 70_000);
         let time = clocks.time()?.as_millis().cast_signed();
         i64::try_from(time - i128::from(RIGHT_MS + 70_000)).ok()

@@ -116,7 +116,7 @@ impl<T> Consensus<T> {
 
     pub(super) fn read_clocks(&mut self, now: Moment) {
         self.clocks.now = now;
-        if !self.has_others() {
+        if self.is_sole_voter() && !self.has_others() {
             self.clocks.follow_own();
         } else if self.clocks.time().is_none() {
             self.compare_clocks();
@@ -128,7 +128,10 @@ impl<T> Consensus<T> {
         let others = self.standings.iter().filter(|(_, told)| heard(told));
         let others = others.map(|(id, told)| (told.clock_ahead_ms, id.node()));
         let clocks = others.chain([(self.clocks.own_ahead_ms(), self.meta.node)]).collect();
-        self.clocks.compare(clocks, self.meta.membership.voters.len());
+        let voters = &self.meta.membership.voters;
+        let is_known = |id| id == own_id(&self.meta) || self.standings.get(&id).is_some_and(heard);
+        let known_voters = voters.iter().filter(|voter| is_known(voter.id)).count();
+        self.clocks.compare(clocks, known_voters > voters.len() / 2);
     }
 
     /// The newest time in the log, if it is much ahead of the members' clocks.

@@ -19,6 +19,13 @@ fn log(limit: u64) -> (SimVfs, DataDir, Recovered) {
     (sim, dir, log)
 }
 
+/// Leaves no free space.
+fn fill(sim: &SimVfs) {
+    let files = sim.list(Path::new(D)).unwrap();
+    let bytes = files.iter().map(|name| sim.contents(&Path::new(D).join(name)).unwrap().len());
+    sim.set_space(Some(bytes.sum::<usize>() as u64));
+}
+
 #[test]
 fn s02_a_failed_write_or_sync_is_final() {
     for (kind, fault, words) in [
@@ -80,6 +87,17 @@ fn s02_a_writer_whose_truncation_failed_still_tells_its_space() {
     }
 }
 
+/// Found by an adversary: the disk counted as full, so entries that cursors held were trimmed.
+#[test]
+fn s43_a_failed_query_for_space_returns_what_is_left_of_the_last_result() {
+    let (sim, _dir, mut log) = log(1000);
+    sim.set_space(Some(1 << 30));
+    let before = log.writer.available();
+    let written = log.writer.write(&[Chain::new().next(1, &[10])]).unwrap().end;
+    sim.kill();
+    assert_eq!(log.writer.available(), before - written.get());
+}
+
 #[test]
 fn s02_a_failed_save_of_meta_is_final() {
     let (sim, _dir, mut log) = log(1000);
@@ -133,13 +151,42 @@ fn a_new_term_finds_room_on_a_disk_that_others_have_filled() {
     let (sim, _dir, mut log) = log(1 << 30);
     let mut chain = Chain::new();
     log.writer.write(&[chain.next(1, &[10])]).unwrap();
-    let files = sim.list(Path::new(D)).unwrap();
-    let used =
-        files.iter().map(|name| sim.contents(&Path::new(D).join(name)).unwrap().len() as u64).sum();
-    sim.set_space(Some(used));
+    fill(&sim);
     for term in 2..100 {
         log.writer.write(&[chain.next(term, &[10])]).unwrap();
     }
+}
+
+/// Found by an adversary: a trim waited for space that the next segment held.
+#[test]
+fn s37_the_active_segment_may_take_the_space_of_the_spare() {
+    let (sim, _dir, mut log) = log(1 << 30);
+    let mut chain = Chain::new();
+    log.writer.write(&[chain.next(1, &[10])]).unwrap();
+    for _ in 0..2 {
+        log.keeper.prepare_step().unwrap();
+    }
+    fill(&sim);
+    let available = log.writer.available();
+    assert!(available > 10 << 20, "8 MiB are reserved ahead, and 2 in the spare");
+    while chain.offset < available - (1 << 20) {
+        log.writer.write(&[chain.next(1, &[500_000])]).unwrap();
+    }
+}
+
+/// Found in tests: the keeper began a spare beside the writer's, and took the space for a new term.
+#[test]
+fn s37_a_roll_that_waits_for_space_leaves_one_spare() {
+    let (sim, _dir, Recovered { mut writer, mut keeper, .. }) = log(1000);
+    fill(&sim);
+    let batches = [Chain::new().next(1, &[10])];
+    std::thread::scope(|scope| {
+        scope.spawn(|| (0..2000).for_each(|_| assert!(keeper.prepare_step().is_err())));
+        (0..2000).for_each(|_| assert!(writer.write(&batches).is_err()));
+    });
+    let files = sim.list(Path::new(D)).unwrap();
+    let spares = files.iter().filter(|name| name.to_string_lossy().ends_with(".tmp"));
+    assert_eq!(spares.count(), 1, "{files:?}");
 }
 
 #[test]

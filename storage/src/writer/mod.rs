@@ -70,6 +70,8 @@ pub struct LogWriter {
     buffer: BlockBuffer,
     /// G, which is smaller in tests.
     group_bytes_max: Length,
+    /// The offset up to which the log could grow when the file system last told its space.
+    fits_until: u64,
     poison: Option<String>,
 }
 
@@ -96,6 +98,7 @@ impl LogWriter {
             floor: start.floor,
             buffer: BlockBuffer::default(),
             group_bytes_max: start.group_bytes_max,
+            fits_until: u64::MAX,
             poison: None,
         }
     }
@@ -132,13 +135,18 @@ impl LogWriter {
     }
 
     /// Space for new entries: what the disk has, and what is already reserved.
-    #[must_use]
-    pub fn available(&self) -> u64 {
-        let free = self.shared.vfs.free_bytes(&self.shared.dir).unwrap_or(0);
-        let ahead = self.active.as_ref().map_or(0, |active| {
-            active.reserved.saturating_sub(position(active.header.base_offset, self.end))
-        });
-        free.saturating_add(ahead).saturating_add(self.shared.spare_reserved())
+    ///
+    /// A failed query is no full disk, which would end the holds of cursors (S43). It returns what
+    /// is left of the last result, or nearly `u64::MAX` before the first.
+    pub fn available(&mut self) -> u64 {
+        if let Ok(free) = self.shared.vfs.free_bytes(&self.shared.dir) {
+            let ahead = self.active.as_ref().map_or(0, |active| {
+                active.reserved.saturating_sub(position(active.header.base_offset, self.end))
+            });
+            let reserved = ahead + self.shared.spare_reserved();
+            self.fits_until = free.saturating_add(reserved).saturating_add(self.end.get());
+        }
+        self.fits_until.saturating_sub(self.end.get())
     }
 
     /// Writes `batches`, which continue the log. On return all are durable. This does
@@ -238,7 +246,18 @@ impl LogWriter {
         let base = active.header.base_offset;
         let needed = blocks_to(position(base, self.end + bytes));
         let full = blocks_to(HEADER as u64 + self.limits.at(base).get());
-        active.reserve(needed, (needed + RESERVE_AHEAD).min(full)).map_err(preparing)?;
+        let wanted = (needed + RESERVE_AHEAD).min(full);
+        let mut reserved = active.reserve(needed, wanted);
+        if reserved.as_ref().is_err_and(IoFailure::is_disk_full)
+            && let mut slot = self.shared.spare()
+            && let Some(spare) = &*slot
+        {
+            // `available` counts the spare's space, and this group may hold a trim (S37).
+            self.shared.vfs.remove(&spare.path).meant("remove", &spare.path).map_err(preparing)?;
+            *slot = None;
+            reserved = active.reserve(needed, wanted);
+        }
+        reserved.map_err(preparing)?;
         // Many small groups will follow. On blocks that were never written, each would cost an
         // extra journal commit.
         if bytes.get() <= SMALL_GROUP {
@@ -250,8 +269,10 @@ impl LogWriter {
     /// Opens the segment that `header` describes, with space for `bytes`, and seals the one before
     /// (S4). Until the directory is synced, the log ends where it did.
     fn roll(&mut self, header: SegmentHeader, bytes: Length) -> Result<(), StepError> {
-        let prepared = self.shared.spare().take();
-        let mut spare = match prepared {
+        // The slot stays locked, or the keeper could begin a second spare in the last free space.
+        let shared = Arc::clone(&self.shared);
+        let mut slot = shared.spare();
+        let mut spare = match slot.take() {
             Some(spare) => spare,
             None => self.shared.create_spare().map_err(preparing)?,
         };
@@ -265,7 +286,7 @@ impl LogWriter {
             reserved = spare.reserve(needed, wanted.min(freed));
         }
         if let Err(failure) = reserved {
-            *self.shared.spare() = Some(spare);
+            *slot = Some(spare);
             return Err(preparing(failure));
         }
         self.buffer.empty_for(HEADER);
@@ -276,7 +297,7 @@ impl LogWriter {
         if let Err(failure) = written {
             let error = preparing(failure);
             if matches!(error, StepError::Short(_)) {
-                *self.shared.spare() = Some(spare);
+                *slot = Some(spare);
             }
             return Err(error);
         }

@@ -136,3 +136,18 @@ fn a_leader_tells_the_time_and_whether_the_log_is_ahead() {
     let Some(Answer::Managed(managed)) = shell.answer(2) else { panic!() };
     assert_eq!((managed.clock_ms, managed.log_ahead_ms), (Some(1234), Some(5_000_000)));
 }
+
+/// Found by an adversary: a node joined with a clock 60 days ahead, led, and trimmed the whole log.
+#[test]
+fn a_joining_node_does_not_trust_its_own_clock() {
+    let mark = Mark { index: Index::new(1), offset: Offset::ZERO };
+    let knows_time = |meta| {
+        let mut shell = Shell::recover(meta, mark, Vec::new());
+        shell.turn();
+        shell.consensus.clocks.time().is_some()
+    };
+    assert!(knows_time(meta()));
+    assert!(!knows_time(MetaState { node: NodeId::new(2).unwrap(), ..meta() }));
+    let nobody = Membership { voters: Vec::new(), ..meta().membership };
+    assert!(!knows_time(MetaState { membership: nobody, ..meta() }));
+}
