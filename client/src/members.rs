@@ -48,6 +48,11 @@ impl Members {
         self.cluster
     }
 
+    /// Returns the expected cluster. It is `found` if none was known, and never changes.
+    pub(crate) fn settle_cluster(&mut self, found: ClusterId) -> ClusterId {
+        *self.cluster.get_or_insert(found)
+    }
+
     /// Whether there is only one address to try.
     pub(crate) fn is_one(&self) -> bool {
         self.given.len() < 2 && self.learnt.len() < 2 && self.rumoured.is_empty()
@@ -77,7 +82,7 @@ impl Members {
 
     /// Takes in what the node at `endpoint` answered to a hello.
     pub(crate) fn learn(&mut self, endpoint: &Endpoint, welcome: &Welcome) {
-        self.cluster = Some(welcome.cluster);
+        self.settle_cluster(welcome.cluster);
         self.answered.retain(|known| known.endpoint != *endpoint);
         let answered = Member { node: welcome.node, endpoint: endpoint.clone() };
         if matches!(endpoint, Endpoint::Local(_)) {

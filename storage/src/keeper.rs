@@ -80,7 +80,7 @@ impl SegmentKeeper {
     fn step(&mut self) -> Result<Prepared, IoFailure> {
         let mut slot = self.shared.spare();
         let wanted = blocks_to(HEADER as u64 + self.shared.segment_bytes());
-        let spare = match &mut *slot {
+        let spare = match &mut *slot.spare {
             Some(spare) => spare,
             none => none.insert(self.shared.create_spare()?),
         };

@@ -72,12 +72,27 @@ impl Table {
     }
 }
 
+/// The locked place of the spare. It publishes the spare's size when it is dropped.
+pub(crate) struct SpareSlot<'a> {
+    pub(crate) spare: MutexGuard<'a, Option<Spare>>,
+    reserved: &'a AtomicU64,
+}
+
+impl Drop for SpareSlot<'_> {
+    fn drop(&mut self) {
+        let reserved = self.spare.as_ref().map_or(0, |spare| spare.reserved);
+        self.reserved.store(reserved, Ordering::Relaxed);
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) vfs: Arc<dyn Vfs>,
     pub(crate) dir: PathBuf,
     table: RwLock<Table>,
     spare: Mutex<Option<Spare>>,
+    /// The bytes reserved in the spare when it was last unlocked.
+    spare_reserved: AtomicU64,
     tail: Mutex<Tail>,
     handles: Mutex<VecDeque<(u64, Arc<dyn VfsFile>)>>,
     next_id: AtomicU64,
@@ -105,6 +120,7 @@ impl Shared {
             dir,
             table: RwLock::new(table),
             spare: Mutex::new(None),
+            spare_reserved: AtomicU64::new(0),
             tail: Mutex::new(Tail::new(tail_bytes)),
             handles: Mutex::new(VecDeque::new()),
             next_id: AtomicU64::new(next_id),
@@ -123,8 +139,9 @@ impl Shared {
         self.table.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn spare(&self) -> MutexGuard<'_, Option<Spare>> {
-        self.spare.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn spare(&self) -> SpareSlot<'_> {
+        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner);
+        SpareSlot { spare, reserved: &self.spare_reserved }
     }
 
     pub(crate) fn create_spare(&self) -> Result<Spare, IoFailure> {
@@ -135,10 +152,9 @@ impl Shared {
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Bytes reserved in the spare file; 0 while the keeper works on it.
+    /// Bytes reserved in the spare file. It does not wait for the keeper.
     pub(crate) fn spare_reserved(&self) -> u64 {
-        let spare = self.spare.try_lock();
-        spare.ok().and_then(|spare| spare.as_ref().map(|spare| spare.reserved)).unwrap_or(0)
+        self.spare_reserved.load(Ordering::Relaxed)
     }
 
     /// The last durable batch and its end.

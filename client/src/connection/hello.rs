@@ -103,7 +103,7 @@ async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, E
                     Err(error) => Err(lost_or_refused(endpoint, &error)),
                 };
                 let round_trip = greeted.as_ref().map_or(connect, |it| connect.min(it.round_trip));
-                greeting.stalls().note_ended(address, connect + accepted.elapsed(), round_trip);
+                greeting.stalls().note_ended(address, accepted.elapsed(), round_trip);
                 greeted
             };
             loglog_platform::connect_and(address, greet).await.map_err(|error| {

@@ -4,6 +4,7 @@
 //! handshakes at a fixed pace, they fill the line, and none finishes. An attempt counts as stalled
 //! from the moment that it is accepted, unless it then ends quickly. So attempts that still run
 //! count, and so do slow successes. Attempts that reach no machine cost little, and cause no pause.
+//! Nor does the wait for TCP to connect, which any outage makes long.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,12 +22,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// A pause grows to at most this multiple of the time that TCP took to connect. A quick connection
 /// shows that the line is free and the node hangs, so the client is back soon after the node.
 const PAUSE_PER_CONNECT_MAX: u32 = 50;
-/// A handshake that takes more round trips has lost packets. TCP, TLS and the hello take one each.
-const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 4;
+/// A handshake that takes more round trips has lost packets. TLS and the hello take one each.
+const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 3;
 /// Extra time for a handshake's cryptography. It is less than TCP takes to resend a packet.
 const HANDSHAKE_WORK: Duration = Duration::from_millis(150);
 /// A shorter handshake is no stall, whatever its round trips: a proxy or a busy node may delay it.
-/// TCP resends a lost first packet after this time.
 const STALL_MIN: Duration = Duration::from_secs(1);
 /// An older stall says nothing about the line.
 const STALL_LIFETIME: Duration = Duration::from_secs(60);
@@ -112,6 +112,10 @@ impl Stalls {
             self.by_address.insert(address.to_owned(), first);
             return;
         };
+        // After an outage, all attempts that waited are accepted together. They count as one.
+        if now < stall.last_accepted + connect {
+            return;
+        }
         stall.pause_before = stall.pause;
         let grown = (PAUSE_GROWTH * stall.pause).clamp(PAUSE_MIN, PAUSE_MAX);
         stall.pause = grown.min(PAUSE_PER_CONNECT_MAX * connect).max(stall.pause);
@@ -119,8 +123,8 @@ impl Stalls {
         stall.begin_pause(now, rng);
     }
 
-    /// An attempt has succeeded or failed after `took`. `round_trip` is the shortest that it has
-    /// measured.
+    /// An attempt has succeeded or failed, `took` after it was accepted. `round_trip` is the
+    /// shortest that it has measured.
     pub(super) fn note_ended(&mut self, address: &str, took: Duration, round_trip: Duration) {
         if took <= HANDSHAKE_WORK + HANDSHAKE_ROUND_TRIPS_MAX * round_trip {
             self.forget(address);
@@ -172,9 +176,10 @@ mod tests {
     fn on_a_full_line_only_the_leader_is_tried_but_not_for_ever() {
         let (mut stalls, began, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
         stalls.note_leader("leader:1");
-        for address in ["leader:1", "leader:1", "a:1", "a:1"] {
+        for address in ["leader:1", "a:1"] {
             assert!(stalls.admit("b:1", began, rng).is_ok());
             stalls.note_accepted(address, STALL_MIN, began, rng);
+            stalls.note_accepted(address, STALL_MIN, began + STALL_MIN, rng);
         }
         let later = began + PAUSE_MAX;
         assert!(
@@ -182,16 +187,26 @@ mod tests {
         );
         assert!(stalls.admit("leader:1", later, rng).is_ok());
         stalls.note_accepted("leader:1", STALL_MIN, later, rng);
-        assert!(stalls.admit("a:1", began + STALL_LIFETIME, rng).is_ok());
+        assert!(stalls.admit("a:1", began + STALL_MIN + STALL_LIFETIME, rng).is_ok());
+    }
+
+    /// Found by an adversary: an outage of 4 s kept near clients out for up to 45 s.
+    #[test]
+    fn attempts_that_waited_for_an_outage_cause_no_pause() {
+        let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
+        for waited in 1..=4 {
+            stalls.note_accepted("a:1", Duration::from_secs(waited), now, rng);
+        }
+        assert!(stalls.admit("a:1", now, rng).is_ok());
     }
 
     #[test]
     fn handshakes_with_a_node_far_behind_a_proxy_cause_no_pause() {
         let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
         let connect = Duration::from_millis(20);
-        for _ in 0..10 {
+        for now in (0..10).map(|step| now + 21 * connect * step) {
             assert!(stalls.admit("a:1", now, rng).is_ok());
-            stalls.note_accepted("a:1", connect, now, rng);
+            stalls.note_accepted("a:1", connect, now + connect, rng);
             stalls.note_ended("a:1", 20 * connect, connect);
         }
     }
@@ -200,11 +215,10 @@ mod tests {
     fn a_pause_is_for_one_address_and_ends_with_a_handshake_without_losses() {
         let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
         let round_trip = Duration::from_millis(600);
-        for _ in 0..2 {
-            assert!(stalls.admit("a:1", now, rng).is_ok());
-            stalls.note_accepted("a:1", round_trip, now, rng);
-        }
-        for (round_trips, is_admitted) in [(5, false), (3, true)] {
+        stalls.note_accepted("a:1", round_trip, now, rng);
+        let now = now + round_trip;
+        stalls.note_accepted("a:1", round_trip, now, rng);
+        for (round_trips, is_admitted) in [(4, false), (2, true)] {
             assert!(stalls.admit("b:1", now, rng).is_ok());
             stalls.note_ended("a:1", round_trips * round_trip, round_trip);
             assert_eq!(stalls.admit("a:1", now, rng).is_ok(), is_admitted);

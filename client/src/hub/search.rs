@@ -149,6 +149,12 @@ pub(super) async fn attempt(
         let options = hub.options();
         let habits = Habits { quiet: options.quiet(), busy_poll: options.busy_poll };
         let connection = Connection::open(&to, &hub.greeting(), habits).await?;
+        // The first attempts name no cluster, and a node of another log may answer late.
+        let found = connection.welcome().cluster;
+        let expected = hub.members().settle_cluster(found);
+        if found != expected {
+            return Err(Error::WrongCluster { address: to.to_string(), expected, found });
+        }
         hub.learn(&to, connection.welcome());
         Ok(connection)
     });
@@ -186,11 +192,12 @@ fn not_the_leader(connection: &Connection) -> String {
 
 #[cfg(test)]
 mod tests {
-    use loglog_proto::{Length, NodeId};
+    use loglog_proto::{ClusterId, Length, NodeId};
     use tokio::runtime::Builder;
     use tokio::time::timeout;
 
     use super::*;
+    use crate::hub::HubOptions;
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
     use crate::{Client, PipelineOptions};
@@ -211,6 +218,21 @@ mod tests {
             }
         };
         timeout(20 * LAST_CHANCE, has_answered).await.expect("its welcome arrives");
+    }
+
+    /// Found by an adversary: the late welcome moved the client, and its appends, to the other log.
+    #[tokio::test]
+    async fn a_late_node_of_another_log_is_refused() {
+        let cluster = ClusterId::new(0xbad).unwrap();
+        let late = Behaviour { cluster, far: LAST_CHANCE, ..Behaviour::default() };
+        let (other, ours) =
+            (FakeNode::start(late).await, FakeNode::start(Behaviour::default()).await);
+        let [other, ours] = [&other, &ours].map(|node| Endpoint::parse(&node.address).unwrap());
+        let hub = Hub::new(vec![other.clone(), ours.clone()], HubOptions::default());
+        let ((_, late), (_, first)) =
+            tokio::join!(attempt(hub.clone(), other), attempt(hub.clone(), ours));
+        assert!(matches!(late, Err(Error::WrongCluster { .. })), "{late:?}");
+        assert_eq!(hub.members().cluster(), Some(first.unwrap().welcome().cluster));
     }
 
     /// Found by reading: if another node is near, each search ended before such a leader could

@@ -94,7 +94,7 @@ fn s43_a_failed_query_for_space_returns_what_is_left_of_the_last_result() {
     sim.set_space(Some(1 << 30));
     let before = log.writer.available();
     let written = log.writer.write(&[Chain::new().next(1, &[10])]).unwrap().end;
-    sim.kill();
+    sim.power_off_after(0);
     assert_eq!(log.writer.available(), before - written.get());
 }
 
@@ -169,6 +169,9 @@ fn s37_the_active_segment_may_take_the_space_of_the_spare() {
     fill(&sim);
     let available = log.writer.available();
     assert!(available > 10 << 20, "8 MiB are reserved ahead, and 2 in the spare");
+    let locked = log.keeper.shared.spare();
+    assert_eq!(log.writer.available(), available, "also while the keeper works");
+    drop(locked);
     while chain.offset < available - (1 << 20) {
         log.writer.write(&[chain.next(1, &[500_000])]).unwrap();
     }

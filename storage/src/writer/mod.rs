@@ -250,11 +250,11 @@ impl LogWriter {
         let mut reserved = active.reserve(needed, wanted);
         if reserved.as_ref().is_err_and(IoFailure::is_disk_full)
             && let mut slot = self.shared.spare()
-            && let Some(spare) = &*slot
+            && let Some(spare) = &*slot.spare
         {
             // `available` counts the spare's space, and this group may hold a trim (S37).
             self.shared.vfs.remove(&spare.path).meant("remove", &spare.path).map_err(preparing)?;
-            *slot = None;
+            *slot.spare = None;
             reserved = active.reserve(needed, wanted);
         }
         reserved.map_err(preparing)?;
@@ -272,7 +272,7 @@ impl LogWriter {
         // The slot stays locked, or the keeper could begin a second spare in the last free space.
         let shared = Arc::clone(&self.shared);
         let mut slot = shared.spare();
-        let mut spare = match slot.take() {
+        let mut spare = match slot.spare.take() {
             Some(spare) => spare,
             None => self.shared.create_spare().map_err(preparing)?,
         };
@@ -286,7 +286,7 @@ impl LogWriter {
             reserved = spare.reserve(needed, wanted.min(freed));
         }
         if let Err(failure) = reserved {
-            *slot = Some(spare);
+            *slot.spare = Some(spare);
             return Err(preparing(failure));
         }
         self.buffer.empty_for(HEADER);
@@ -297,7 +297,7 @@ impl LogWriter {
         if let Err(failure) = written {
             let error = preparing(failure);
             if matches!(error, StepError::Short(_)) {
-                *slot = Some(spare);
+                *slot.spare = Some(spare);
             }
             return Err(error);
         }
