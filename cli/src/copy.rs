@@ -118,7 +118,7 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
     if let Some(other) = opened.borrow_mut().insert(id, address.to_owned()) {
         let why = format!(
             "{other} has the same cluster id {id}. If both are one log, name it once. Otherwise \
-             copy each with its own --name"
+             run one `loglog copy` for each, with different --name values"
         );
         return Err(Stop::new(Exit::Usage, why));
     }

@@ -48,7 +48,7 @@ impl Members {
         self.cluster
     }
 
-    /// Returns the expected cluster. It is `found` if none was known, and never changes.
+    /// Returns the expected cluster id. The first `found` sets it if none was given.
     pub(crate) fn settle_cluster(&mut self, found: ClusterId) -> ClusterId {
         *self.cluster.get_or_insert(found)
     }

@@ -135,9 +135,10 @@ impl Installer {
     /// Checks that the disk has enough space for the snapshot, which ends at `end`.
     ///
     /// # Errors
-    /// [`InstallError::NoSpace`].
+    /// [`InstallError::NoSpace`], or the failure of the query.
     pub fn check_space(&self, end: Offset) -> Result<(), InstallError> {
-        let free = self.vfs.free_bytes(&self.dir).meant("ask for the free space of", &self.dir)?;
+        let free = self.vfs.free_bytes(&self.dir).meant("ask for the free space of", &self.dir);
+        let free = free.map_err(receiving)?;
         let needed = (end - self.end()).get();
         if needed > free { Err(InstallError::NoSpace { needed, free }) } else { Ok(()) }
     }

@@ -72,7 +72,7 @@ impl Table {
     }
 }
 
-/// The locked place of the spare. It publishes the spare's size when it is dropped.
+/// A lock guard for the spare file. On drop it updates `spare_reserved`.
 pub(crate) struct SpareSlot<'a> {
     pub(crate) spare: MutexGuard<'a, Option<Spare>>,
     reserved: &'a AtomicU64,

@@ -4,7 +4,7 @@
 //! handshakes at a fixed pace, they fill the line, and none finishes. An attempt counts as stalled
 //! from the moment that it is accepted, unless it then ends quickly. So attempts that still run
 //! count, and so do slow successes. Attempts that reach no machine cost little, and cause no pause.
-//! Nor does the wait for TCP to connect, which any outage makes long.
+//! A slow TCP connect alone is no stall, because every outage causes one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,6 +27,7 @@ const HANDSHAKE_ROUND_TRIPS_MAX: u32 = 3;
 /// Extra time for a handshake's cryptography. It is less than TCP takes to resend a packet.
 const HANDSHAKE_WORK: Duration = Duration::from_millis(150);
 /// A shorter handshake is no stall, whatever its round trips: a proxy or a busy node may delay it.
+/// Several lost packets in a row take longer.
 const STALL_MIN: Duration = Duration::from_secs(1);
 /// An older stall says nothing about the line.
 const STALL_LIFETIME: Duration = Duration::from_secs(60);
@@ -66,9 +67,7 @@ impl Stalls {
         rng: &mut impl Rng,
     ) -> Result<(), Duration> {
         self.by_address.retain(|_, stall| now < stall.last_accepted + STALL_LIFETIME);
-        if self.leader.as_deref() != Some(address)
-            && let Some(until) = self.reserved_for_leader_until()
-        {
+        if let Some(until) = self.yields_to_leader_until(address) {
             return Err(until - now);
         }
         match self.by_address.get_mut(address) {
@@ -79,15 +78,12 @@ impl Stalls {
         Ok(())
     }
 
-    /// If handshakes stall with the leader and with another node, the line is full. Attempts at
-    /// other nodes would only triple the load, so they wait until those stalls are forgotten.
-    fn reserved_for_leader_until(&self) -> Option<Instant> {
-        let leader = self.leader.as_ref()?;
-        let paused = || self.by_address.iter().filter(|(_, stall)| stall.pause >= PAUSE_MIN);
-        let (_, of_leader) = paused().find(|(address, _)| *address == leader)?;
-        let others = paused().filter(|(address, _)| *address != leader);
-        let last_other = others.map(|(_, stall)| stall.last_accepted).max()?;
-        Some(last_other.min(of_leader.last_accepted) + STALL_LIFETIME)
+    /// If handshakes stall with the leader and with this address, the line is full. Attempts at
+    /// other nodes would only triple the load, so this one waits until a stall is forgotten.
+    fn yields_to_leader_until(&self, address: &str) -> Option<Instant> {
+        let leader = self.leader.as_deref().filter(|leader| *leader != address)?;
+        let paused = |address| self.by_address.get(address).filter(|it| it.pause >= PAUSE_MIN);
+        Some(paused(leader)?.last_accepted.min(paused(address)?.last_accepted) + STALL_LIFETIME)
     }
 
     pub(crate) fn note_leader(&mut self, address: &str) {
@@ -123,8 +119,8 @@ impl Stalls {
         stall.begin_pause(now, rng);
     }
 
-    /// An attempt has succeeded or failed, `took` after it was accepted. `round_trip` is the
-    /// shortest that it has measured.
+    /// An attempt has succeeded or failed. `took` counts from when TCP connected. `round_trip` is
+    /// the shortest that the attempt has measured.
     pub(super) fn note_ended(&mut self, address: &str, took: Duration, round_trip: Duration) {
         if took <= HANDSHAKE_WORK + HANDSHAKE_ROUND_TRIPS_MAX * round_trip {
             self.forget(address);
@@ -173,18 +169,16 @@ mod tests {
     }
 
     #[test]
-    fn on_a_full_line_only_the_leader_is_tried_but_not_for_ever() {
+    fn stalled_addresses_yield_to_a_stalled_leader_but_not_for_ever() {
         let (mut stalls, began, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());
         stalls.note_leader("leader:1");
         for address in ["leader:1", "a:1"] {
-            assert!(stalls.admit("b:1", began, rng).is_ok());
             stalls.note_accepted(address, STALL_MIN, began, rng);
             stalls.note_accepted(address, STALL_MIN, began + STALL_MIN, rng);
         }
         let later = began + PAUSE_MAX;
-        assert!(
-            stalls.admit("a:1", later, rng).is_err() && stalls.admit("b:1", later, rng).is_err()
-        );
+        assert!(stalls.admit("a:1", later, rng).is_err());
+        assert!(stalls.admit("b:1", later, rng).is_ok(), "a:1 may be a hung leader's other name");
         assert!(stalls.admit("leader:1", later, rng).is_ok());
         stalls.note_accepted("leader:1", STALL_MIN, later, rng);
         assert!(stalls.admit("a:1", began + STALL_MIN + STALL_LIFETIME, rng).is_ok());

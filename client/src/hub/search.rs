@@ -149,7 +149,7 @@ pub(super) async fn attempt(
         let options = hub.options();
         let habits = Habits { quiet: options.quiet(), busy_poll: options.busy_poll };
         let connection = Connection::open(&to, &hub.greeting(), habits).await?;
-        // The first attempts name no cluster, and a node of another log may answer late.
+        // The first hellos carry no cluster id, so a node of another cluster may answer late.
         let found = connection.welcome().cluster;
         let expected = hub.members().settle_cluster(found);
         if found != expected {

@@ -44,12 +44,12 @@ impl Clocks {
         self.now.ahead_ms(self.now.unix_ms)
     }
 
-    /// Takes this node's clock for the time. That is right only for the sole member.
+    /// Uses this node's clock as the cluster's time. Only a sole member may do so.
     pub(super) const fn follow_own(&mut self) {
         self.medians = Some((self.own_ahead_ms(), self.own_ahead_ms()));
     }
 
-    /// `clocks` has the distance of each that is known now, this node's among them. They set the
+    /// `clocks` has the distance of each known clock, including this node's. They set the
     /// time only if `has_most_voters`, so a joining node never relies on its own clock alone.
     pub(super) fn compare(&mut self, mut clocks: Vec<(i64, NodeId)>, has_most_voters: bool) {
         clocks.sort_unstable();

@@ -89,7 +89,7 @@ fn s02_a_writer_whose_truncation_failed_still_tells_its_space() {
 
 /// Found by an adversary: the disk counted as full, so entries that cursors held were trimmed.
 #[test]
-fn s43_a_failed_query_for_space_returns_what_is_left_of_the_last_result() {
+fn s43_a_failed_query_for_space_is_not_a_full_disk() {
     let (sim, _dir, mut log) = log(1000);
     sim.set_space(Some(1 << 30));
     let before = log.writer.available();

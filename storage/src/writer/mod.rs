@@ -70,7 +70,7 @@ pub struct LogWriter {
     buffer: BlockBuffer,
     /// G, which is smaller in tests.
     group_bytes_max: Length,
-    /// The offset up to which the log could grow when the file system last told its space.
+    /// The offset up to which the log fits, by the last successful query for free space.
     fits_until: u64,
     poison: Option<String>,
 }
@@ -136,8 +136,8 @@ impl LogWriter {
 
     /// Space for new entries: what the disk has, and what is already reserved.
     ///
-    /// A failed query is no full disk, which would end the holds of cursors (S43). It returns what
-    /// is left of the last result, or nearly `u64::MAX` before the first.
+    /// If the query fails, this returns the last result minus the bytes written since, or nearly
+    /// `u64::MAX` before the first. Returning 0 would end the holds of cursors (S43).
     pub fn available(&mut self) -> u64 {
         if let Ok(free) = self.shared.vfs.free_bytes(&self.shared.dir) {
             let ahead = self.active.as_ref().map_or(0, |active| {
@@ -252,7 +252,7 @@ impl LogWriter {
             && let mut slot = self.shared.spare()
             && let Some(spare) = &*slot.spare
         {
-            // `available` counts the spare's space, and this group may hold a trim (S37).
+            // `available` counts the spare's space, and this group may contain a trim (S37).
             self.shared.vfs.remove(&spare.path).meant("remove", &spare.path).map_err(preparing)?;
             *slot.spare = None;
             reserved = active.reserve(needed, wanted);
@@ -269,7 +269,7 @@ impl LogWriter {
     /// Opens the segment that `header` describes, with space for `bytes`, and seals the one before
     /// (S4). Until the directory is synced, the log ends where it did.
     fn roll(&mut self, header: SegmentHeader, bytes: Length) -> Result<(), StepError> {
-        // The slot stays locked, or the keeper could begin a second spare in the last free space.
+        // The slot stays locked, or the keeper could create a second spare in the last free space.
         let shared = Arc::clone(&self.shared);
         let mut slot = shared.spare();
         let mut spare = match slot.spare.take() {

@@ -148,6 +148,6 @@ fn a_joining_node_does_not_trust_its_own_clock() {
     };
     assert!(knows_time(meta()));
     assert!(!knows_time(MetaState { node: NodeId::new(2).unwrap(), ..meta() }));
-    let nobody = Membership { voters: Vec::new(), ..meta().membership };
-    assert!(!knows_time(MetaState { membership: nobody, ..meta() }));
+    let no_voters = Membership { voters: Vec::new(), ..meta().membership };
+    assert!(!knows_time(MetaState { membership: no_voters, ..meta() }));
 }
