@@ -184,8 +184,11 @@ fn s37_a_roll_that_waits_for_space_leaves_one_spare() {
     fill(&sim);
     let batches = [Chain::new().next(1, &[10])];
     std::thread::scope(|scope| {
-        scope.spawn(|| (0..2000).for_each(|_| assert!(keeper.prepare_step().is_err())));
-        (0..2000).for_each(|_| assert!(writer.write(&batches).is_err()));
+        let rolls =
+            scope.spawn(|| (0..100_000).for_each(|_| assert!(writer.write(&batches).is_err())));
+        while !rolls.is_finished() {
+            assert!(keeper.prepare_step().is_err());
+        }
     });
     let files = sim.list(Path::new(D)).unwrap();
     let spares = files.iter().filter(|name| name.to_string_lossy().ends_with(".tmp"));
