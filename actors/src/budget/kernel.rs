@@ -18,6 +18,7 @@ use tokio::io::AsyncWrite;
 use tokio::sync::Notify;
 
 use crate::runtime::stats::lock;
+use crate::runtime::workers;
 
 /// Beyond this, the worst holders get small buffers. Memory falls as they drain.
 const SHRINK_BYTES: usize = 256 << 20;
@@ -79,9 +80,8 @@ impl KernelBudget {
                 self.added.notified().await;
             }
             tokio::time::sleep(MEASURE_EVERY).await;
-            // To ask 10,000 sockets takes milliseconds.
             if tcp_bytes().is_none_or(|bytes| bytes > SHRINK_BYTES) {
-                self.relieve(SHRINK_BYTES, RESET_BYTES);
+                self.relieve(SHRINK_BYTES, RESET_BYTES).await;
             }
         }
     }
@@ -90,18 +90,26 @@ impl KernelBudget {
         lock(&self.sockets).iter().filter(|it| it.strong_count() > 0).nth(FEW_SOCKETS).is_some()
     }
 
-    /// A socket that fails here fails for its connection, too.
-    fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
-        let sockets: Vec<_> = lock(&self.sockets).iter().filter_map(Weak::upgrade).collect();
-        let holders: Vec<_> = sockets.iter().map(|it| it.measure()).collect();
-        for at in worst_beyond(&holders, shrink_bytes) {
-            if holders[at].1.bytes() > SMALL_BUFFER {
-                let _ = sockets[at].limit_buffers(SMALL_BUFFER);
-            }
-        }
-        for at in worst_beyond(&holders, reset_bytes) {
-            let _ = sockets[at].reset();
-        }
+    /// Runs in a worker: asking 10,000 sockets takes 50 ms, and ten times that on a busy machine.
+    async fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
+        let sockets = lock(&self.sockets).clone();
+        // The panic hook reports a panic, and the next round tries again.
+        let _ = workers::run(move || relieve(sockets, shrink_bytes, reset_bytes)).await;
+    }
+}
+
+/// Holds one socket at a time, so that closed connections free their descriptors meanwhile. A
+/// socket that fails here fails for its connection, too.
+fn relieve(sockets: Vec<Weak<WatchedSendHalf>>, shrink_bytes: usize, reset_bytes: usize) {
+    let (holders, sockets): (Vec<_>, Vec<_>) =
+        sockets.into_iter().filter_map(|it| Some((it.upgrade()?.measure(), it))).unzip();
+    let worst = |bytes| worst_beyond(&holders, bytes).into_iter();
+    let large = worst(shrink_bytes).filter(|at| holders[*at].1.bytes() > SMALL_BUFFER);
+    for socket in large.filter_map(|at| sockets[at].upgrade()) {
+        let _ = socket.limit_buffers(SMALL_BUFFER);
+    }
+    for socket in worst(reset_bytes).filter_map(|at| sockets[at].upgrade()) {
+        let _ = socket.reset();
     }
 }
 
@@ -198,6 +206,31 @@ mod tests {
         assert!(grown(&KernelBudget::default().watch(send, Arc::default())) >= 1 << 20);
     }
 
+    /// Measuring 10,000 sockets on the network's thread delayed all clients by half a second.
+    #[tokio::test]
+    async fn sockets_are_measured_off_the_thread_and_may_close_meanwhile() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let budget = KernelBudget::default();
+        let open = async || {
+            let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+            let (_, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
+            (client, budget.watch(send, Arc::default()))
+        };
+        let ((_client, slow), (_other, closed)) = (open().await, open().await);
+        let mut relieving = std::pin::pin!(budget.relieve(usize::MAX, usize::MAX));
+        {
+            let _slow = lock(&slow.backlog);
+            assert!(futures_util::FutureExt::now_or_never(&mut relieving).is_none());
+            let deadline = std::time::Instant::now() + Duration::from_secs(10);
+            while Arc::strong_count(&slow) == 1 {
+                assert!(std::time::Instant::now() < deadline, "no worker measures");
+                std::thread::yield_now();
+            }
+            assert!(Arc::into_inner(closed).is_some(), "the worker holds another socket");
+        }
+        relieving.await;
+    }
+
     /// Found by adversaries: each connection could hold megabytes, in either direction.
     #[tokio::test]
     async fn the_largest_owner_is_reset_until_the_rest_fits() {
@@ -220,9 +253,9 @@ mod tests {
         assert!(held(&open[..1]) > 30_000, "unread bytes count");
         let passed = open[0].2.passed_bytes().unwrap();
         assert!((10_000..=all as u64).contains(&passed), "{passed}");
-        budget.relieve(usize::MAX, all / 2);
+        budget.relieve(usize::MAX, all / 2).await;
         assert!(held(&open) > all / 2, "it may be a burst");
-        budget.relieve(usize::MAX, all / 2);
+        budget.relieve(usize::MAX, all / 2).await;
         assert!((1..=all / 2).contains(&held(&open)), "{} of {all}", held(&open));
         let (client, _, send) = &mut open[0];
         (&**send).write_all(b"still there").await.unwrap();
