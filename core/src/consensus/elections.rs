@@ -253,9 +253,10 @@ impl<T> Consensus<T> {
     }
 
     /// Has a sole voter lead, if it may: nobody else can be asked, waiting for a timeout would only
-    /// delay the start.
+    /// delay the start. It wins at once, and raft-rs requires a new leader's log to be synced.
     pub(super) fn lead_alone(&mut self) {
-        if self.may_lead() {
+        let log = &self.raw.raft.raft_log;
+        if log.persisted == log.last_index() && self.may_lead() {
             self.with_next_term(|raw, _| raw.campaign()).expect("a sole voter may campaign");
         }
     }

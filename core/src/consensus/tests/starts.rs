@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use loglog_proto::marks::Told;
+use loglog_proto::peer::{RaftEntry, RaftKind, RaftMessage};
 
 use super::*;
+use crate::batch::Content;
+use crate::consensus::elections::tests::{batch, follower, message};
+use crate::control::Control;
 
 #[test]
 fn s14_a_sole_voter_leads_once_its_vote_is_to_be_saved() {
@@ -18,6 +22,31 @@ fn s14_a_sole_voter_leads_once_its_vote_is_to_be_saved() {
         (Index::new(2), Offset::ZERO, Kind::Noop)
     );
     assert_eq!(&noop.entries[0].payload[..], &1234u64.to_le_bytes());
+}
+
+/// raft-rs panics if a node becomes the leader with a batch that is not synced.
+#[test]
+fn a_follower_that_is_left_as_the_sole_voter_leads_once_its_log_is_synced() {
+    let mut shell = follower();
+    let Membership { level, voters, .. } = shell.meta.membership.clone();
+    let members =
+        |count| Control::Members { level, voters: voters[..count].into(), learners: vec![] };
+    for (index, control) in (2..).zip([members(2), members(1), Control::Time(Duration::ZERO)]) {
+        shell.settle();
+        let before = batch(if index == 2 { 1 } else { 5 }, index - 1);
+        let content = Content::Control(control.encode()).encode();
+        let entries = vec![RaftEntry { log_id: batch(5, index), content, inline: Bytes::new() }];
+        let append = RaftMessage { entries, ..message(RaftKind::Append, 2, 5, before, before) };
+        shell.consensus.step(1, append).unwrap();
+        shell.turn();
+    }
+    assert_eq!((shell.meta.membership.voters.len(), shell.unsynced.len()), (1, 1));
+    shell.consensus.tick();
+    shell.settle();
+    assert_eq!(shell.consensus.status().role, Role::Follower);
+    shell.consensus.tick();
+    shell.settle();
+    assert_eq!(shell.consensus.status().role, Role::Leader);
 }
 
 #[test]
