@@ -70,11 +70,10 @@ pub(crate) fn order(what: Change) -> RequestBody {
 
 fn attacks() -> Vec<Attack> {
     let attack = |what, connections, bytes| Attack { what, connections, bytes };
-    let far = |_| match read(0, 100, 60_000) {
-        RequestBody::Read(read) => {
-            RequestBody::Read(Read { min_end: Some(Offset::new(1 << 40)), ..read })
-        }
-        other => other,
+    let waiting_reads = |wait_ms| {
+        let min_end = Some(Offset::new(1 << 40));
+        let read = Read { offset: Offset::ZERO, limit: 100, wait_ms, min_end };
+        encoded(vec![RequestBody::Read(read); 1000])
     };
     // Their answers alternate between the connections. No append has a predecessor.
     let orphan = |writer: u64| {
@@ -108,11 +107,8 @@ fn attacks() -> Vec<Attack> {
         attack("16 MiB that are no request", 20, frame(16 << 20, 4 + (16 << 20))),
         attack("50 reads of 60 KiB", 500, encoded(vec![read(0, 60 << 10, 0); 50])),
         attack("5 reads of 4 MiB", 500, encoded(vec![read(0, 4 << 20, 0); 5])),
-        attack(
-            "1,000 reads that wait for an end that never comes",
-            200,
-            encoded((0..1000).map(far)),
-        ),
+        attack("1,000 reads that wait for an end that never comes", 200, waiting_reads(60_000)),
+        attack("1,000 reads that time out together", 200, waiting_reads(2000)),
     ]
 }
 

@@ -293,7 +293,7 @@ fn s10_a_loss_is_accepted_at_the_start_and_not_again_while_running() {
 /// More segments than file descriptors, and no descriptor left but those that the log
 /// keeps for itself.
 #[test]
-fn no_want_of_descriptors_or_threads_holds_up_an_append_or_ends_the_node() {
+fn a_shortage_of_descriptors_holds_up_no_append_and_does_not_end_the_node() {
     const DESCRIPTORS: u32 = 128;
     let dir = tempfile::tempdir().unwrap();
     let options = daemon(&dir)

@@ -9,10 +9,12 @@ use std::time::{Duration, Instant};
 use loglog_integration_tests::checker::Enough;
 use loglog_integration_tests::loop_fs::has;
 use loglog_integration_tests::strace::{self, fault};
-use loglog_integration_tests::{Cluster, Layout, Load, LoadOptions, Strace, until};
+use loglog_integration_tests::{Cluster, Layout, Load, LoadOptions, RawClient, Strace, until};
+use loglog_proto::response::ResponseBody;
 use rand::Rng;
 
 use crate::cluster::same_logs;
+use crate::hostile::read;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const LOAD: LoadOptions = LoadOptions { writers: 4, in_flight: 50, readers: 1 };
@@ -166,6 +168,34 @@ fn s08_a_call_that_fails_during_recovery_ends_the_start_and_the_next_one_recover
         }
     }
     judge(&cluster, load, &faults);
+}
+
+#[test]
+fn a_node_that_can_start_no_thread_goes_on_appending_and_reading() {
+    if !strace::is_possible() {
+        return;
+    }
+    let (cluster, dir) = (node(), tempfile::tempdir().unwrap());
+    let load = Load::start(cluster.clients(), LOAD);
+    load.progress(2000, DEADLINE);
+    let no_threads = fault("clone,clone3", "error=EAGAIN", "1+");
+    let strace = Strace::attach(cluster.process(1), &no_threads, &dir.path().join("seen"));
+    let mut readers: Vec<_> = (0..20).map(|_| RawClient::connect(cluster.client(1))).collect();
+    // Large reads run in workers, and the node asks for more of those.
+    until("a thread is refused", DEADLINE, || {
+        for reader in &mut readers {
+            reader.send(read(0, 4 << 20, 0)).unwrap();
+        }
+        for reader in &mut readers {
+            let answer = reader.receive().unwrap().body;
+            assert!(matches!(answer, ResponseBody::Data(_)), "{answer:?}");
+        }
+        strace.injected() > 0
+    });
+    load.progress(500, DEADLINE);
+    drop(strace);
+    assert_eq!(cluster.status(1).unwrap().restarts, 0);
+    judge(&cluster, load, &[]);
 }
 
 #[test]

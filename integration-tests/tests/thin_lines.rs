@@ -19,6 +19,8 @@ use loglog_proto::{NodeId, WriterId};
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 
+use crate::repair::{flip, has_repaired, segments};
+
 /// Connections break this often.
 const RESET_EVERY: Duration = Duration::from_secs(3);
 /// What a start, an election or a new connection may take beside the bytes.
@@ -332,6 +334,31 @@ fn a_node_joins_over_a_line_that_breaks_all_the_time() {
             cluster.status(newcomer).is_some_and(|it| it.committed >= end)
         });
         began.elapsed()
+    });
+    println!("{bytes} bytes at {kbit_per_second} kbit/s: {took:?}, {needed:?} for one copy");
+    assert!(took < 2 * needed + 2 * SLACK, "the bytes need {needed:?}");
+    let (end, _) = cluster.converge();
+    cluster.assert_identical_files(end);
+}
+
+/// The damaged entry needs longer than a connection lives.
+#[test]
+fn a_damaged_node_is_repaired_over_a_line_that_breaks_all_the_time() {
+    let Some(netns) = Netns::new(3) else { return };
+    let (kbit_per_second, bytes) = (1000, 1_000_000);
+    let mut cluster = Cluster::form(Layout::new(env!("CARGO_BIN_EXE_loglogd"), 3).within(&netns));
+    let needed = line_time(bytes, kbit_per_second);
+    append(&mut RawClient::connect(cluster.client(cluster.leader().0)), 1, bytes, 10 * needed);
+    let (end, _) = cluster.converge();
+    let damaged = cluster.follower();
+    cluster.stop(damaged);
+    let middle = end.get() - bytes as u64 / 2;
+    let (base, file) = segments(&cluster, damaged).into_iter().rfind(|it| it.0 < middle).unwrap();
+    flip(&file, (middle - base) as usize);
+    netns.narrow(kbit_per_second);
+    let took = while_reset(&netns, || {
+        cluster.launch(damaged);
+        until("it is repaired", 10 * needed, || has_repaired(&cluster, damaged))
     });
     println!("{bytes} bytes at {kbit_per_second} kbit/s: {took:?}, {needed:?} for one copy");
     assert!(took < 2 * needed + 2 * SLACK, "the bytes need {needed:?}");

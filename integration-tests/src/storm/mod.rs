@@ -7,7 +7,6 @@
 //! A new fault takes three steps: a name in `dials`; what it does, in the file of
 //! `strokes` that is about its kind; and, if it lasts, an `Undo` in `loglog_sim::faults`.
 
-mod asker;
 mod clients;
 mod dials;
 mod disk;

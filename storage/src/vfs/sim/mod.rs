@@ -194,6 +194,17 @@ impl SimVfs {
         }
     }
 
+    /// Reverts the whole disk to `snapshot`, a [`SimVfs::fork`] of it. Unlike after
+    /// [`SimVfs::put_back`], the files pass for the originals. Open files and locks are gone.
+    pub fn revert(&self, snapshot: &Self) {
+        let reverted = snapshot.state().clone();
+        let mut state = self.state();
+        let life = state.life;
+        *state = reverted;
+        state.life = life;
+        state.end_life();
+    }
+
     /// A file is gone, durably; whoever has it open goes on reading it.
     pub fn lose(&self, path: &Path) {
         self.state().lose(path);

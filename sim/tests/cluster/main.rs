@@ -1,5 +1,8 @@
 //! Production nodes and clients in simulated time.
 
+mod forks;
+mod schedule;
+
 use std::time::Duration;
 
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! Asker: one question to one node, in the protocol's own words.
+//! Sends one request to one simulated node, without the client library.
 
 use std::io;
 use std::time::Duration;
@@ -9,19 +9,20 @@ use loglog_proto::codec::Codec;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::{Response, ResponseBody};
-use loglog_sim::cluster::endpoints;
 use tokio::time::timeout;
 use tokio_util::codec::Framed;
 
+use crate::cluster::endpoints;
+
 /// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What node `id` answers, over a connection of its own.
 ///
 /// # Errors
-/// It does not answer in time, or in the protocol's words.
-pub(super) async fn ask(id: u32, question: RequestBody) -> io::Result<ResponseBody> {
-    timeout(PATIENCE, exchange(id, question)).await?
+/// It does not answer within a second, or breaks the protocol.
+pub async fn ask(id: u32, question: RequestBody) -> io::Result<ResponseBody> {
+    timeout(ANSWER_TIMEOUT, exchange(id, question)).await?
 }
 
 async fn exchange(id: u32, question: RequestBody) -> io::Result<ResponseBody> {

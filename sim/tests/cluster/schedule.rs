@@ -1,0 +1,170 @@
+//! The steps of a fixed schedule on three nodes. The seed draws roles, sizes and pauses.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use loglog_client::{Appended, Client};
+use loglog_proto::Offset;
+use loglog_proto::request::{Read, RequestBody};
+use loglog_proto::response::{ResponseBody, Status};
+use loglog_sim::cluster::{SimulatedNode, endpoints};
+use loglog_sim::{Detail, Seed, ask, run};
+use loglog_storage::vfs::SimVfs;
+use rand::Rng;
+use rand::rngs::StdRng;
+use tokio::time::{Instant, sleep, timeout};
+
+pub(crate) const NODES: [u32; 3] = [1, 2, 3];
+const SEEDS: Range<u64> = 0..8;
+/// Longer than any wait of a node in doubt (S39), and several elections.
+const DEADLINE: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+pub(crate) struct Schedule {
+    pub(crate) chance: StdRng,
+    /// The acknowledged entries that must survive.
+    pub(crate) kept: Vec<(Appended, Bytes)>,
+    nodes: Vec<SimulatedNode>,
+}
+
+/// Runs `steps` on a new cluster for each seed.
+pub(crate) fn for_each_seed(steps: impl AsyncFn(&mut Schedule) + Copy + Send + 'static) {
+    for seed in SEEDS {
+        let ran = run(Seed(seed), Detail::Events, async move |world| {
+            let nodes = NODES.map(|id| SimulatedNode::new(&world, id, 3, |_| ())).into();
+            let chance = world.chance("schedule");
+            let mut schedule = Schedule { chance, kept: Vec::new(), nodes };
+            schedule.start(&NODES).await;
+            schedule.append().await;
+            steps(&mut schedule).await;
+        });
+        let (events, panics) = (ran.transcript.join("\n"), ran.panics);
+        assert!(panics.is_empty(), "{events}\nseed {seed}: {panics:#?}");
+    }
+}
+
+/// Polls until `look` finds something.
+pub(crate) async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(found) = look().await {
+            return found;
+        }
+        assert!(began.elapsed() < DEADLINE, "never: {what}");
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+pub(crate) async fn status(id: u32) -> Option<Status> {
+    match ask(id, RequestBody::Status).await {
+        Ok(ResponseBody::Status(status)) => Some(*status),
+        _ => None,
+    }
+}
+
+/// The node's committed log, if it serves reads.
+pub(crate) async fn log_of(id: u32) -> Option<Vec<u8>> {
+    let mut log = Vec::new();
+    loop {
+        let offset = Offset::new(log.len() as u64);
+        let read = Read { offset, limit: 1 << 20, wait_ms: 0, min_end: None };
+        match ask(id, RequestBody::Read(read)).await {
+            Ok(ResponseBody::Data(data)) if data.bytes.is_empty() => return Some(log),
+            Ok(ResponseBody::Data(data)) => log.extend(data.bytes),
+            _ => return None,
+        }
+    }
+}
+
+/// The leader among `nodes`.
+pub(crate) async fn leader(nodes: &[u32]) -> u32 {
+    until("a node leads", async || {
+        for id in nodes {
+            if status(*id).await.is_some_and(|status| status.role == "leader") {
+                return Some(*id);
+            }
+        }
+        None
+    })
+    .await
+}
+
+impl Schedule {
+    fn node(&mut self, id: u32) -> &mut SimulatedNode {
+        &mut self.nodes[id as usize - 1]
+    }
+
+    pub(crate) fn disk(&mut self, id: u32) -> SimVfs {
+        self.node(id).machine().disk().clone()
+    }
+
+    /// Starts the nodes in this order, each after a pause.
+    pub(crate) async fn start(&mut self, nodes: &[u32]) {
+        for id in nodes {
+            sleep(Duration::from_millis(self.chance.random_range(0..2000))).await;
+            self.node(*id).start();
+        }
+    }
+
+    pub(crate) async fn kill(&mut self, nodes: &[u32]) {
+        for id in nodes {
+            self.node(*id).kill().await;
+        }
+    }
+
+    /// Stops the node gracefully, so that it keeps what it knows to be committed.
+    pub(crate) async fn stop(&mut self, id: u32) {
+        self.node(id).stop().await.expect("it ends well");
+        self.kill(&[id]).await;
+    }
+
+    /// Copies the node's disk while the node is down for a moment.
+    pub(crate) async fn copy(&mut self, id: u32) -> SimVfs {
+        self.kill(&[id]).await;
+        let copy = self.disk(id).fork();
+        self.start(&[id]).await;
+        copy
+    }
+
+    /// Appends some entries.
+    pub(crate) async fn append(&mut self) {
+        for _ in 0..self.chance.random_range(2..30) {
+            assert!(self.try_append().await, "an append is not acknowledged");
+        }
+    }
+
+    /// Whether an entry is acknowledged within the deadline.
+    pub(crate) async fn try_append(&mut self) -> bool {
+        let length = self.chance.random_range(16..2000);
+        let payload: Bytes = (0..length).map(|_| self.chance.random_range(1..=u8::MAX)).collect();
+        let append = async {
+            let builder = || Client::builder().endpoints(endpoints(NODES)).append_timeout(None);
+            let client = until("a node answers", async || builder().connect().await.ok()).await;
+            client.append(payload.clone()).await.expect("without a timeout it has an outcome")
+        };
+        let Ok(appended) = timeout(DEADLINE, append).await else { return false };
+        self.kept.push((appended, payload));
+        true
+    }
+
+    /// Waits until `nodes` have a leader and serve one log, which must hold all that is to be kept.
+    pub(crate) async fn converge(&self, nodes: &[u32]) {
+        let end = self.kept.iter().map(|(place, _)| place.end.get()).max().unwrap_or(0);
+        let log = until("the nodes serve the same log", async || {
+            let mut logs = Vec::new();
+            for id in nodes {
+                status(*id).await.filter(|it| it.leader.is_some() && it.committed >= end)?;
+                logs.push(log_of(*id).await?);
+            }
+            logs.dedup();
+            logs.pop().filter(|_| logs.is_empty())
+        })
+        .await;
+        let position = |offset: Offset| (offset - Offset::ZERO).as_usize();
+        for (place, payload) in &self.kept {
+            let entry = &log[position(place.offset)..position(place.end)];
+            assert!(entry.windows(payload.len()).any(|it| it == payload), "{place:?} is lost");
+        }
+    }
+}
