@@ -191,8 +191,8 @@ fn s19_what_no_node_of_ours_says_is_not_heard() {
         cluster.nodes[follower].consensus.step(1, old).is_err(),
         "Raft takes term 0 for its own"
     );
-    let last = RaftMessage::empty(RaftKind::Heartbeat, leader, peer, Term::new(u64::MAX));
-    assert!(cluster.nodes[follower].consensus.step(1, last).is_err(), "no term could follow it");
+    let highest = RaftMessage::empty(RaftKind::Heartbeat, leader, peer, Term::new(u64::MAX));
+    assert!(cluster.nodes[follower].consensus.step(1, highest).is_err(), "no term could follow");
     // Numbers that nobody reaches.
     for kind in [
         RaftKind::AppendResponse,

@@ -142,8 +142,11 @@ impl<T> Consensus<T> {
         (self.promises.is_in_doubt() || !self.has_others()) && self.newest_members().is_none()
     }
 
+    /// A sole voter wins at once, so its log must be synced: raft-rs panics otherwise.
     fn may_lead(&self) -> bool {
-        self.may_be_led_by(own_id(&self.meta), self.last_of_raft(), Index::ZERO)
+        let log = &self.raw.raft.raft_log;
+        let waits_for_sync = self.is_sole_voter() && log.persisted < log.last_index();
+        !waits_for_sync && self.may_be_led_by(own_id(&self.meta), self.last_of_raft(), Index::ZERO)
     }
 
     pub(super) fn last_of_raft(&self) -> LogId {
@@ -252,11 +255,9 @@ impl<T> Consensus<T> {
         }
     }
 
-    /// Has a sole voter lead, if it may: nobody else can be asked, waiting for a timeout would only
-    /// delay the start. It wins at once, and raft-rs requires a new leader's log to be synced.
+    /// Makes a sole voter campaign, if it may. A timeout would only delay the start.
     pub(super) fn lead_alone(&mut self) {
-        let log = &self.raw.raft.raft_log;
-        if log.persisted == log.last_index() && self.may_lead() {
+        if self.may_lead() {
             self.with_next_term(|raw, _| raw.campaign()).expect("a sole voter may campaign");
         }
     }

@@ -41,6 +41,7 @@ fn a_follower_that_is_left_as_the_sole_voter_leads_once_its_log_is_synced() {
         shell.turn();
     }
     assert_eq!((shell.meta.membership.voters.len(), shell.unsynced.len()), (1, 1));
+    shell.consensus.step(1, message(RaftKind::TimeoutNow, 2, 5, batch(5, 4), batch(5, 3))).unwrap();
     shell.consensus.tick();
     shell.settle();
     assert_eq!(shell.consensus.status().role, Role::Follower);
