@@ -21,7 +21,7 @@ use rustix::net::{AddressFamily, SocketFlags, SocketType};
 use crate::{daemon, slack};
 
 /// What a normal client waits at most, 99 of 100 times.
-const PATIENCE: Duration = Duration::from_millis(500);
+const LATENCY_MAX: Duration = Duration::from_millis(500);
 /// How long each attack lasts.
 const ATTACK: Duration = Duration::from_secs(4);
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -269,8 +269,8 @@ pub(crate) fn beside(node: &Daemon, attack: impl FnOnce()) -> (String, Vec<Strin
         stop.store(true, Ordering::Relaxed);
         let habits = habits.map(|habit| habit.join().unwrap());
         // Each attack once cost far more than three times this limit.
-        let patience = PATIENCE * slack().min(3);
-        let late = habits.iter().filter(|(_, p99)| *p99 > patience).map(|(words, _)| words.clone());
+        let limit = LATENCY_MAX * slack().min(3);
+        let late = habits.iter().filter(|(_, p99)| *p99 > limit).map(|(words, _)| words.clone());
         let late = late.collect();
         (habits.map(|(words, _)| words).join(", "), late)
     })
@@ -338,8 +338,8 @@ fn clients_on_thin_lines_hold_up_no_large_append_of_others() {
         stop.store(true, Ordering::Relaxed);
     });
     println!("beside six requests that take minutes: 3 MiB {fast:?}, 1 MiB at 8 Mbit/s {slow:?}");
-    assert!(fast < 10 * PATIENCE, "{fast:?}");
-    assert!(slow < 10 * PATIENCE, "{slow:?}");
+    assert!(fast < 10 * LATENCY_MAX, "{fast:?}");
+    assert!(slow < 10 * LATENCY_MAX, "{slow:?}");
 }
 
 /// Appends over a line of 8 Mbit/s, again if it has to.
@@ -425,7 +425,7 @@ fn reads_and_newcomers_do_not_wait_behind_appends_that_a_hung_disk_holds() {
         slowest = slowest.max(began.elapsed());
     }
     println!("hello, read, end and status beside a disk that hangs: {slowest:?} at most");
-    assert!(slowest < PATIENCE, "{slowest:?}");
+    assert!(slowest < LATENCY_MAX, "{slowest:?}");
     drop(busy);
     let mut next = appender(&node, 9, 100);
     println!(

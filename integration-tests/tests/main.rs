@@ -52,6 +52,7 @@ mod recover;
 mod repair;
 mod retired;
 mod rounds;
+mod simulated_forks;
 mod simulator;
 mod slow_follower;
 mod snapshots;

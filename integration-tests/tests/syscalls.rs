@@ -181,7 +181,7 @@ fn a_node_that_can_start_no_thread_goes_on_appending_and_reading() {
     let no_threads = fault("clone,clone3", "error=EAGAIN", "1+");
     let strace = Strace::attach(cluster.process(1), &no_threads, &dir.path().join("seen"));
     let mut readers: Vec<_> = (0..20).map(|_| RawClient::connect(cluster.client(1))).collect();
-    // Large reads run in workers, and the node asks for more of those.
+    // Large reads run in workers, so the node tries to start more threads.
     until("a thread is refused", DEADLINE, || {
         for reader in &mut readers {
             reader.send(read(0, 4 << 20, 0)).unwrap();

@@ -341,7 +341,7 @@ fn a_node_joins_over_a_line_that_breaks_all_the_time() {
     cluster.assert_identical_files(end);
 }
 
-/// The damaged entry needs longer than a connection lives.
+/// Copying the damaged entry takes longer than one connection lasts.
 #[test]
 fn a_damaged_node_is_repaired_over_a_line_that_breaks_all_the_time() {
     let Some(netns) = Netns::new(3) else { return };
@@ -361,7 +361,8 @@ fn a_damaged_node_is_repaired_over_a_line_that_breaks_all_the_time() {
         until("it is repaired", 10 * needed, || has_repaired(&cluster, damaged))
     });
     println!("{bytes} bytes at {kbit_per_second} kbit/s: {took:?}, {needed:?} for one copy");
-    assert!(took < 2 * needed + 2 * SLACK, "the bytes need {needed:?}");
+    assert!(took > RESET_EVERY, "no connection broke meanwhile");
+    assert!(took < 2 * needed + SLACK * crate::slack(), "the bytes need {needed:?}");
     let (end, _) = cluster.converge();
     cluster.assert_identical_files(end);
 }

@@ -12,7 +12,6 @@
 //! of the operating system is answered by [`Machine`] and [`Network`] through `loglog-platform`,
 //! and by functions that take the place of the C library's for time, randomness and sleep.
 
-mod asker;
 mod chance;
 mod check;
 pub mod cluster;
@@ -23,7 +22,6 @@ mod os;
 mod simulation;
 mod transcript;
 
-pub use asker::ask;
 pub use chance::Seed;
 pub use check::{Check, Host, check};
 pub use machine::{Machine, Process};

@@ -91,16 +91,17 @@ impl KernelBudget {
     }
 
     /// Runs in a worker: asking 10,000 sockets takes 50 ms, and ten times that on a busy machine.
+    /// If the system allows no further thread, this waits behind the workers' reads.
     async fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
         let sockets = lock(&self.sockets).clone();
         // The panic hook reports a panic, and the next round tries again.
-        let _ = workers::run(move || relieve(sockets, shrink_bytes, reset_bytes)).await;
+        let _ = workers::run(move || shrink_and_reset(sockets, shrink_bytes, reset_bytes)).await;
     }
 }
 
-/// Holds one socket at a time, so that closed connections free their descriptors meanwhile. A
-/// socket that fails here fails for its connection, too.
-fn relieve(sockets: Vec<Weak<WatchedSendHalf>>, shrink_bytes: usize, reset_bytes: usize) {
+/// Holds one socket at a time, so that closed connections free their descriptors meanwhile.
+/// Errors are ignored: the socket's connection gets them, too.
+fn shrink_and_reset(sockets: Vec<Weak<WatchedSendHalf>>, shrink_bytes: usize, reset_bytes: usize) {
     let (holders, sockets): (Vec<_>, Vec<_>) =
         sockets.into_iter().filter_map(|it| Some((it.upgrade()?.measure(), it))).unzip();
     let worst = |bytes| worst_beyond(&holders, bytes).into_iter();
@@ -177,6 +178,11 @@ impl Drop for WatchedSendHalf {
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
+    use std::pin::pin;
+    use std::sync::mpsc;
+    use std::time::Instant;
+
+    use futures_util::FutureExt as _;
     use loglog_platform::Socket;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::{TcpListener, TcpStream};
@@ -208,26 +214,36 @@ mod tests {
 
     /// Measuring 10,000 sockets on the network's thread delayed all clients by half a second.
     #[tokio::test]
-    async fn sockets_are_measured_off_the_thread_and_may_close_meanwhile() {
+    async fn sockets_are_measured_in_a_worker_that_holds_one_at_a_time() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let budget = KernelBudget::default();
         let open = async || {
-            let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+            let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (_, send) = Socket::from(listener.accept().await.unwrap().0).into_split();
-            (client, budget.watch(send, Arc::default()))
+            budget.watch(send, Arc::default())
         };
-        let ((_client, slow), (_other, closed)) = (open().await, open().await);
-        let mut relieving = std::pin::pin!(budget.relieve(usize::MAX, usize::MAX));
-        {
-            let _slow = lock(&slow.backlog);
-            assert!(futures_util::FutureExt::now_or_never(&mut relieving).is_none());
-            let deadline = std::time::Instant::now() + Duration::from_secs(10);
+        let (before, slow, after) = (open().await, open().await, open().await);
+        let deadline = Instant::now() + Duration::from_secs(10);
+        let (locked, is_locked) = mpsc::channel();
+        let (release, released) = mpsc::channel::<()>();
+        let mut relieving = pin!(budget.relieve(usize::MAX, usize::MAX));
+        std::thread::scope(|scope| {
+            // The lock stands for a measurement that takes long.
+            let backlog = &slow.backlog;
+            scope.spawn(move || {
+                let _held = lock(backlog);
+                locked.send(()).unwrap();
+                let _ = released.recv_timeout(deadline - Instant::now());
+            });
+            is_locked.recv().unwrap();
+            assert!(relieving.as_mut().now_or_never().is_none(), "it blocks its thread");
             while Arc::strong_count(&slow) == 1 {
-                assert!(std::time::Instant::now() < deadline, "no worker measures");
+                assert!(Instant::now() < deadline, "no worker measures");
                 std::thread::yield_now();
             }
-            assert!(Arc::into_inner(closed).is_some(), "the worker holds another socket");
-        }
+            assert_eq!([&before, &after].map(Arc::strong_count), [1, 1]);
+            drop(release);
+        });
         relieving.await;
     }
 

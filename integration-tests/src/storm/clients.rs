@@ -14,10 +14,11 @@ use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Length, NodeId, Offset};
 use loglog_sim::cluster::client_machine;
-use loglog_sim::{Machine, Process, World, ask};
+use loglog_sim::{Machine, Process, World};
 use rand::Rng;
 use tokio::time::timeout;
 
+use super::asker::ask;
 use super::told::{Shared, Told, now};
 use super::wire;
 use crate::history::{self, Answer, EndSeen, History, ReadAnswer, Sighting, op_of};

@@ -8,9 +8,9 @@ use loglog_proto::header::SegmentHeader;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::{ResponseBody, Status};
 use loglog_proto::{Length, NodeId, Offset};
-use loglog_sim::ask;
 use loglog_storage::Recovered;
 
+use super::asker::ask;
 use super::disk::recover;
 use super::state::{Storm, id_of, place_of};
 use crate::checker::{self, Enough};

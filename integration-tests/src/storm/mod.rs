@@ -7,6 +7,7 @@
 //! A new fault takes three steps: a name in `dials`; what it does, in the file of
 //! `strokes` that is about its kind; and, if it lasts, an `Undo` in `loglog_sim::faults`.
 
+mod asker;
 mod clients;
 mod dials;
 mod disk;
@@ -31,6 +32,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{Instant, sleep_until};
 
+pub use self::asker::ask;
 use self::clients::Clients;
 use self::dials::Dials;
 pub use self::dials::{Counts, Fault};

@@ -10,12 +10,12 @@ use loglog_proto::manage::{Change, Manage, Managed, MemberStatus};
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{NodeId, Offset};
-use loglog_sim::ask;
 use loglog_sim::cluster::{endpoints, new_member};
 use rand::Rng;
 use rand::seq::IndexedRandom;
 use tokio::time::Instant;
 
+use super::asker::ask;
 use super::state::{Ordered, Storm, id_of, place_of};
 use super::told::now;
 use crate::history::Trim;

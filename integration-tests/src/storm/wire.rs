@@ -15,12 +15,12 @@ use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Append, Request, RequestBody, Upload};
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::{Offset, RequestId, Sequence, WriterId, crc32c};
-use loglog_sim::ask;
 use loglog_sim::cluster::endpoints;
 use rand::Rng;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::codec::Framed;
 
+use super::asker::ask;
 use super::told::{Shared, Told, now};
 use crate::history::{Answer, Author, OpId, payload};
 

@@ -12,7 +12,6 @@ use loglog_proto::header::HEADER;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Length, Offset};
-use loglog_sim::ask;
 use loglog_sim::cluster::DATA_DIR;
 use loglog_storage::Recovered;
 use loglog_storage::vfs::Survival;
@@ -20,6 +19,7 @@ use rand::Rng;
 use rand::seq::IndexedRandom;
 use tokio::time::Instant;
 
+use crate::storm::asker::ask;
 use crate::storm::dials::Fault;
 use crate::storm::disk::recover;
 use crate::storm::state::{DiskCopy, Harmed, Storm, id_of, place_of};

@@ -1,11 +1,11 @@
 //! What happens to machines, and to the programs on them.
 
 use loglog_proto::request::RequestBody;
-use loglog_sim::ask;
 use loglog_sim::faults::{RESTART, Undo};
 use loglog_storage::vfs::{Fault as DiskFault, OpKind};
 use rand::Rng;
 
+use crate::storm::asker::ask;
 use crate::storm::dials::Fault;
 use crate::storm::disk::recover;
 use crate::storm::state::Storm;

@@ -194,8 +194,9 @@ impl SimVfs {
         }
     }
 
-    /// Reverts the whole disk to `snapshot`, a [`SimVfs::fork`] of it. Unlike after
-    /// [`SimVfs::put_back`], the files pass for the originals. Open files and locks are gone.
+    /// Reverts the whole disk to `snapshot`, a [`SimVfs::fork`] of it, with its counts and faults.
+    /// Unlike [`SimVfs::put_back`], it keeps the files' creation times, so a node cannot detect it
+    /// (S39). Open files and locks are gone.
     pub fn revert(&self, snapshot: &Self) {
         let reverted = snapshot.state().clone();
         let mut state = self.state();

@@ -5,37 +5,40 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_client::{Appended, Client};
+use loglog_integration_tests::storm::ask;
 use loglog_proto::Offset;
 use loglog_proto::request::{Read, RequestBody};
 use loglog_proto::response::{ResponseBody, Status};
 use loglog_sim::cluster::{SimulatedNode, endpoints};
-use loglog_sim::{Detail, Seed, ask, run};
+use loglog_sim::{Detail, Seed, run};
 use loglog_storage::vfs::SimVfs;
 use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{Instant, sleep, timeout};
 
-pub(crate) const NODES: [u32; 3] = [1, 2, 3];
+pub(super) const NODE_IDS: [u32; 3] = [1, 2, 3];
+/// Each takes about half a second.
 const SEEDS: Range<u64> = 0..8;
 /// Longer than any wait of a node in doubt (S39), and several elections.
 const DEADLINE: Duration = Duration::from_secs(60);
+/// Much less than the second within which a fork must be noticed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-pub(crate) struct Schedule {
-    pub(crate) chance: StdRng,
+pub(super) struct Schedule {
+    pub(super) chance: StdRng,
     /// The acknowledged entries that must survive.
-    pub(crate) kept: Vec<(Appended, Bytes)>,
+    pub(super) kept: Vec<(Appended, Bytes)>,
     nodes: Vec<SimulatedNode>,
 }
 
 /// Runs `steps` on a new cluster for each seed.
-pub(crate) fn for_each_seed(steps: impl AsyncFn(&mut Schedule) + Copy + Send + 'static) {
+pub(super) fn for_each_seed(steps: impl AsyncFn(&mut Schedule) + Copy + Send + 'static) {
     for seed in SEEDS {
         let ran = run(Seed(seed), Detail::Events, async move |world| {
-            let nodes = NODES.map(|id| SimulatedNode::new(&world, id, 3, |_| ())).into();
+            let nodes = NODE_IDS.map(|id| SimulatedNode::new(&world, id, 3, |_| ())).into();
             let chance = world.chance("schedule");
             let mut schedule = Schedule { chance, kept: Vec::new(), nodes };
-            schedule.start(&NODES).await;
+            schedule.start(&NODE_IDS).await;
             schedule.append().await;
             steps(&mut schedule).await;
         });
@@ -45,7 +48,7 @@ pub(crate) fn for_each_seed(steps: impl AsyncFn(&mut Schedule) + Copy + Send + '
 }
 
 /// Polls until `look` finds something.
-pub(crate) async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+pub(super) async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     let began = Instant::now();
     loop {
         if let Some(found) = look().await {
@@ -56,7 +59,7 @@ pub(crate) async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T
     }
 }
 
-pub(crate) async fn status(id: u32) -> Option<Status> {
+pub(super) async fn status(id: u32) -> Option<Status> {
     match ask(id, RequestBody::Status).await {
         Ok(ResponseBody::Status(status)) => Some(*status),
         _ => None,
@@ -64,7 +67,7 @@ pub(crate) async fn status(id: u32) -> Option<Status> {
 }
 
 /// The node's committed log, if it serves reads.
-pub(crate) async fn log_of(id: u32) -> Option<Vec<u8>> {
+async fn log_of(id: u32) -> Option<Vec<u8>> {
     let mut log = Vec::new();
     loop {
         let offset = Offset::new(log.len() as u64);
@@ -77,8 +80,8 @@ pub(crate) async fn log_of(id: u32) -> Option<Vec<u8>> {
     }
 }
 
-/// The leader among `nodes`.
-pub(crate) async fn leader(nodes: &[u32]) -> u32 {
+/// Waits until one of `nodes` leads, and returns it.
+pub(super) async fn leader(nodes: &[u32]) -> u32 {
     until("a node leads", async || {
         for id in nodes {
             if status(*id).await.is_some_and(|status| status.role == "leader") {
@@ -95,61 +98,61 @@ impl Schedule {
         &mut self.nodes[id as usize - 1]
     }
 
-    pub(crate) fn disk(&mut self, id: u32) -> SimVfs {
+    pub(super) fn disk(&mut self, id: u32) -> SimVfs {
         self.node(id).machine().disk().clone()
     }
 
     /// Starts the nodes in this order, each after a pause.
-    pub(crate) async fn start(&mut self, nodes: &[u32]) {
+    pub(super) async fn start(&mut self, nodes: &[u32]) {
         for id in nodes {
             sleep(Duration::from_millis(self.chance.random_range(0..2000))).await;
             self.node(*id).start();
         }
     }
 
-    pub(crate) async fn kill(&mut self, nodes: &[u32]) {
+    pub(super) async fn kill(&mut self, nodes: &[u32]) {
         for id in nodes {
             self.node(*id).kill().await;
         }
     }
 
     /// Stops the node gracefully, so that it keeps what it knows to be committed.
-    pub(crate) async fn stop(&mut self, id: u32) {
+    pub(super) async fn stop(&mut self, id: u32) {
         self.node(id).stop().await.expect("it ends well");
         self.kill(&[id]).await;
     }
 
     /// Copies the node's disk while the node is down for a moment.
-    pub(crate) async fn copy(&mut self, id: u32) -> SimVfs {
+    pub(super) async fn copy(&mut self, id: u32) -> SimVfs {
         self.kill(&[id]).await;
         let copy = self.disk(id).fork();
         self.start(&[id]).await;
         copy
     }
 
-    /// Appends some entries.
-    pub(crate) async fn append(&mut self) {
+    /// Appends a random number of entries. Each must be acknowledged.
+    pub(super) async fn append(&mut self) {
         for _ in 0..self.chance.random_range(2..30) {
             assert!(self.try_append().await, "an append is not acknowledged");
         }
     }
 
-    /// Whether an entry is acknowledged within the deadline.
-    pub(crate) async fn try_append(&mut self) -> bool {
+    /// Sends an entry, once a node answers. Returns whether it is acknowledged within the deadline.
+    pub(super) async fn try_append(&mut self) -> bool {
         let length = self.chance.random_range(16..2000);
         let payload: Bytes = (0..length).map(|_| self.chance.random_range(1..=u8::MAX)).collect();
-        let append = async {
-            let builder = || Client::builder().endpoints(endpoints(NODES)).append_timeout(None);
-            let client = until("a node answers", async || builder().connect().await.ok()).await;
-            client.append(payload.clone()).await.expect("without a timeout it has an outcome")
+        let builder = || Client::builder().endpoints(endpoints(NODE_IDS)).append_timeout(None);
+        let client = until("a node answers", async || builder().connect().await.ok()).await;
+        let Ok(outcome) = timeout(DEADLINE, client.append(payload.clone())).await else {
+            return false;
         };
-        let Ok(appended) = timeout(DEADLINE, append).await else { return false };
+        let appended = outcome.expect("the client does not give up");
         self.kept.push((appended, payload));
         true
     }
 
-    /// Waits until `nodes` have a leader and serve one log, which must hold all that is to be kept.
-    pub(crate) async fn converge(&self, nodes: &[u32]) {
+    /// Waits until `nodes` have a leader and serve the same log. It must hold all of `kept`.
+    pub(super) async fn converge(&self, nodes: &[u32]) {
         let end = self.kept.iter().map(|(place, _)| place.end.get()).max().unwrap_or(0);
         let log = until("the nodes serve the same log", async || {
             let mut logs = Vec::new();

@@ -1,8 +1,5 @@
 //! Production nodes and clients in simulated time.
 
-mod forks;
-mod schedule;
-
 use std::time::Duration;
 
 use bytes::Bytes;

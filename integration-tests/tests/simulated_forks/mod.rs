@@ -1,46 +1,62 @@
-//! The ways in which a node forgets what it has acknowledged (S39, S40).
+//! Simulates the ways in which a node forgets acknowledged entries (S39, S40).
 //!
-//! In each, the two nodes that lack some acknowledged entries first run alone for a minute, while a
-//! client tries to append. `integration-tests/tests/forks.rs` has the same on real processes.
+//! `forks.rs` has the same on real processes.
+
+mod schedule;
 
 use std::path::Path;
 use std::time::Duration;
 
+use loglog_integration_tests::storm::ask;
+use loglog_proto::Offset;
+use loglog_proto::request::{Read, RequestBody};
+use loglog_proto::response::ResponseBody;
 use loglog_sim::cluster::DATA_DIR;
 use loglog_storage::Vfs;
 use rand::Rng;
 use rand::seq::SliceRandom;
 use tokio::time::Instant;
 
-use crate::schedule::{NODES, Schedule, for_each_seed, leader, log_of, status, until};
+use self::schedule::{NODE_IDS, Schedule, for_each_seed, leader, status, until};
 
-/// From the start of a forked node until both sides report the fork.
+/// Both sides report a fork so soon after the forked node starts: its first exchange shows it.
 const FORK_NOTICED_WITHIN: Duration = Duration::from_secs(1);
 /// The bytes behind an entry's payload (docs/format.md).
 const TRAILER_BYTES: usize = 8;
 
 /// The nodes in a random order.
 fn draw_roles(schedule: &mut Schedule) -> [u32; 3] {
-    let mut nodes = NODES;
+    let mut nodes = NODE_IDS;
     nodes.shuffle(&mut schedule.chance);
     nodes
 }
 
 /// Kills all nodes after some appends that `behind` has missed.
 async fn append_without(schedule: &mut Schedule, behind: u32) {
-    schedule.converge(&NODES).await;
+    schedule.converge(&NODE_IDS).await;
     schedule.kill(&[behind]).await;
     schedule.append().await;
-    schedule.kill(&NODES).await;
+    schedule.kill(&NODE_IDS).await;
 }
 
 /// No entry is acknowledged before the node that has them all is back, and none is lost.
 async fn start_the_newest_last(schedule: &mut Schedule, lacking: [u32; 2], newest: u32) {
     schedule.start(&lacking).await;
     assert!(!schedule.try_append().await, "a node leads that lacks acknowledged entries");
+    for id in lacking {
+        assert!(status(id).await.is_some(), "node {id} has ended");
+    }
     schedule.start(&[newest]).await;
     schedule.append().await;
-    schedule.converge(&NODES).await;
+    schedule.converge(&NODE_IDS).await;
+}
+
+async fn assert_refuses_reads(forked: u32) {
+    let read = Read { offset: Offset::ZERO, limit: 1, wait_ms: 0, min_end: None };
+    match ask(forked, RequestBody::Read(read)).await {
+        Ok(ResponseBody::Refused(refusal)) if refusal.message.contains("the log has forked") => {}
+        other => panic!("a forked node answers {other:?}"),
+    }
 }
 
 #[test]
@@ -61,13 +77,13 @@ fn s39_a_rolling_backup_goes_on_from_its_newest_copy_though_that_starts_last() {
         let mut copies = Vec::new();
         for id in nodes {
             schedule.append().await;
-            schedule.converge(&NODES).await;
+            schedule.converge(&NODE_IDS).await;
             copies.push(schedule.copy(id).await);
         }
         let in_backup = schedule.kept.len();
         schedule.append().await;
         schedule.kept.truncate(in_backup);
-        schedule.kill(&NODES).await;
+        schedule.kill(&NODE_IDS).await;
         for (id, copy) in nodes.into_iter().zip(copies) {
             schedule.disk(id).put_back(DATA_DIR.as_ref(), &copy);
         }
@@ -78,7 +94,7 @@ fn s39_a_rolling_backup_goes_on_from_its_newest_copy_though_that_starts_last() {
 #[test]
 fn s39_a_flipped_bit_in_the_last_write_of_a_killed_node_loses_nothing_though_the_leader_dies() {
     for_each_seed(async |schedule| {
-        let leader = leader(&NODES).await;
+        let leader = leader(&NODE_IDS).await;
         let mut followers = draw_roles(schedule).into_iter().filter(|id| *id != leader);
         let [flipped, behind] = [(); 2].map(|()| followers.next().expect("there are two"));
         append_without(schedule, behind).await;
@@ -105,7 +121,7 @@ fn s40_a_fork_after_a_reverted_disk_is_noticed_and_its_lone_node_counts_for_no_q
     for_each_seed(async |schedule| {
         let [reverted, behind, forked] = draw_roles(schedule);
         let snapshot = schedule.copy(reverted).await;
-        schedule.converge(&NODES).await;
+        schedule.converge(&NODE_IDS).await;
         schedule.kill(&[behind]).await;
         let before_the_loss = schedule.kept.len();
         schedule.append().await;
@@ -127,7 +143,7 @@ fn s40_a_fork_after_a_reverted_disk_is_noticed_and_its_lone_node_counts_for_no_q
                 .await;
         }
         assert!(started.elapsed() < FORK_NOTICED_WITHIN, "{:?}", started.elapsed());
-        assert_eq!(log_of(forked).await, None, "it serves another history");
+        assert_refuses_reads(forked).await;
 
         let follower = [if leader == reverted { behind } else { reverted }];
         schedule.kill(&follower).await;
@@ -135,6 +151,6 @@ fn s40_a_fork_after_a_reverted_disk_is_noticed_and_its_lone_node_counts_for_no_q
         schedule.start(&follower).await;
         schedule.append().await;
         schedule.converge(&majority).await;
-        assert_eq!(log_of(forked).await, None, "it serves another history");
+        assert_refuses_reads(forked).await;
     });
 }

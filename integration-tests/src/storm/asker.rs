@@ -9,18 +9,17 @@ use loglog_proto::codec::Codec;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_sim::cluster::endpoints;
 use tokio::time::timeout;
 use tokio_util::codec::Framed;
 
-use crate::cluster::endpoints;
-
-/// How long a node may take to answer.
+/// Limits one exchange. A healthy simulated node answers within milliseconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What node `id` answers, over a connection of its own.
+/// Sends `question` to node `id` over a new connection, and returns the answer.
 ///
 /// # Errors
-/// It does not answer within a second, or breaks the protocol.
+/// The connection fails, or the node does not answer within a second, or it breaks the protocol.
 pub async fn ask(id: u32, question: RequestBody) -> io::Result<ResponseBody> {
     timeout(ANSWER_TIMEOUT, exchange(id, question)).await?
 }
