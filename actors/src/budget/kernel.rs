@@ -91,11 +91,11 @@ impl KernelBudget {
     }
 
     /// Runs in a worker: asking 10,000 sockets takes 50 ms, and ten times that on a busy machine.
-    /// If the system allows no further thread, this waits behind the workers' reads.
     async fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
         let sockets = lock(&self.sockets).clone();
         // The panic hook reports a panic, and the next round tries again.
-        let _ = workers::run(move || shrink_and_reset(sockets, shrink_bytes, reset_bytes)).await;
+        let _ = workers::run_at_once(move || shrink_and_reset(sockets, shrink_bytes, reset_bytes))
+            .await;
     }
 }
 
