@@ -43,9 +43,6 @@ async fn append_without(schedule: &mut Schedule, behind: u32) {
 async fn start_the_newest_last(schedule: &mut Schedule, lacking: [u32; 2], newest: u32) {
     schedule.start(&lacking).await;
     assert!(!schedule.try_append().await, "a node leads that lacks acknowledged entries");
-    for id in lacking {
-        assert!(status(id).await.is_some(), "node {id} has ended");
-    }
     schedule.start(&[newest]).await;
     schedule.append().await;
     schedule.converge(&NODE_IDS).await;

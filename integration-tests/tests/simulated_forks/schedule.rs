@@ -144,6 +144,9 @@ impl Schedule {
         let builder = || Client::builder().endpoints(endpoints(NODE_IDS)).append_timeout(None);
         let client = until("a node answers", async || builder().connect().await.ok()).await;
         let Ok(outcome) = timeout(DEADLINE, client.append(payload.clone())).await else {
+            for node in &mut self.nodes {
+                assert_eq!(node.ended().await, None, "a node has ended by itself");
+            }
             return false;
         };
         let appended = outcome.expect("the client does not give up");
