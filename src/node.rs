@@ -110,8 +110,8 @@ impl Node {
         self.about.admin_address
     }
 
-    /// Stops the node in order: appends in flight are finished, and a leader hands over. Then the
-    /// directory is free.
+    /// Stops the node in order: appends in flight are finished, and a leader hands over. Then its
+    /// directory and its ports are free.
     ///
     /// # Errors
     /// The disk has failed. Acknowledged entries are safe, and the next start recovers the log.

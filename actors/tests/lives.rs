@@ -1,29 +1,40 @@
-//! Many nodes after each other in one process, which is this test's alone: what is left of
-//! them is counted.
+//! Runs many nodes after each other, and counts what is left of them. The test needs its own
+//! process.
 
 #![allow(clippy::unwrap_used)]
 
 mod kit;
 
-use std::path::Path;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::time::{Duration, Instant};
 
-use loglog_actors::{Node, NodeError};
+use loglog_actors::{Node, NodeError, NodeOptions};
+use loglog_proto::NodeId;
 use slog::{Discard, Logger, o};
 
 use kit::options;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// One life, on a thread of its own, as a program has it.
-fn live(dir: &Path, node: u32) -> Result<(), NodeError> {
-    let options = options(dir, node);
-    let life = move || {
-        actix_rt::System::new().block_on(async {
-            Node::start(options, Logger::root(Discard, o!())).await?.serve(async {}).await
-        })
+/// Starts and stops a node on its own thread, as a program does. Its ports must be free at once.
+fn run(options: &NodeOptions) -> Result<(), NodeError> {
+    let options = options.clone();
+    let listen = &options.settings.listen;
+    let addresses = [listen.peer, listen.client, listen.admin].map(Option::unwrap);
+    let run = async move || {
+        let log = Logger::root(Discard, o!());
+        let ended = async { Node::start(options, log).await?.serve(async {}).await }.await;
+        for address in addresses {
+            assert!(TcpListener::bind(address).is_ok(), "{address} is in use after {ended:?}");
+        }
+        ended
     };
-    std::thread::spawn(life).join().unwrap()
+    std::thread::spawn(|| actix_rt::System::new().block_on(run())).join().unwrap()
+}
+
+/// A free port. No other test uses this host, so it stays free.
+fn address(host: u8) -> Option<SocketAddr> {
+    TcpListener::bind((Ipv4Addr::new(127, 77, 0, host), 0)).unwrap().local_addr().ok()
 }
 
 /// Threads and file descriptors of this process.
@@ -33,13 +44,24 @@ fn held() -> (usize, usize) {
 }
 
 #[test]
-fn neither_good_lives_nor_failed_starts_leave_anything_behind() {
+fn neither_stops_nor_failed_starts_leave_anything_behind() {
     let dir = tempfile::tempdir().unwrap();
-    live(dir.path(), 1).unwrap();
+    let mut good = options(dir.path(), 1);
+    let listen = &mut good.settings.listen;
+    (listen.client, listen.peer, listen.admin) = (address(1), address(2), address(3));
+    let mut other_node = good.clone();
+    other_node.settings.node.id = NodeId::new(2).unwrap();
+    // This start fails after it has opened the port for peers.
+    let mut other_cluster = good.clone();
+    other_cluster.settings.cluster.id = Some("ab1e".parse().unwrap());
+    run(&good).unwrap();
     let before = held();
-    for _ in 0..10 {
-        live(dir.path(), 1).unwrap();
-        assert!(matches!(live(dir.path(), 2), Err(NodeError::OtherNode { .. })));
+    for _ in 0..30 {
+        run(&good).unwrap();
+        let refused = run(&other_node);
+        assert!(matches!(refused, Err(NodeError::OtherNode { .. })), "{refused:?}");
+        let refused = run(&other_cluster);
+        assert!(matches!(refused, Err(NodeError::Recovery(_))), "{refused:?}");
     }
     // Threads that were told to end do so soon.
     let began = Instant::now();

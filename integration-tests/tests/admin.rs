@@ -399,15 +399,7 @@ fn it_ends_with_a_node_that_lives_inside_another_program() {
     actix_rt::System::new().block_on(async {
         for _ in 0..2 {
             let options = effective.options(None);
-            // The directory's lock goes with the last actor of the life before.
-            let began = Instant::now();
-            let node = loop {
-                match Node::start(options.clone(), logging.logger().clone()).await {
-                    Ok(node) => break node,
-                    Err(NodeError::Lock(_)) if began.elapsed() < DEADLINE => tokio::task::yield_now().await,
-                    Err(error) => panic!("{error}"),
-                }
-            };
+            let node = Node::start(options, logging.logger().clone()).await.unwrap();
             let admin = node.admin_address().unwrap();
             let (stop, stopped) = tokio::sync::oneshot::channel();
             let serving = actix_rt::spawn(node.serve(async {

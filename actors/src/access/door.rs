@@ -112,7 +112,7 @@ impl Access {
         let places = waiting_max().div_ceil(HANDSHAKES_PER_LOBBY_PLACE);
         let lobby = Lobby::new(tcp, places, self.reached.clone())?;
         let ((to, arrivals), free) = (mpsc::channel(ARRIVALS_MAX), Arc::default());
-        door.handle().spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
+        door.spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
         Ok(Arrivals::Admitted(arrivals, free))
     }
 

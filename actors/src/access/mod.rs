@@ -23,7 +23,7 @@ use loglog_proto::{ClusterId, NodeId};
 use slog::Logger;
 use tokio::sync::watch;
 
-use crate::runtime::thread::Thread;
+use crate::runtime::thread::ThreadHandle;
 
 pub use audit::AUDIT_TAG;
 use audit::Audit;
@@ -47,7 +47,7 @@ pub(crate) struct Access {
     /// `None`: every known client may do everything.
     rights: Option<Watched<Rights>>,
     /// Runs handshakes, and watches the files. `None` if there are no files.
-    door: Option<Thread>,
+    door: Option<ThreadHandle>,
     /// The setting `access.open`.
     is_open: AtomicBool,
     /// The cluster whose certificates are those of nodes.

@@ -75,7 +75,7 @@ impl Access {
         let credentials = tls.current();
         let socket = socket.detach()?;
         let (mut tell, told) = oneshot::channel();
-        door.handle().spawn(async move {
+        door.spawn(async move {
             let handshake = async {
                 credentials.connect(socket.attach()?, PEER_PROTOCOL, NODE_NAME).await?.detach()
             };

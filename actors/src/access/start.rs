@@ -10,10 +10,12 @@ use tokio::sync::watch;
 use super::audit::Audit;
 use super::rights::Rights;
 use super::{Access, AccessError, door, files};
+use crate::runtime::thread::Thread;
 use crate::settings::NodeSettings;
 
 impl Access {
-    /// `reloads` is [`NodeOptions::reloads`](crate::NodeOptions::reloads).
+    /// `reloads` is [`NodeOptions::reloads`](crate::NodeOptions::reloads). Also returns the door's
+    /// thread, if one is needed. It holds the ports with TLS, so it must end with the node.
     ///
     /// # Errors
     /// The files cannot be used, or a port would be open to everybody.
@@ -21,7 +23,7 @@ impl Access {
         settings: &NodeSettings,
         reloads: Option<watch::Receiver<NodeSettings>>,
         log: &Logger,
-    ) -> Result<Arc<Self>, AccessError> {
+    ) -> Result<(Arc<Self>, Option<Thread>), AccessError> {
         let is_open = settings.access.open;
         if is_open {
             warn!(log, "access.open: connections without TLS are taken, and may do everything");
@@ -38,16 +40,16 @@ impl Access {
             audit: Audit::new(log),
             tls,
             rights,
-            door,
+            door: door.as_ref().map(Thread::handle),
             is_open: is_open.into(),
             log: log.clone(),
             ..Self::unprotected()
         });
         access.set_members(vec![settings.node.id]);
         if let Some(door) = &access.door {
-            door.handle().spawn(files::watch(Arc::downgrade(&access), reloads));
+            door.spawn(files::watch(Arc::downgrade(&access), reloads));
         }
-        Ok(access)
+        Ok((access, door))
     }
 }
 

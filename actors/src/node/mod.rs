@@ -92,6 +92,7 @@ pub struct Node {
     _watch: Watch,
     address: Option<SocketAddr>,
     net: Thread,
+    _door: Option<Thread>,
     log: Logger,
 }
 
@@ -121,17 +122,20 @@ impl Node {
     }
 
     /// Serves until `stop` is done, then ends in order: accepts nobody, finishes what is in
-    /// flight, syncs. Then the directory is free for another node, unless a thread hangs in a call
-    /// to the disk.
+    /// flight, syncs. Then its directory and its ports are free for another node, unless a thread
+    /// hangs in a call to the disk.
     ///
     /// # Errors
     /// [`NodeError`] where it had to give up before.
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
-        let dir = Arc::downgrade(&self.dir);
+        let mut dir = Arc::clone(&self.dir);
         let ended = self.serve_until(stop).await;
-        // Whoever opens the directory next need not wait for threads that are about to end.
+        // Unlocks the directory here: if a worker dropped it last, we could not see when it is done.
         let began = Instant::now();
-        while dir.strong_count() > 0 && began.elapsed() < RELEASE_TIMEOUT {
+        while let Err(shared) = Arc::try_unwrap(dir)
+            && began.elapsed() < RELEASE_TIMEOUT
+        {
+            dir = shared;
             actix_rt::time::sleep(Duration::from_millis(1)).await;
         }
         ended

@@ -72,7 +72,7 @@ impl Node {
     pub async fn start(options: NodeOptions, log: Logger) -> Result<Self, NodeError> {
         let began = Instant::now();
         let consensus = options.consensus();
-        let access = Access::new(&options.settings, options.reloads.clone(), &log)?;
+        let (access, door) = Access::new(&options.settings, options.reloads.clone(), &log)?;
         let mut settings = options.settings.clone();
         // A certificate is for one cluster, so a new log is that cluster's.
         settings.cluster.id =
@@ -420,6 +420,7 @@ impl Node {
             _watch: watch,
             address,
             net,
+            _door: door,
             log,
         })
     }

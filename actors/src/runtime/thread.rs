@@ -1,25 +1,46 @@
-//! Thread: one that actors run on, and that ends with its owner. On a simulated machine it is a
+//! Runs actors on a thread that ends with its owner. On a simulated machine, the thread is a
 //! future that the machine polls beside its other threads.
 
+use std::cell::Cell;
 use std::io;
+use std::sync::mpsc;
+use std::time::Duration;
 
 use actix_rt::{Arbiter, ArbiterHandle, System, SystemRunner};
 use loglog_platform::machine;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
+
+/// Limits the wait for a thread's end. That takes milliseconds, unless the thread hangs.
+const END_TIMEOUT: Duration = Duration::from_secs(1);
+
+thread_local! {
+    /// Dropped when its thread ends, and so after all of the thread's tasks.
+    static ALIVE: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
+}
 
 /// Starts the actor system that a node runs in, on this thread.
 ///
 /// # Errors
 /// The process has too few file descriptors or too little memory.
 pub fn start_system() -> io::Result<SystemRunner> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let runtime = new_runtime()?;
     Ok(System::with_tokio_rt(|| runtime))
 }
 
-/// A thread for actors. Dropped, it ends after what it does just now.
+fn new_runtime() -> io::Result<Runtime> {
+    Builder::new_current_thread().enable_all().build()
+}
+
+/// A thread for actors. Dropping it waits for its end, so that the ports and files of its tasks
+/// are free for the next node.
 #[derive(Debug)]
-pub(crate) struct Thread(ThreadHandle);
+pub(crate) struct Thread {
+    handle: ThreadHandle,
+    /// A simulated thread has no sender: its machine could not run while we block.
+    alive: mpsc::Receiver<()>,
+}
 
 /// Starts tasks on a thread.
 #[derive(Clone, Debug)]
@@ -40,21 +61,26 @@ impl Thread {
     /// # Errors
     /// The system allows no further thread, or file descriptor.
     pub(crate) fn start() -> io::Result<Self> {
+        let (sender, alive) = mpsc::channel();
         let Some(machine) = machine::here() else {
-            return Ok(Self(Arbiter::try_new()?.handle().into()));
+            let arbiter = Arbiter::try_with_tokio_rt(|| {
+                ALIVE.set(Some(sender));
+                new_runtime()
+            })?;
+            return Ok(Self { handle: arbiter.handle().into(), alive });
         };
         let (commands, receiver) = unbounded_channel();
         machine.start_thread(Box::pin(run_simulated(receiver)));
-        Ok(Self(ThreadHandle(Kind::Simulated(commands))))
+        Ok(Self { handle: ThreadHandle(Kind::Simulated(commands)), alive })
     }
 
     pub(crate) fn handle(&self) -> ThreadHandle {
-        self.0.clone()
+        self.handle.clone()
     }
 
-    /// Ends it after what it does just now.
+    /// Ends it after its current work, and does not wait.
     pub(crate) fn stop(&self) {
-        match &self.0.0 {
+        match &self.handle.0 {
             Kind::Arbiter(arbiter) => drop(arbiter.stop()),
             Kind::Simulated(commands) => drop(commands.send(Command::Stop)),
         }
@@ -64,6 +90,7 @@ impl Thread {
 impl Drop for Thread {
     fn drop(&mut self) {
         self.stop();
+        let _ = self.alive.recv_timeout(END_TIMEOUT);
     }
 }
 
