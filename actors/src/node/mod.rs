@@ -130,7 +130,7 @@ impl Node {
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
         let mut dir = Arc::clone(&self.dir);
         let ended = self.serve_until(stop).await;
-        // Unlocks the directory here: if a worker dropped it last, we could not see when it is done.
+        // We drop the directory last. A count of zero would not show that it is unlocked yet.
         let began = Instant::now();
         while let Err(shared) = Arc::try_unwrap(dir)
             && began.elapsed() < RELEASE_TIMEOUT
