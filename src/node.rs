@@ -111,7 +111,7 @@ impl Node {
     }
 
     /// Stops the node in order: appends in flight are finished, and a leader hands over. Then its
-    /// directory and its ports are free.
+    /// directory and its ports are free, unless a thread still waits for the disk.
     ///
     /// # Errors
     /// The disk has failed. Acknowledged entries are safe, and the next start recovers the log.
@@ -168,7 +168,15 @@ async fn spawn(options: loglog_actors::NodeOptions, log: Logger) -> Result<Node,
     let mut client = Client::builder().cluster(about.cluster);
     // On a follower the client goes to the leader's port, with this node's certificate.
     if let Some(dir) = tls {
-        client = client.tls(dir).map_err(StartError::Client)?;
+        client = match client.tls(dir) {
+            Ok(client) => client,
+            Err(error) => {
+                drop(stop);
+                // The node logs its own failure.
+                let _ = wait(ended).await;
+                return Err(StartError::Client(error));
+            }
+        };
     }
     Ok(Node { log: client.local(local), about, stop, ended })
 }

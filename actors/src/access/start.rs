@@ -15,7 +15,7 @@ use crate::settings::NodeSettings;
 
 impl Access {
     /// `reloads` is [`NodeOptions::reloads`](crate::NodeOptions::reloads). Also returns the door's
-    /// thread, if one is needed. It holds the ports with TLS, so it must end with the node.
+    /// thread, if one is needed. With TLS that thread holds the ports: it must end with the node.
     ///
     /// # Errors
     /// The files cannot be used, or a port would be open to everybody.

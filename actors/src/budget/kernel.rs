@@ -91,6 +91,7 @@ impl KernelBudget {
     }
 
     /// Runs in a worker: asking 10,000 sockets takes 50 ms, and ten times that on a busy machine.
+    /// If no worker can be had, it delays the network's thread: that is better than no bound.
     async fn relieve(&self, shrink_bytes: usize, reset_bytes: usize) {
         let sockets = lock(&self.sockets).clone();
         // The panic hook reports a panic, and the next round tries again.

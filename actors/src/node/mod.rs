@@ -92,6 +92,7 @@ pub struct Node {
     _watch: Watch,
     address: Option<SocketAddr>,
     net: Thread,
+    /// Ends after `net`, whose actors use it.
     _door: Option<Thread>,
     log: Logger,
 }
@@ -123,21 +124,14 @@ impl Node {
 
     /// Serves until `stop` is done, then ends in order: accepts nobody, finishes what is in
     /// flight, syncs. Then its directory and its ports are free for another node, unless a thread
-    /// hangs in a call to the disk.
+    /// still waits for the disk.
     ///
     /// # Errors
     /// [`NodeError`] where it had to give up before.
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
-        let mut dir = Arc::clone(&self.dir);
+        let dir = Arc::clone(&self.dir);
         let ended = self.serve_until(stop).await;
-        // We drop the directory last. A count of zero would not show that it is unlocked yet.
-        let began = Instant::now();
-        while let Err(shared) = Arc::try_unwrap(dir)
-            && began.elapsed() < RELEASE_TIMEOUT
-        {
-            dir = shared;
-            actix_rt::time::sleep(Duration::from_millis(1)).await;
-        }
+        release(dir).await;
         ended
     }
 
@@ -443,6 +437,17 @@ impl Node {
         self.stats.set_state(State::Stopped);
         info!(self.log, "stopped");
         Ok(())
+    }
+}
+
+/// Waits for the other holders of `dir` and drops it last, so that it is unlocked on return.
+async fn release(mut dir: Arc<DataDir>) {
+    let began = Instant::now();
+    while let Err(shared) = Arc::try_unwrap(dir)
+        && began.elapsed() < RELEASE_TIMEOUT
+    {
+        dir = shared;
+        actix_rt::time::sleep(Duration::from_millis(1)).await;
     }
 }
 

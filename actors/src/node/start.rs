@@ -17,7 +17,7 @@ use rand::{Rng, SeedableRng};
 use slog::{Logger, info, warn};
 use tokio::sync::mpsc::unbounded_channel;
 
-use super::{GROUP_TIMEOUT, Node, NodeError, NodeOptions};
+use super::{GROUP_TIMEOUT, Node, NodeError, NodeOptions, release};
 use crate::access::Access;
 use crate::admin::Admin;
 use crate::admin::watch::Watch;
@@ -68,8 +68,23 @@ impl Node {
     /// Recovers the log and starts to serve. Must run in an actix system.
     ///
     /// # Errors
-    /// [`NodeError`] says what stands in the way; nothing was changed, save by recovery.
+    /// [`NodeError`] says what stands in the way; nothing was changed, save by recovery. The
+    /// directory and the ports are free again, as after [`Node::serve`].
     pub async fn start(options: NodeOptions, log: Logger) -> Result<Self, NodeError> {
+        let mut locked = None;
+        let started = Self::assemble(options, log, &mut locked).await;
+        if let (Err(_), Some(dir)) = (&started, locked) {
+            release(dir).await;
+        }
+        started
+    }
+
+    /// Puts the directory into `locked` once it has the lock.
+    async fn assemble(
+        options: NodeOptions,
+        log: Logger,
+        locked: &mut Option<Arc<DataDir>>,
+    ) -> Result<Self, NodeError> {
         let began = Instant::now();
         let consensus = options.consensus();
         let (access, door) = Access::new(&options.settings, options.reloads.clone(), &log)?;
@@ -89,6 +104,7 @@ impl Node {
         workers::start().map_err(NodeError::Thread)?;
         let dir = DataDir::lock(Arc::clone(&options.disk), &settings.data.dir)?;
         let dir = Arc::new(dir.with_group_bytes(consensus.group_bytes));
+        *locked = Some(Arc::clone(&dir));
         let port = settings.listen.client.map(|address| {
             Listener::bind(address, ARRIVING_MAX)
                 .map_err(|source| NodeError::Bind { address, source })

@@ -33,8 +33,8 @@ fn new_runtime() -> io::Result<Runtime> {
     Builder::new_current_thread().enable_all().build()
 }
 
-/// A thread for actors. Dropping it waits for its end, so that the ports and files of its tasks
-/// are free for the next node.
+/// A thread for actors. Dropping it blocks until it ends, for `END_TIMEOUT` at most. Then the
+/// ports and files of its tasks are free for the next node.
 #[derive(Debug)]
 pub(crate) struct Thread {
     handle: ThreadHandle,

@@ -61,7 +61,8 @@ pub(crate) fn run<T: Send + 'static>(
     WORKERS.run_with(Workers::push, work)
 }
 
-/// As [`run`], for work that must not wait behind a disk. Without a free worker it runs here.
+/// As [`run`], for work that must not wait behind a disk. Without a free worker, it runs on
+/// the caller's thread.
 pub(crate) fn run_at_once<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, Panicked>> + Send {

@@ -32,7 +32,7 @@ fn run(options: &NodeOptions) -> Result<(), NodeError> {
     std::thread::spawn(|| actix_rt::System::new().block_on(run())).join().unwrap()
 }
 
-/// A free port. No other test uses this host, so it stays free.
+/// A free port, on a host that no other test uses.
 fn address(host: u8) -> Option<SocketAddr> {
     TcpListener::bind((Ipv4Addr::new(127, 77, 0, host), 0)).unwrap().local_addr().ok()
 }
