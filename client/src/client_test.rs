@@ -9,6 +9,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{ClusterId, Length, Offset};
 use tokio::time::{Instant, timeout};
 
+use crate::testing::clock::skip_stalls;
 use crate::testing::node::{Behaviour, FakeNode, numbered};
 use crate::{
     AppendError, AppendOptions, Client, Compression, Entry, Error, PackBuilder, PackOptions,
@@ -199,6 +200,7 @@ async fn refusals_that_pass_are_tried_again() {
 
 #[tokio::test]
 async fn a_deadline_says_whether_it_may_have_happened() {
+    skip_stalls();
     let node = node().await;
     let (patient, hasty) = (client(&node).await, hasty(&node).await);
     node.set(|behaviour| behaviour.commits = false);
@@ -216,6 +218,7 @@ async fn a_deadline_says_whether_it_may_have_happened() {
 
 #[tokio::test]
 async fn without_a_node_nothing_is_sent() {
+    skip_stalls();
     let mut node = node().await;
     let hasty = hasty(&node).await;
     node.stop().await;
@@ -230,6 +233,7 @@ async fn without_a_node_nothing_is_sent() {
 
 #[tokio::test]
 async fn one_shot_appends_travel_together() {
+    skip_stalls();
     let node = node().await;
     let client = client(&node).await;
     let appends = (0..500).map(|number| client.append(numbered(number)));
@@ -280,6 +284,7 @@ async fn s28_a_forgotten_writer_goes_on_under_a_new_name() {
 
 #[tokio::test]
 async fn the_leader_is_followed() {
+    skip_stalls();
     let (other, leader) = (node().await, node().await);
     // In the welcome…
     other.point_to(&leader.address);
@@ -338,6 +343,7 @@ async fn who_cannot_be_reached_is_named() {
 
 #[tokio::test]
 async fn silence_is_noticed() {
+    skip_stalls();
     let node = node().await;
     let client = Client::builder()
         .endpoints(node.address.as_str())

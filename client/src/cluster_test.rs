@@ -197,6 +197,8 @@ async fn a_follower_that_comes_back_gets_uploads_again() {
     cluster.nodes[0].set(|behaviour| behaviour.commits = false);
     let (append, uploaded) = tokio::join!(client.append(numbered(7)), async {
         until("an upload", || cluster.nodes[2].uploads().len() > before).await;
+        // The upload may arrive before the append.
+        cluster.nodes[0].set(|behaviour| behaviour.commits = true);
         cluster.nodes[0].commit();
         cluster.nodes[2].uploads().pop().unwrap()
     });
@@ -340,10 +342,11 @@ async fn upload_to(client: &Client, cluster: &FakeCluster, node: &FakeNode) {
     cluster.nodes[0].set(|behaviour| behaviour.commits = false);
     let (append, ()) = tokio::join!(client.append(numbered(7)), async {
         until("an upload", || node.uploads().len() > before).await;
+        // The upload may arrive before the append.
+        cluster.nodes[0].set(|behaviour| behaviour.commits = true);
         cluster.nodes[0].commit();
     });
     append.unwrap();
-    cluster.nodes[0].set(|behaviour| behaviour.commits = true);
 }
 
 #[tokio::test]

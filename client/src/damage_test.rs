@@ -10,6 +10,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{Length, NodeId, Offset};
 use tokio::time::timeout;
 
+use crate::testing::clock::skip_stalls;
 use crate::testing::cluster::FakeCluster;
 use crate::testing::node::{Behaviour, FakeNode};
 use crate::{Client, Damage, EntriesOptions, Entry, EntryError, Error, Log, MemoryLog, Offer};
@@ -209,6 +210,7 @@ async fn the_tail_is_found_behind_damage_and_the_node_is_named() {
 
 #[tokio::test]
 async fn with_nobody_else_to_ask_the_error_names_the_node_and_the_offer_is_made_all_the_same() {
+    skip_stalls();
     let alone =
         FakeNode::start(Behaviour { checked: answers(Verdict::Damaged), ..Behaviour::default() })
             .await;

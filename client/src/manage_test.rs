@@ -1,9 +1,10 @@
 //! Changes of members and leader in a fake cluster.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use loglog_proto::error::Code;
 use loglog_proto::{NodeId, Offset};
+use tokio::time::Instant;
 
 use crate::testing::cluster::FakeCluster;
 use crate::{Change, Client, Error, Managed, NewMember};

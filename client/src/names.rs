@@ -302,11 +302,13 @@ mod tests {
     use loglog_proto::error::Refusal;
 
     use super::*;
+    use crate::testing::clock::skip_stalls;
     use crate::testing::node::{Behaviour, FakeNode};
 
     /// Found by reading: on a slow line it was sent again and again, and never acknowledged.
     #[tokio::test]
     async fn a_large_append_has_the_time_that_a_slow_line_takes() {
+        skip_stalls();
         let node = FakeNode::start(Behaviour::default()).await;
         let patience = Duration::from_millis(100);
         let builder = Client::builder().endpoints(node.address.as_str());

@@ -320,8 +320,14 @@ mod tests {
         let [hung, alive] = listeners.each_ref().map(|it| it.local_addr().unwrap());
         let name = "hung.invalid:1";
         names::remember(name, vec![hung, alive]);
-        let greet = |mut socket: Socket, took| async move {
-            assert!(took < GREETING_HEAD_START, "the wait for the other address does not count");
+        let began = Instant::now();
+        let greet = |mut socket: Socket, took: Duration| async move {
+            let waited =
+                if socket.peer_addr().unwrap() == alive { HEAD_START } else { Duration::ZERO };
+            assert!(
+                waited + took <= began.elapsed(),
+                "the wait for the other address does not count"
+            );
             tokio::io::AsyncReadExt::read_u8(&mut socket).await
         };
         let answering = async {

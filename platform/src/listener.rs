@@ -92,8 +92,8 @@ mod tests {
     fn many_may_connect_before_one_is_accepted() {
         let listener = Listener::bind("127.0.0.1:0".parse().unwrap(), 1024).unwrap();
         let address = listener.local_addr().unwrap();
-        // Who finds the queue full waits for a second.
-        let connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(900));
+        // Who finds the queue full waits in vain, since nobody accepts.
+        let connect = |_| TcpStream::connect_timeout(&address, Duration::from_secs(30));
         let waiting: io::Result<Vec<TcpStream>> = (0..500).map(connect).collect();
         assert_eq!(waiting.unwrap().len(), 500);
     }

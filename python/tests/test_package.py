@@ -111,13 +111,19 @@ class Package(unittest.TestCase):
         self.assertTrue(payloads(loglog.connect(address).read()) == sent)
 
     def test_errors_say_what_may_be_done(self):
-        log = loglog.connect(self.node(), append_timeout=2)
+        address = self.node()
+        log = loglog.connect(address)
         end = log.append(bytearray(b"one")).end
         with self.assertRaises(loglog.Conflict) as raised:
             log.append(memoryview(b"two"), expect_end=0)
         error = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((error.end, error.retryable, error.may_have_happened), (end, False, False))
         self.assertRaisesRegex(TypeError, "encode it", log.append, "text")
+        log, known = loglog.connect(address, append_timeout=2), None
+        # A writer sends nothing before the node has answered it once, which may take longer.
+        while known is None:
+            with contextlib.suppress(loglog.Unavailable):
+                known = log.append(b"known")
         self.process.send_signal(signal.SIGSTOP)
         os.waitpid(self.process.pid, os.WUNTRACED)
         with self.assertRaises(loglog.Unavailable) as raised:
@@ -183,7 +189,9 @@ class Package(unittest.TestCase):
         log.lease("lock", 100).acquire()
         lease = log.lease("lock", 100)
         signal.signal(signal.SIGALRM, lambda *_: lease.held or lease.release())
-        signal.alarm(1)
+        # It repeats, since a signal may come before the wait has begun.
+        signal.setitimer(signal.ITIMER_REAL, 0.25, 0.25)
+        self.addCleanup(signal.setitimer, signal.ITIMER_REAL, 0)
         self.assertRaisesRegex(loglog.Error, "signal handler", lease.acquire)
 
     def test_a_program_ends_while_its_daemon_threads_work(self):

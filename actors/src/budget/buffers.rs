@@ -296,7 +296,7 @@ mod tests {
     /// Found by reading: beside others, a client far away never got a second large frame in. From
     /// there, a fast line brings some megabytes at once, and then nothing until they are
     /// acknowledged.
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_client_far_away_gets_its_large_frames_in_beside_others() {
         let buffers = Buffers::new(0);
         let near = || async {

@@ -72,7 +72,7 @@ fn a_frame_that_waits_for_a_larger_buffer_keeps_none_that_others_want() {
     assert_eq!(told(&all), [1]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn those_are_served_first_that_will_be_whole_first() {
     let room = Room::new(30, 0);
     let all = room.pay(30, SECOND, Duration::ZERO, KNOWN).await;
@@ -96,7 +96,7 @@ async fn those_are_served_first_that_will_be_whole_first() {
     assert_eq!(room.lock().free, 30);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_frame_that_is_told_to_give_way_stops_waiting() {
     let room = Room::new(10, 0);
     let (payment, arrival) = arrival(&room, 100, Instant::now());
@@ -154,7 +154,7 @@ async fn the_oldest_frame_of_an_owner_stays_while_its_newest_has_its_grace() {
 }
 
 /// Found by an adversary: a frame that began to wait behind its owner's others never got a spare.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_reserve_serves_an_owner_as_soon_as_it_holds_little() {
     let room = Room::new(30, 10);
     let pay = |owner| {
@@ -171,7 +171,7 @@ async fn the_reserve_serves_an_owner_as_soon_as_it_holds_little() {
 }
 
 /// Found by an adversary: a slow client was evicted again and again for a bulk writer.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_only_frame_of_an_owner_gives_way_to_no_owner_that_holds_much() {
     let (room, now) = (Room::new(30, 10), Instant::now());
     let pay =
@@ -187,7 +187,7 @@ async fn the_only_frame_of_an_owner_gives_way_to_no_owner_that_holds_much() {
 }
 
 /// Found by an adversary: three addresses with one slow frame each kept the first one's others out.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_only_frame_of_an_owner_gives_way_to_a_faster_one_of_that_owner() {
     let (room, now) = (Room::new(30, 10), Instant::now());
     let pay =

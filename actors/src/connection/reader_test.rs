@@ -9,6 +9,9 @@ use tokio::time::Instant;
 use super::*;
 use crate::budget::credits::NodeCredits;
 
+#[path = "../../../client/src/testing/clock.rs"]
+mod clock;
+
 /// Also returns what has to live as long.
 fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
     let (receive, send) = Socket::from(node).into_split();
@@ -27,6 +30,7 @@ fn reader(node: UnixStream, buffers: &Buffers) -> (RequestReader, impl Sized) {
 /// others from appending more than 4 KiB.
 #[tokio::test]
 async fn who_waits_for_a_large_buffer_keeps_no_small_one_from_others() {
+    clock::skip_stalls();
     let (mut client, node) = UnixStream::pair().unwrap();
     let buffers = Buffers::new(0);
     let (mut reader, _rest) = reader(node, &buffers);
@@ -63,6 +67,7 @@ async fn who_waits_for_a_large_buffer_keeps_no_small_one_from_others() {
 /// times.
 #[tokio::test]
 async fn a_large_request_waits_for_its_buffer_and_is_not_sent_again() {
+    clock::skip_stalls();
     const MOMENT: Duration = Duration::from_millis(250);
     let (mut client, node) = UnixStream::pair().unwrap();
     let buffers = Buffers::new(0);
@@ -120,6 +125,7 @@ async fn who_takes_an_answer_gives_memory_back_and_keeps_its_connection() {
 
 #[tokio::test]
 async fn a_pause_within_the_first_bytes_of_a_request_costs_no_request_its_answer() {
+    clock::skip_stalls();
     let (mut client, node) = UnixStream::pair().unwrap();
     let buffers = Buffers::new(0);
     let (mut reader, _rest) = reader(node, &buffers);

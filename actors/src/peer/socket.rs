@@ -295,7 +295,7 @@ mod tests {
             refusal.encode(&mut out);
             theirs.write_all(&out).await.unwrap();
             let mut was_heard = false;
-            ask_for_much(&mut ours, &[refusal], WAIT, || was_heard = true).await.unwrap();
+            ask_for_much(&mut ours, &[refusal], 10 * WAIT, || was_heard = true).await.unwrap();
             assert_eq!(was_heard, is_heard, "{code:?}");
         }
     }

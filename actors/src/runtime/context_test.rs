@@ -191,12 +191,13 @@ async fn what_waited_longer_is_told_apart_from_what_took_longer() {
     stage.blocks.wait();
     let began = now_us();
     until(|| now_us() - began > 20_000).await;
+    let released = now_us();
     stage.blocks.wait();
     stage.idle().await;
     let messages = stage.detail().messages;
     let [count, stuck] = &messages[..] else { panic!("two types, not {messages:?}") };
     assert!(count.wait_us.max >= 20_000, "{count:?}");
-    assert!(count.handling_us.max < stuck.handling_us.max, "{count:?} {stuck:?}");
+    assert!(count.handling_us.max <= now_us() - released, "its wait is no part of it: {count:?}");
     assert!(stuck.handling_us.max >= 20_000, "{stuck:?}");
     stage.end();
 }

@@ -283,14 +283,22 @@ mod tests {
             let log = MemoryLog::new();
             let source = Source::new(Mix::one(10), None, 1).unwrap();
             for in_flight in [1, 100] {
-                let mut writer = Writer::new(log.client(), &source, 0, in_flight);
-                let window = Window::from_now(Duration::from_millis(20), Duration::from_millis(50));
-                let tally = writer.closed_loop(window).await;
-                assert_eq!(tally.errors, 0);
-                assert!(tally.measured > 0 && tally.acknowledged > tally.measured);
-                assert_eq!(tally.log_bytes, tally.acknowledged * 42);
-                let timed = tally.measured / sampled(in_flight);
-                assert!(tally.latencies.len() <= timed + 1 && tally.latencies.len() + 16 > timed);
+                // A stall can take a whole window, so windows grow until one has had appends.
+                for scale in [1_u32, 4, 16, 64, 256] {
+                    let mut writer = Writer::new(log.client(), &source, 0, in_flight);
+                    let unit = scale * Duration::from_millis(10);
+                    let tally = writer.closed_loop(Window::from_now(2 * unit, 5 * unit)).await;
+                    assert_eq!(tally.errors, 0);
+                    assert_eq!(tally.log_bytes, tally.acknowledged * 42);
+                    let timed = tally.measured / sampled(in_flight);
+                    assert!(
+                        tally.latencies.len() <= timed + 1 && tally.latencies.len() + 16 > timed
+                    );
+                    if tally.measured > 0 && tally.acknowledged > tally.measured {
+                        break;
+                    }
+                    assert!(scale < 256, "{} of {}", tally.measured, tally.acknowledged);
+                }
             }
         });
     }

@@ -198,9 +198,11 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::testing::clock::skip_stalls;
 
     #[tokio::test]
     async fn an_address_whose_handshakes_stall_is_left_alone() {
+        skip_stalls();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = Endpoint::parse(&listener.local_addr().unwrap().to_string()).unwrap();
         let greeting = Greeting {

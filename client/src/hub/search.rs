@@ -198,6 +198,7 @@ mod tests {
 
     use super::*;
     use crate::hub::HubOptions;
+    use crate::testing::clock::skip_stalls;
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
     use crate::{Client, PipelineOptions};
@@ -205,6 +206,7 @@ mod tests {
     /// Found by an adversary: a reader that changed nodes paused the far ones, which it overtook.
     #[tokio::test]
     async fn an_attempt_that_is_overtaken_still_finishes() {
+        skip_stalls();
         let log = FakeLog::new(Length::new(1 << 20));
         let id = |node| NodeId::new(node).unwrap();
         let slow = Behaviour { far: LAST_CHANCE, ..Behaviour::default() };
@@ -223,6 +225,7 @@ mod tests {
     /// Found by an adversary: the late welcome moved the client, and its appends, to the other log.
     #[tokio::test]
     async fn a_late_node_of_another_log_is_refused() {
+        skip_stalls();
         let cluster = ClusterId::new(0xbad).unwrap();
         let late = Behaviour { cluster, far: LAST_CHANCE, ..Behaviour::default() };
         let (other, ours) =
@@ -239,6 +242,7 @@ mod tests {
     /// answer.
     #[tokio::test]
     async fn a_leader_may_be_much_further_away_than_another_node() {
+        skip_stalls();
         let log = FakeLog::new(Length::new(1 << 20));
         let id = |node| NodeId::new(node).unwrap();
         let near = FakeNode::of(log.clone(), id(1), Behaviour::default()).await;

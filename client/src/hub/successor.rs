@@ -83,12 +83,14 @@ mod tests {
     use super::*;
     use crate::Client;
     use crate::hub::Route;
+    use crate::testing::clock::skip_stalls;
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
 
     /// Found by an adversary: the connections of waiting pipelines filled the line between nodes.
     #[tokio::test]
     async fn pipelines_that_wait_share_one_connection_to_an_informant() {
+        skip_stalls();
         let log = FakeLog::new(Length::new(1 << 20));
         let id = |node| NodeId::new(node).unwrap();
         let one = FakeNode::of(log.clone(), id(1), Behaviour::default()).await;
@@ -111,6 +113,7 @@ mod tests {
     /// another name of it.
     #[tokio::test]
     async fn a_silent_leader_is_not_its_own_successor() {
+        skip_stalls();
         let node = FakeNode::start(Behaviour::default()).await;
         let same = node.address.replace("127.0.0.1", "localhost");
         let client = Client::connect([node.address.as_str(), same.as_str()]).await.unwrap();
@@ -123,6 +126,7 @@ mod tests {
     /// Found by reading: from far away, no other leader was found until the old one was given up.
     #[tokio::test]
     async fn a_successor_may_be_far_away() {
+        skip_stalls();
         let log = FakeLog::new(Length::new(1 << 20));
         let far =
             Behaviour { far: LAST_CHANCE + Duration::from_millis(100), ..Behaviour::default() };

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use loglog_proto::NodeId;
 
+use super::clock::skip_stalls;
 use super::fake_log::FakeLog;
 use super::node::{Behaviour, FakeNode};
 
@@ -14,7 +15,9 @@ pub(crate) struct FakeCluster {
 }
 
 impl FakeCluster {
+    /// Also calls [`skip_stalls`]: which node a client turns to depends on short timeouts.
     pub(crate) async fn start() -> Self {
+        skip_stalls();
         let log = FakeLog::new(Behaviour::default().memory);
         let node = |id| FakeNode::of(log.clone(), NodeId::new(id).unwrap(), Behaviour::default());
         let nodes = [node(1).await, node(2).await, node(3).await];

@@ -210,7 +210,8 @@ impl Cluster {
         let node = &mut self.nodes[at];
         assert!(committed.offset <= node.end(), "s16: committed here is durable here");
         node.committed = node.committed.max(committed.offset);
-        for batch in node.disk.iter().filter(|batch| batch.offset < committed.offset) {
+        let unchecked = node.disk.partition_point(|batch| batch.offset < node.checked);
+        for batch in node.disk[unchecked..].iter().filter(|batch| batch.offset < committed.offset) {
             let content =
                 batch.entries.iter().map(|it| (it.writer, it.sequence)).collect::<Vec<_>>();
             let seen =
@@ -222,6 +223,7 @@ impl Cluster {
                 self.seed
             );
         }
+        node.checked = committed.offset;
     }
 
     fn answered(&mut self, token: u64, answer: Answer) {

@@ -30,6 +30,9 @@ pub(super) struct Node {
     pub(super) disk: Vec<NewBatch>,
     pub(super) unsynced: VecDeque<WriteGroup>,
     pub(super) committed: Offset,
+    /// The batches on its disk before this offset were compared with those of the other nodes.
+    /// Whatever replaces batches sets it back.
+    pub(super) checked: Offset,
     pub(super) wants: Vec<Want>,
     pub(super) install: Option<Install>,
 }
@@ -72,6 +75,7 @@ impl Node {
             disk: Vec::new(),
             unsynced: VecDeque::new(),
             committed: Offset::ZERO,
+            checked: Offset::ZERO,
             wants: Vec::new(),
             install: None,
         }
@@ -105,6 +109,7 @@ impl Node {
         if let Some(truncation) = group.truncate {
             assert!(truncation.to >= self.mark.offset, "s05: never below the mark");
             self.disk.retain(|batch| batch.log_id.index < truncation.first_removed);
+            self.checked = Offset::ZERO;
         }
         for batch in group.batches.iter().cloned() {
             assert_eq!(batch.offset, self.end(), "contiguous on disk");
@@ -129,7 +134,7 @@ impl Node {
         self.meta.start = start;
         self.meta.membership = install.content.membership.clone();
         self.mark = Mark { index: install.last.index, offset: install.content.end };
-        self.disk = disk;
+        (self.disk, self.checked) = (disk, Offset::ZERO);
         self.synced_mark = self.mark;
         self.unsynced.clear();
         self.wants.clear();

@@ -399,6 +399,13 @@ mod tests {
     fn a_pipe_is_refused_and_not_waited_for() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("pipe");
+        #[cfg(target_os = "linux")]
+        {
+            use rustix::fs::{CWD, FileType, Mode, mknodat};
+            mknodat(CWD, &path, FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();
+        }
+        // macOS has no such call in rustix.
+        #[cfg(not(target_os = "linux"))]
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
         for mode in [OpenMode::Read, OpenMode::Serve, OpenMode::ReadWrite] {
             let error = OsVfs::default().open(&path, mode).unwrap_err();
