@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use loglog_proto::{Length, Offset, since, walk};
 use tokio::runtime::Handle;
 
@@ -34,6 +35,15 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError::Empty`] if there is none, or why it cannot be read.
     pub async fn open(url: &str) -> Result<Self, ArchiveError> {
+        Self::open_boxed(url).await
+    }
+
+    /// Not `async`, or each crate that opens an archive would compile the listing again.
+    fn open_boxed(url: &str) -> BoxFuture<'_, Result<Self, ArchiveError>> {
+        Box::pin(Self::list_and_describe(url))
+    }
+
+    async fn list_and_describe(url: &str) -> Result<Self, ArchiveError> {
         let store = Arc::new(Store::open(url)?);
         let mut contents = Contents::default();
         for _ in 0..LISTINGS {

@@ -21,6 +21,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::future::LocalBoxFuture;
 use loglog_core::Role;
 use loglog_proto::Offset;
 use loglog_storage::{DataDir, InstallError, Known, MetaError};
@@ -129,14 +130,23 @@ impl Node {
     /// # Errors
     /// [`NodeError`] where it had to give up before.
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
-        let dir = Arc::clone(&self.dir);
-        let ended = self.serve_until(stop).await;
-        release(dir).await;
-        ended
+        self.serve_and_release(Box::pin(stop)).await
     }
 
-    async fn serve_until(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
-        tokio::pin!(stop);
+    /// Boxed and not generic, so that it is compiled here, and not in each program.
+    fn serve_and_release(
+        self,
+        stop: LocalBoxFuture<'_, ()>,
+    ) -> LocalBoxFuture<'_, Result<(), NodeError>> {
+        Box::pin(async move {
+            let dir = Arc::clone(&self.dir);
+            let ended = self.serve_until(stop).await;
+            release(dir).await;
+            ended
+        })
+    }
+
+    async fn serve_until(mut self, mut stop: LocalBoxFuture<'_, ()>) -> Result<(), NodeError> {
         loop {
             tokio::select! {
                 biased;

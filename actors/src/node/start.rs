@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use futures_util::future::LocalBoxFuture;
 use loglog_core::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_platform::Listener;
@@ -70,7 +71,15 @@ impl Node {
     /// # Errors
     /// [`NodeError`] says what stands in the way; nothing was changed, save by recovery. The
     /// directory and the ports are free again, as after [`Node::serve`].
-    pub async fn start(options: NodeOptions, log: Logger) -> Result<Self, NodeError> {
+    pub fn start(
+        options: NodeOptions,
+        log: Logger,
+    ) -> LocalBoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed, or each program would compile the start of every actor again.
+        Box::pin(Self::start_or_release(options, log))
+    }
+
+    async fn start_or_release(options: NodeOptions, log: Logger) -> Result<Self, NodeError> {
         let mut locked = None;
         let started = Self::assemble(options, log, &mut locked).await;
         if let (Err(_), Some(dir)) = (&started, locked) {

@@ -30,11 +30,20 @@ impl Hub {
         if let Some(open) = self.open(route) {
             return Ok(open);
         }
+        self.spawn_search(route).await.map_err(|_| runtime_ended())?
+    }
+
+    /// Searches in a task of its own: the caller may not go on with its future for a while, as in
+    /// `select!`, and others wait for the same connection.
+    ///
+    /// Not `async`, or every crate that awaits a request would compile the search and the hello.
+    fn spawn_search(
+        self: &Arc<Self>,
+        route: Route,
+    ) -> oneshot::Receiver<Result<Connection, Error>> {
         let (hub, (tell, told)) = (Arc::clone(self), oneshot::channel());
-        // A task of its own: the caller may not go on with this future for a while, as in
-        // `select!`, and others wait for the same connection.
         machine::spawn(async move { drop(tell.send(hub.open_connection(route).await)) });
-        told.await.map_err(|_| runtime_ended())?
+        told
     }
 
     async fn open_connection(self: &Arc<Self>, route: Route) -> Result<Connection, Error> {
