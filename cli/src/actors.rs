@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use loglog_cli_common::admin::{AdminAt, get, in_path};
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::{facts, grouped, table};
 use serde::Deserialize;
 use serde_json::Value;
-
-use crate::admin::{AdminAt, get, in_path};
-use crate::connect::Endpoints;
-use crate::exit::{Outcome, Stop};
-use crate::output::Output;
-use crate::table::{facts, grouped, table};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

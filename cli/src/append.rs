@@ -16,18 +16,19 @@ use std::time::{Duration, Instant};
 use futures_util::poll;
 use indicatif::ProgressBar;
 use loglog::units::{about_bytes, parse_duration};
+use loglog_cli_common::connect::{Endpoints, stop_append};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::{counted, grouped};
+use loglog_cli_common::tell;
 use loglog_client::{
     AppendError, AppendOptions, Appended, Client, Pipeline, PipelineOptions, Ticket,
 };
 use loglog_proto::Offset;
 use tokio::sync::{Notify, mpsc};
 
-use crate::connect::{Endpoints, stop_append};
-use crate::exit::{Exit, Outcome, Stop};
 use crate::input::{Chunk, Input, Shape};
-use crate::output::Output;
 use crate::progress::progress;
-use crate::table::{counted, grouped};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

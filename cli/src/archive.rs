@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use loglog::units::parse_duration;
 use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent, Scanned};
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::table::{counted, facts};
 use loglog_proto::{Length, Offset};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep_until};
 
-use crate::connect::Endpoints;
-use crate::exit::{Exit, Outcome, Stop};
 use crate::notices::Notices;
-use crate::output::{Output, after_change};
 use crate::progress::progress;
-use crate::table::{counted, facts};
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);

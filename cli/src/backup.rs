@@ -2,12 +2,11 @@
 
 use std::path::PathBuf;
 
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::grouped;
 use loglog_storage::{BackupError, backup};
 use serde_json::json;
-
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::Output;
-use crate::table::grouped;
 
 #[derive(clap::Args)]
 #[command(after_help = "\

@@ -17,12 +17,13 @@ use rcgen::{
     KeyUsagePurpose, SanType,
 };
 
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::table;
+use loglog_cli_common::tell;
 use sha2::{Digest as _, Sha256};
 
-use crate::exit::{Outcome, Stop};
 use crate::members::node_id;
-use crate::output::Output;
-use crate::table::table;
 
 const DAY: Duration = Duration::from_secs(86_400);
 /// How long a certificate is valid by default.

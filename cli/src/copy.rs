@@ -7,14 +7,14 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
 use indicatif::ProgressBar;
+use loglog_cli_common::connect::{Endpoints, builder, stop};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
 use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error};
 use loglog_proto::ClusterId;
 
-use crate::connect::{Endpoints, builder, stop};
-use crate::exit::{Exit, Outcome, Stop};
 use crate::moment;
 use crate::notices::Notices;
-use crate::output::{Output, after_change};
 use crate::progress::progress;
 use crate::read::From;
 

@@ -7,14 +7,15 @@ use std::path::{Path, PathBuf};
 use loglog::config::{Effective, Sources};
 use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
+use loglog_cli_common::connect::stop;
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::tell;
 use loglog_client::Client;
 use loglog_proto::NodeId;
 use loglog_streams::{Options, Server};
 use tokio::sync::watch;
 
 use crate::certs;
-use crate::connect::stop;
-use crate::exit::{Outcome, Stop};
 
 /// The same for all such clusters, which other machines cannot reach.
 const CLUSTER: &str = "0000109109de0001";
@@ -108,7 +109,7 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     tell(&started, streams.as_ref(), args);
     if let Some(streams) = streams {
         actix_rt::spawn(async {
-            if let Err(error) = streams.serve(std::future::pending()).await {
+            if let Err(error) = streams.serve(Box::pin(std::future::pending())).await {
                 tell!("loglog: the streams have ended: {error}");
             }
         });

@@ -9,12 +9,12 @@ use std::task::Poll;
 
 use futures_util::stream::LocalBoxStream;
 use futures_util::{StreamExt, poll};
+use loglog_cli_common::connect::stop;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_client::{Entry, Error};
 use rustix::fs::{MemfdFlags, memfd_create};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::connect::stop;
-use crate::exit::{Exit, Outcome, Stop};
 use crate::place::Place;
 
 /// Runs `command` for each of the `entries`, one after the other, until one fails.

@@ -1,10 +1,9 @@
 //! `loglog end`: where the log ends.
 
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::Output;
 use serde_json::json;
-
-use crate::connect::{Endpoints, stop};
-use crate::exit::Outcome;
-use crate::output::Output;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

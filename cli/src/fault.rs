@@ -1,7 +1,7 @@
 //! `loglog fault`: makes an actor of the node fail, for tests, if `debug.faults` allows it.
 
-use crate::connect::{Endpoints, stop};
-use crate::exit::Outcome;
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::Outcome;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

@@ -6,10 +6,10 @@ use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
+use loglog_cli_common::stdio::Waiting;
+use loglog_cli_common::tell;
 use loglog_proto::limits::PAYLOAD_BYTES_MAX;
 use tokio::sync::mpsc;
-
-use crate::stdio::Waiting;
 
 /// Bytes read at a time.
 const CHUNK: usize = 1 << 20;

@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use loglog::logging::rfc3339;
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::grouped;
 use loglog_proto::entry::Kind;
 use loglog_proto::{Length, marks};
 use loglog_storage::{InspectedEntry, Item, inspect};
 use serde_json::{Value, json};
-
-use crate::exit::{Outcome, Stop};
-use crate::output::Output;
-use crate::table::grouped;
 
 /// Payload bytes to show.
 const PREVIEW: usize = 32;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use clap::Subcommand;
+use loglog_cli_common::connect::{Endpoints, stop, stop_change};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
 use loglog_client::{Change, Client, Managed, NodeId};
 use tokio::time::{Instant, sleep};
 
-use crate::connect::{Endpoints, stop, stop_change};
-use crate::exit::{Exit, Outcome, Stop};
 use crate::members::{How, ask, node_id, show, tell};
-use crate::output::{Output, after_change};
 
 /// How often to check who leads.
 const EVERY: Duration = Duration::from_millis(100);

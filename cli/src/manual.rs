@@ -8,9 +8,8 @@ use clap::{Command, CommandFactory};
 use clap_complete::Shell;
 use clap_mangen::Man;
 use loglog::config::DaemonArgs;
-
-use crate::exit::{Outcome, Stop};
-use crate::output::Output;
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::Output;
 
 #[derive(clap::Args)]
 #[command(after_help = "For bash: `source <(loglog completions bash)` in ~/.bashrc.")]

@@ -7,10 +7,10 @@ mod enrol;
 use clap::Subcommand;
 use loglog_client::{Change, NewMember, NodeId};
 
-use crate::connect::{Endpoints, stop};
-use crate::exit::Outcome;
 pub(crate) use change::{How, ask, show, tell};
 use change::{Until, change};
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::Outcome;
 
 #[derive(Subcommand)]
 pub(crate) enum Members {

@@ -1,12 +1,11 @@
 //! `loglog names`: the writers and cursors that the log remembers until they are released.
 
 use clap::Subcommand;
+use loglog_cli_common::connect::{Endpoints, stop, stop_change};
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::table;
 use loglog_client::{Name, Offset};
-
-use crate::connect::{Endpoints, stop, stop_change};
-use crate::exit::Outcome;
-use crate::output::Output;
-use crate::table::table;
 
 #[derive(Subcommand)]
 pub(crate) enum Names {

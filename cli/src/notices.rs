@@ -5,8 +5,8 @@ use std::fmt::Display;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-
-use crate::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::tell;
 
 /// A trouble that lasts is told again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);

@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
+use loglog_cli_common::connect::stop;
+use loglog_cli_common::exit::Outcome;
 use loglog_client::{Client, Cursor, Entry};
 use loglog_proto::Offset;
 
-use crate::connect::stop;
-use crate::exit::Outcome;
 use crate::notices::Notices;
 
 /// How often it is saved while entries come all the time. So many are done again after a crash.

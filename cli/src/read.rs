@@ -10,11 +10,11 @@ use loglog_client::{Client, Entry, Error};
 use loglog_proto::limits::{ENTRY_BYTES_MAX, READ_BYTES_MAX};
 use loglog_proto::{Length, Offset};
 
-use crate::connect::{Endpoints, stop};
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::{Form, Output, Shape, unread};
 use crate::place::Place;
 use boundary::{Surroundings, surroundings};
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Form, Output, Shape, unread};
 pub(crate) use range::{From, Wanted};
 
 mod boundary;

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::grouped;
+use loglog_cli_common::tell;
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::{ClusterId, Incarnation, Offset};
 use loglog_storage::{BackupError, Finding, NewClusterError, new_cluster, newest};
 use serde_json::json;
-
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::Output;
-use crate::table::grouped;
 
 #[derive(clap::Args)]
 #[command(after_help = "\

@@ -10,6 +10,9 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use indicatif::ProgressBar;
 use loglog_archive::{Archive, Scanned};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::table::grouped;
 use loglog_proto::entry::{Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
@@ -19,13 +22,10 @@ use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Resto
 use serde_json::json;
 use tokio::runtime::Handle;
 
-use crate::exit::{Exit, Outcome, Stop};
 use crate::moment;
 use crate::notices::Notices;
-use crate::output::{Output, after_change};
 use crate::progress::progress;
 use crate::recover::{draw_identity, warn_of_missing_names};
-use crate::table::grouped;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
 const PARALLEL: usize = 4;

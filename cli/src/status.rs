@@ -2,16 +2,16 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use loglog::units::about_bytes;
 
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::statuses::ask;
+use loglog_cli_common::table::{counted, facts, grouped, table};
+use loglog_cli_common::tell;
 use loglog_proto::response::{ActorStatus, MemberAddress, Severity, Status};
-
-use crate::connect::{Endpoints, builder, stop};
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::Output;
-use crate::table::{counted, facts, grouped, table};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -27,9 +27,6 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["json", "node"])]
     check: bool,
 }
-
-/// A node counts as silent if it takes so long to connect, or to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
@@ -69,21 +66,6 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         output.bytes(for_people(&status).as_bytes())?;
     }
     output.flush()
-}
-
-/// The status of each member, asked at its own address; `None` if it does not answer.
-pub(crate) async fn every(members: &[MemberAddress]) -> Vec<Option<Status>> {
-    ask(&members.iter().map(|member| member.address.clone()).collect::<Vec<_>>()).await
-}
-
-async fn ask(addresses: &[String]) -> Vec<Option<Status>> {
-    let ask = async |address: &String| {
-        let builder = builder().ok()?.endpoints(address.as_str());
-        // The time to look up a name does not count for `connect_timeout`.
-        let client = builder.connect_timeout(PATIENCE).request_timeout(PATIENCE).connect().await;
-        tokio::time::timeout(PATIENCE, client.ok()?.status()).await.ok()?.ok()
-    };
-    futures_util::future::join_all(addresses.iter().map(ask)).await
 }
 
 /// What is wrong if the nodes at these addresses have different logs.

@@ -1,10 +1,10 @@
 //! `loglog tail`: prints the last entries, and new ones as they come.
 
 use futures_util::StreamExt;
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::Outcome;
 
-use crate::connect::{Endpoints, stop};
 use crate::each;
-use crate::exit::Outcome;
 use crate::place::Place;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
 

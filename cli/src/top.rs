@@ -18,10 +18,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
-use crate::admin::AdminAt;
-use crate::connect::Endpoints;
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::Output;
+use loglog_cli_common::admin::AdminAt;
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
 use sample::Sample;
 use screen::{Key, Screen};
 use view::View;

@@ -5,12 +5,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use loglog::logging::rfc3339;
 use loglog::units::parse_duration;
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::tell;
 use loglog_client::{Change, Managed, Offset};
 
-use crate::connect::{Endpoints, stop};
-use crate::exit::{Outcome, Stop};
 use crate::members::{How, ask, show};
-use crate::output::{Output, after_change};
 
 /// Clocks that NTP sets differ by far less, and an answer takes no longer.
 const CLOCKS_DIFFER_MAX: Duration = Duration::from_secs(60);

@@ -1,14 +1,14 @@
 //! `loglog upgrade`: shows the version that each node runs, and raises the cluster's level.
 
+use loglog_cli_common::connect::{Endpoints, stop};
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::statuses::every;
+use loglog_cli_common::table::table;
 use loglog_client::Change;
 use loglog_proto::response::{MemberAddress, Status};
 
-use crate::connect::{Endpoints, stop};
-use crate::exit::Outcome;
 use crate::members::{How, ask, show, tell};
-use crate::output::{Output, after_change};
-use crate::status::every;
-use crate::table::table;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

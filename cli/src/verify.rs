@@ -11,13 +11,13 @@ use loglog_storage::{VerifyReport, verify};
 use serde_json::{Value, json};
 
 use crate::archive;
-use crate::connect::Endpoints;
-use crate::exit::{Exit, Outcome, Stop};
 use crate::inspect::check_data_dir;
-use crate::output::Output;
-use crate::table::{counted, facts};
 use compare::{Difference, compare};
 use digest::{Digest, committed, digest};
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::table::{counted, facts};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

@@ -1,5 +1,5 @@
 //! The trait of everything that is a log. All implementations pass the
-//! tests in `integration-tests/tests/conformance.rs`.
+//! tests in `integration-tests/tests/kit/conformance.rs`.
 
 use std::ops::RangeBounds;
 

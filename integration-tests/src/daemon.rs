@@ -232,8 +232,9 @@ impl Drop for Daemon {
 /// # Panics
 /// If it cannot be sent.
 pub fn signal(process: u32, name: &str) {
-    let status = Command::new("kill").arg(format!("-{name}")).arg(process.to_string()).status();
-    assert!(status.expect("kill runs").success(), "signal {name} to {process}");
+    // The shell's own `kill`: the program of that name is not on every machine.
+    let status = Command::new("sh").arg("-c").arg(format!("kill -s {name} {process}")).status();
+    assert!(status.expect("the shell runs").success(), "signal {name} to {process}");
 }
 
 /// The most memory that a process ever used, bytes.

@@ -2,6 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+/// Between two looks: a twentieth of the time so far, so that a measured time stays exact to 5 %.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(25);
+
 /// Asks `condition` again and again until it holds; returns how long that took.
 ///
 /// # Panics
@@ -25,6 +29,7 @@ pub fn within<T>(
             return (found, began.elapsed());
         }
         assert!(began.elapsed() < deadline, "{what}: not within {deadline:?}");
-        std::thread::sleep(Duration::from_millis(2));
+        // Many tests wait side by side, and each look takes the processor from their nodes.
+        std::thread::sleep((began.elapsed() / 20).clamp(PAUSE_MIN, PAUSE_MAX));
     }
 }

@@ -19,7 +19,10 @@ fn assert_found<S: StateMachine + Debug + PartialEq + 'static>(check: Check<S>, 
     let report = check.try_run(0..200).expect_err("there is a mistake");
     println!("{report}");
     assert!(report.contains(words), "{report}");
-    assert!(began.elapsed() < Duration::from_secs(60), "{:?}", began.elapsed());
+    // Only an idle machine can tell how soon.
+    if std::env::var_os("LOGLOG_ALONE").is_some() {
+        assert!(began.elapsed() < Duration::from_secs(60), "{:?}", began.elapsed());
+    }
 }
 
 fn text(entry: &Entry) -> Result<String, ApplyError> {

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
@@ -62,6 +63,8 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
 ];
 
 /// A gateway that listens, and has opened its store.
+///
+/// Its futures are boxed, or each program that runs a gateway would compile all of it again.
 pub struct Server {
     lobby: Lobby,
     address: SocketAddr,
@@ -81,7 +84,14 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] says what to change.
-    pub async fn start(log: Client, options: Options) -> Result<Self, GatewayError> {
+    pub fn start(
+        log: Client,
+        options: Options,
+    ) -> LocalBoxFuture<'static, Result<Self, GatewayError>> {
+        Box::pin(Self::open(log, options))
+    }
+
+    async fn open(log: Client, options: Options) -> Result<Self, GatewayError> {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let listener = Listener::bind(options.listen, ARRIVING_MAX).map_err(refused)?;
@@ -109,7 +119,14 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
-    pub async fn serve(mut self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
+    pub fn serve(
+        self,
+        stop: LocalBoxFuture<'_, ()>,
+    ) -> LocalBoxFuture<'_, Result<(), GatewayError>> {
+        Box::pin(self.serve_until(stop))
+    }
+
+    async fn serve_until(mut self, stop: LocalBoxFuture<'_, ()>) -> Result<(), GatewayError> {
         let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
         let kernel = Arc::<KernelBudget>::default();
         let serving = async {

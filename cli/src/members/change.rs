@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use loglog::units::about_bytes;
+use loglog_cli_common::connect::stop_change;
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::table::table;
+use loglog_cli_common::tell;
 use loglog_client::{Change, Client, Code, Error, Managed, MemberStatus};
-
-use crate::connect::stop_change;
-use crate::exit::Outcome;
-use crate::output::{Output, after_change};
-use crate::table::table;
 
 #[derive(clap::Args)]
 pub(crate) struct How {

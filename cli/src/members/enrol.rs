@@ -11,13 +11,14 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use loglog_cli_common::connect::{stop, stop_change};
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::after_change;
+use loglog_cli_common::tell;
 use loglog_client::{Change, Client, Error, Managed, MemberStatus, NewMember, NodeId};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::change::{How, Until, ask, lag, show, tell};
-use crate::connect::{stop, stop_change};
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::after_change;
 
 /// How often to ask the leader for the new member's progress.
 const EVERY: Duration = Duration::from_millis(500);

@@ -6,14 +6,15 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::Output;
+use loglog_cli_common::tell;
 use loglog_client::Entry;
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
 use loglog_proto::marks;
 use loglog_storage::{InspectedEntry, Item, inspect};
 
-use crate::exit::{Exit, Outcome, Stop};
-use crate::output::Output;
 use crate::read::{From, Wanted};
 
 /// Prints the data entries at `path`.

@@ -3,13 +3,13 @@
 use std::str::FromStr;
 use std::time::SystemTime;
 
+use loglog_cli_common::connect::stop;
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::Form;
 use loglog_client::{Client, Ends, Error};
 use loglog_proto::Offset;
 
-use crate::connect::stop;
-use crate::exit::Outcome;
 use crate::moment;
-use crate::output::Form;
 
 /// Where to begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

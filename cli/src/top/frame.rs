@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use loglog::units::about_bytes;
+use loglog_cli_common::table::{counted, grouped};
 use loglog_proto::response::Severity;
 
 use super::sample::{Actor, Cluster, Log, Member, Ready, Sample, Second};
 use super::spark::spark;
 use super::view::{Known, View};
 use crate::status::{attention, uptime};
-use crate::table::{counted, grouped};
 
 /// The width if it is unknown.
 const WIDTH: usize = 110;

@@ -1,12 +1,11 @@
 //! The answers of one node at one moment. What a node does not know yet, such as its log during
 //! recovery, is missing.
 
+use loglog_cli_common::admin::get;
+use loglog_cli_common::exit::Stop;
 use loglog_proto::response::Severity;
 use serde::Deserialize;
 use serde_json::{Map, Value};
-
-use crate::admin::get;
-use crate::exit::Stop;
 
 const PATHS: [(&str, &str); 5] = [
     ("actors", "/api/actors"),

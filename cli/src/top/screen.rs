@@ -3,11 +3,11 @@
 
 use std::io::{self, IsTerminal, Read, Write};
 
+use loglog_cli_common::exit::{Outcome, Stop};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
 use tokio::sync::mpsc;
 
 use super::frame::{Line, Size};
-use crate::exit::{Outcome, Stop};
 
 const ENTER: &str = "\x1b[?1049h\x1b[?25l";
 const LEAVE: &str = "\x1b[?25h\x1b[?1049l";

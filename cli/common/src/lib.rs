@@ -1,0 +1,41 @@
+//! What the commands of `loglog` share with its benchmarks: connections, exit codes and output.
+//! This crate is internal.
+
+#![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
+
+pub mod admin;
+pub mod connect;
+pub mod exit;
+pub mod output;
+pub mod statuses;
+pub mod stdio;
+pub mod table;
+
+use std::pin::{Pin, pin};
+
+use exit::{Outcome, Stop};
+
+/// Writes a line to standard error. `eprintln!` panics if that fails, and the exit code is lost.
+#[macro_export]
+macro_rules! tell {
+    ($($message:tt)*) => {
+        $crate::stdio::write_stderr(format_args!($($message)*))
+    };
+}
+
+/// Runs a command that talks to nodes. One thread is enough.
+pub fn online(command: impl Future<Output = Outcome>) -> Outcome {
+    block_on(pin!(command))
+}
+
+/// Not generic, so that the runtime's loop is compiled once, and not once for each command.
+fn block_on(command: Pin<&mut (dyn Future<Output = Outcome> + '_)>) -> Outcome {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| Stop::failed(format!("cannot start: {error}")))?;
+    let outcome = runtime.block_on(command);
+    // Nothing in the background matters any more.
+    runtime.shutdown_background();
+    outcome
+}

@@ -1,0 +1,217 @@
+//! Writes data to standard output. Messages go to standard error.
+
+use std::io::{self, BufWriter, Write};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::time::SystemTime;
+
+use loglog::logging::rfc3339;
+use loglog_client::Entry;
+use serde::Serialize;
+use tokio::io::Interest;
+use tokio::net::unix::pipe;
+
+use crate::exit::{Outcome, Stop};
+use crate::stdio::Waiting;
+use crate::tell;
+
+/// Large enough to make writes cheap, and small enough for the cache.
+const BUFFER: usize = 128 << 10;
+
+/// How to print an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Form {
+    pub shape: Shape,
+    /// Whether to say when it was appended.
+    pub has_time: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shape {
+    /// Its payload and a newline.
+    Payload,
+    /// Its payload in hex, on one line.
+    Hex,
+    /// A JSON object on one line.
+    Json,
+}
+
+pub struct Output {
+    to: BufWriter<Waiting<BorrowedFd<'static>>>,
+    /// When the log last told the time before the first entry.
+    time: Option<SystemTime>,
+}
+
+impl Default for Output {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Output {
+    pub fn new() -> Self {
+        let to = BufWriter::with_capacity(BUFFER, Waiting(rustix::stdio::stdout()));
+        Self { to, time: None }
+    }
+
+    /// For entries whose reader has not passed a time mark yet.
+    pub fn begins_at(&mut self, time: Option<SystemTime>) {
+        self.time = time;
+    }
+
+    pub fn entry(&mut self, entry: &Entry, form: Form) -> Outcome {
+        write_entry(&mut self.to, entry, entry.time.or(self.time), form)
+            .map_err(|error| Stop::output(&error))
+    }
+
+    pub fn bytes(&mut self, bytes: &[u8]) -> Outcome {
+        self.to.write_all(bytes).map_err(|error| Stop::output(&error))
+    }
+
+    pub fn line(&mut self, line: impl std::fmt::Display) -> Outcome {
+        writeln!(self.to, "{line}").map_err(|error| Stop::output(&error))
+    }
+
+    /// Writes a value as indented JSON.
+    pub fn json(&mut self, value: &impl serde::Serialize) -> Outcome {
+        serde_json::to_writer_pretty(&mut self.to, value)
+            .map_err(|error| Stop::output(&error.into()))?;
+        self.line("")
+    }
+
+    /// To be called at the end, and before waiting for more.
+    pub fn flush(&mut self) -> Outcome {
+        self.to.flush().map_err(|error| Stop::output(&error))
+    }
+}
+
+/// The outcome of a command that has changed something and has `shown` the result. The change
+/// stands also where the result could not be written, so that is no failure.
+pub fn after_change(shown: Outcome) -> Outcome {
+    match shown {
+        Err(Stop::Failure(_, why)) => {
+            tell!("loglog: done, but {why}");
+            Ok(())
+        }
+        shown => shown,
+    }
+}
+
+/// Waits until nobody reads standard output any more, which a command that waits for new entries
+/// would not notice otherwise. Waits for ever if this cannot be known, as for a file.
+pub async fn unread() {
+    // A copy, so that standard output itself stays blocking.
+    let output =
+        io::stdout().as_fd().try_clone_to_owned().and_then(pipe::Sender::from_owned_fd_unchecked);
+    if let Ok(output) = output
+        && output.ready(Interest::ERROR).await.is_ok()
+    {
+        return;
+    }
+    std::future::pending().await
+}
+
+#[derive(Serialize)]
+struct JsonEntry<'a> {
+    offset: u64,
+    end: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time: Option<String>,
+    term: u32,
+    /// A string, since many programs read JSON numbers with only 53 bits.
+    writer: String,
+    sequence: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    payload: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    payload_hex: Option<&'a str>,
+}
+
+fn write_entry(
+    to: &mut impl Write,
+    entry: &Entry,
+    time: Option<SystemTime>,
+    form: Form,
+) -> io::Result<()> {
+    let time = time.filter(|_| form.has_time).map(rfc3339);
+    if form.has_time && form.shape != Shape::Json {
+        write!(to, "{}  ", time.as_deref().unwrap_or("?"))?;
+    }
+    match form.shape {
+        Shape::Payload => to.write_all(&entry.payload)?,
+        Shape::Hex => write_hex(to, &entry.payload)?,
+        Shape::Json => {
+            // Payloads that are not valid text are shown in hex, under another name.
+            let text = std::str::from_utf8(&entry.payload).ok();
+            let mut hex = Vec::new();
+            if text.is_none() {
+                write_hex(&mut hex, &entry.payload)?;
+            }
+            let fields = JsonEntry {
+                offset: entry.offset.get(),
+                end: entry.end.get(),
+                time,
+                term: entry.term.get(),
+                writer: entry.writer.to_string(),
+                sequence: entry.sequence.get(),
+                payload: text,
+                payload_hex: if text.is_none() { std::str::from_utf8(&hex).ok() } else { None },
+            };
+            serde_json::to_writer(&mut *to, &fields)?;
+        }
+    }
+    to.write_all(b"\n")
+}
+
+fn write_hex(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let mut line = [0; 512];
+    for part in bytes.chunks(line.len() / 2) {
+        for (pair, byte) in line.chunks_exact_mut(2).zip(part) {
+            pair[0] = DIGITS[usize::from(byte >> 4)];
+            pair[1] = DIGITS[usize::from(byte & 15)];
+        }
+        to.write_all(&line[..part.len() * 2])?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use loglog_proto::{Offset, Sequence, TermTag, WriterId};
+
+    use super::*;
+    use std::time::{Duration, UNIX_EPOCH};
+
+    fn written(payload: &'static [u8], shape: Shape) -> String {
+        written_with(payload, Form { shape, has_time: false })
+    }
+
+    fn written_with(payload: &'static [u8], form: Form) -> String {
+        let entry = Entry {
+            offset: Offset::new(40),
+            end: Offset::new(73),
+            term: TermTag::new(2),
+            writer: WriterId::new(0xab),
+            sequence: Sequence::new(1),
+            time: Some(UNIX_EPOCH + Duration::from_secs(1_000_000_000)),
+            payload: Bytes::from_static(payload),
+        };
+        let mut out = Vec::new();
+        write_entry(&mut out, &entry, entry.time, form).unwrap();
+        String::from_utf8_lossy(&out).into_owned()
+    }
+
+    #[test]
+    fn each_form_is_one_line() {
+        let head = r#"{"offset":40,"end":73,"term":2,"writer":"00000000000000ab","sequence":1,"#;
+        assert_eq!(written(b"a", Shape::Payload), "a\n");
+        assert_eq!(written(b"a\n\xff", Shape::Hex), "610aff\n");
+        assert_eq!(written(b"a\n", Shape::Json), format!("{head}\"payload\":\"a\\n\"}}\n"));
+        assert_eq!(written(b"\xff\0", Shape::Json), format!("{head}\"payload_hex\":\"ff00\"}}\n"));
+        assert_eq!(written(b"", Shape::Json), format!("{head}\"payload\":\"\"}}\n"));
+        let timed = |shape| written_with(b"a", Form { shape, has_time: true });
+        assert_eq!(timed(Shape::Payload), "2001-09-09T01:46:40.000Z  a\n");
+        assert!(timed(Shape::Json).contains(r#""time":"2001-09-09T01:46:40.000Z""#));
+    }
+}

@@ -1,0 +1,70 @@
+//! `loglog-streams`: the gateway as a program.
+
+use std::error::Error;
+use std::io::{Write as _, stderr, stdout};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Parser;
+use loglog_client::Client;
+use loglog_streams::{Options, Server};
+use tokio::runtime::Builder;
+use tokio::signal::unix::{SignalKind, signal};
+
+#[derive(Parser)]
+#[command(name = "loglog-streams", version, max_term_width = 110)]
+#[command(about = "Serves named streams over HTTP from a log (docs/streams.md)")]
+struct Cli {
+    /// Addresses of the nodes, and perhaps of the log's archive, separated by commas
+    #[arg(
+        long,
+        value_name = "HOST:PORT,…",
+        env = "LOGLOG_ENDPOINTS",
+        default_value = "127.0.0.1:19194"
+    )]
+    endpoints: String,
+
+    /// Encrypt connections to the nodes, with the certificates of this folder
+    #[arg(long, value_name = "DIR", env = "LOGLOG_TLS")]
+    tls: Option<PathBuf>,
+
+    /// A file with the token by which the nodes know this gateway
+    #[arg(long, value_name = "FILE", env = "LOGLOG_TOKEN_FILE", hide_env_values = true)]
+    token_file: Option<PathBuf>,
+
+    #[command(flatten)]
+    options: Options,
+}
+
+/// The store's threads never end: tokio panics if it has none left and cannot make one.
+const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
+
+fn main() -> ExitCode {
+    let runtime =
+        Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_KEEP_ALIVE).build();
+    match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            let _ = writeln!(stderr(), "loglog-streams: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
+    let builder = cli.tls.iter().try_fold(Client::builder(), |builder, dir| builder.tls(dir))?;
+    let builder =
+        cli.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
+    let log = loglog_archive::connect(builder, &cli.endpoints).await?;
+    let server = Server::start(log, cli.options).await?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    let _ = writeln!(stdout(), "serving {}", server.url());
+    let stop = async {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = tokio::signal::ctrl_c() => {}
+        }
+    };
+    Ok(server.serve(Box::pin(stop)).await?)
+}

@@ -1,0 +1,194 @@
+//! `loglog`: the command line. Data goes to standard output, and messages to standard error.
+//!
+//! This crate is internal. It is a library so that it compiles beside the crates that it uses: a
+//! program has to wait until they are complete.
+
+#![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
+
+mod actors;
+mod append;
+mod archive;
+mod backup;
+mod certs;
+mod copy;
+mod dev;
+mod each;
+mod end;
+mod fault;
+mod input;
+mod inspect;
+mod leader;
+mod manual;
+mod members;
+mod moment;
+mod names;
+mod notices;
+mod place;
+mod progress;
+mod read;
+mod recover;
+mod restore;
+mod status;
+mod tail;
+mod top;
+mod trim;
+mod upgrade;
+mod verify;
+
+use std::io::Write as _;
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+use loglog_cli_bench::Bench;
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::{EXIT_CODES, Outcome, Stop};
+use loglog_cli_common::{online, tell};
+
+/// Appends to a log, reads it, and manages its nodes
+#[derive(Parser)]
+#[command(name = "loglog", version, after_help = EXIT_CODES, max_term_width = 110)]
+struct Cli {
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Append lines or a whole file, and print the offset of each entry
+    Append(append::Args),
+    /// Print the log up to its current end
+    Read(read::Args),
+    /// Print the last entries, and with -f also new ones
+    Tail(tail::Args),
+    /// Print where the log ends
+    End(end::Args),
+    /// Show the state of a node or cluster
+    Status(status::Args),
+    /// Show what each actor of a node is doing
+    Actors(actors::Args),
+    /// Watch a cluster and its actors live
+    Top(top::Args),
+    /// Remove the beginning of the log
+    Trim(trim::Args),
+    /// Show and change the members of the cluster
+    #[command(subcommand)]
+    Members(members::Members),
+    /// Move the lead
+    #[command(subcommand)]
+    Leader(leader::Leader),
+    /// Show, set and release the names of writers and cursors
+    #[command(subcommand)]
+    Names(names::Names),
+    /// Show the version of each node, and allow what the newest can do once all know it
+    ///
+    /// Run it when every node runs the new version and works well. Older versions are refused from
+    /// then on, so until then you can go back.
+    Upgrade(upgrade::Args),
+    /// Show the content of a segment file or data directory, without a node
+    Inspect(inspect::Args),
+    /// Check every byte of data directories, without a node
+    Verify(verify::Args),
+    /// Copy a node's data directory, also while the node runs
+    Backup(backup::Args),
+    /// Make a new cluster from the log of one node, after most of its cluster was lost
+    Recover(recover::Args),
+    /// Copy the log into a folder or an object store, or check such an archive
+    Archive(archive::Args),
+    /// Make a new cluster from an archive
+    Restore(restore::Args),
+    /// Copy the entries of logs into another log, each exactly once
+    #[command(name = "copy")]
+    CopyLogs(copy::Args),
+    /// Make certificates for nodes and clients
+    #[command(subcommand)]
+    Certs(certs::Certs),
+    /// Run a whole cluster in this process, to try things out
+    Dev(dev::Args),
+    /// Measure speed
+    #[command(subcommand)]
+    Bench(Bench),
+    /// Print the completions of both programs for a shell
+    Completions(manual::CompletionArgs),
+    /// Write man pages and completions of both programs into a directory
+    Manual(manual::ManualArgs),
+    /// Make an actor of the node fail, for tests (needs debug.faults)
+    #[command(hide = true)]
+    Fault(fault::Args),
+}
+
+/// Runs the command that the process was started with.
+pub fn main() -> ExitCode {
+    let outcome = match Cli::try_parse() {
+        Ok(cli) => run(cli),
+        // Clap exits with 2 if the command line is wrong.
+        Err(error) if error.use_stderr() => error.exit(),
+        // For --help and --version.
+        Err(text) => text
+            .print()
+            .and_then(|()| std::io::stdout().flush())
+            .map_err(|error| Stop::output(&error)),
+    };
+    match outcome {
+        Ok(()) | Err(Stop::Unread) => ExitCode::SUCCESS,
+        Err(Stop::Failure(exit, message)) => {
+            tell!("loglog: {message}");
+            ExitCode::from(exit.code())
+        }
+    }
+}
+
+fn run(cli: Cli) -> Outcome {
+    let at = &cli.endpoints;
+    at.encrypt();
+    match cli.command {
+        Command::Append(args) => online(append::run(args, at)),
+        Command::Read(args) => online(read::run(args, at)),
+        Command::Tail(args) => online(tail::run(args, at)),
+        Command::End(args) => online(end::run(args, at)),
+        Command::Status(args) => online(status::run(args, at)),
+        Command::Actors(args) => online(actors::run(args, at)),
+        Command::Top(args) => online(top::run(args, at)),
+        Command::Trim(args) => online(trim::run(args, at)),
+        Command::Members(what) => online(members::run(what, at)),
+        Command::Leader(what) => online(leader::run(what, at)),
+        Command::Names(what) => online(names::run(what, at)),
+        Command::Upgrade(args) => online(upgrade::run(args, at)),
+        Command::Inspect(args) => inspect::run(&args),
+        Command::Verify(args) => online(verify::run(&args, at)),
+        Command::Backup(args) => backup::run(&args),
+        Command::Recover(args) => recover::run(&args),
+        Command::Archive(args) => online(archive::run(args, at)),
+        Command::Restore(args) => online(restore::run(args)),
+        Command::CopyLogs(args) => online(copy::run(args)),
+        Command::Certs(what) => certs::run(&what),
+        Command::Dev(args) => dev::run(&args),
+        Command::Bench(bench) => loglog_cli_bench::run(bench, at),
+        Command::Completions(args) => manual::print_completions::<Cli>(&args),
+        Command::Manual(args) => manual::write_all::<Cli>(&args),
+        Command::Fault(args) => online(fault::run(args, at)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::*;
+
+    #[test]
+    fn the_command_line_is_sound() {
+        Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn endpoints_may_stand_before_or_behind_the_command() {
+        for line in [
+            &["loglog", "--endpoints", "a:1,b:2", "end"][..],
+            &["loglog", "end", "--endpoints", "a:1,b:2"],
+        ] {
+            assert_eq!(Cli::parse_from(line).endpoints.text(), "a:1,b:2");
+        }
+    }
+}

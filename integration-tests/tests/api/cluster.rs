@@ -1,0 +1,41 @@
+//! Three real nodes: they form one log, and nothing acknowledged is lost, doubled, reordered or
+//! changed, whichever of them dies.
+
+use bytes::Bytes;
+use loglog_integration_tests::RawClient;
+use loglog_proto::error::{Code, Detail};
+use loglog_proto::request::{Append, RequestBody};
+use loglog_proto::response::ResponseBody;
+use loglog_proto::{Offset, Sequence, WriterId};
+
+use crate::kit::cluster::start;
+
+#[test]
+fn a_follower_names_the_leader() {
+    let cluster = start();
+    // A follower hears of the leader a moment after that leads.
+    let _ = cluster.converge();
+    let (leader, _) = cluster.leader();
+    let follower = cluster.follower();
+    let mut client = RawClient::connect(cluster.client(follower));
+    let append = Append {
+        writer: WriterId::new(7),
+        previous: None,
+        previous_crc: None,
+        sequence: Sequence::new(1),
+        known_end: Some(Offset::ZERO),
+        expect_end: None,
+        crc: None,
+        payload: Some(Bytes::from_static(b"payload")),
+    };
+    let ResponseBody::Refused(refusal) = client.ask(RequestBody::Append(append.clone())) else {
+        panic!()
+    };
+    assert_eq!(
+        (refusal.code, &refusal.detail),
+        (Code::NotLeader, &Detail::Text(cluster.client(leader).to_owned()))
+    );
+    assert_eq!(client.refused(RequestBody::End { linearizable: true }), Code::NotLeader);
+    let mut client = RawClient::connect(cluster.client(leader));
+    let ResponseBody::Appended(_) = client.ask(RequestBody::Append(append)) else { panic!() };
+}

@@ -1,0 +1,5 @@
+//! Gateways as real processes.
+
+mod access;
+mod crowds;
+mod sharing;

@@ -1,0 +1,169 @@
+//! What the source itself must keep to.
+
+use std::path::{Path, PathBuf};
+
+/// Adds the files under a directory whose names end in `.{extension}`.
+fn find(extension: &str, under: &Path, found: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(under).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            find(extension, &path, found);
+        } else if path.extension().is_some_and(|this| this == extension) {
+            found.push(path);
+        }
+    }
+}
+
+/// Files of the workspace's crates whose code, tests aside, has `pattern`, and that `allowed`
+/// does not cover.
+fn offenders(crates: &[&str], pattern: &str, allowed: &str) -> Vec<PathBuf> {
+    let root = crate::kit::root();
+    let mut files = Vec::new();
+    for name in crates {
+        find("rs", &root.join(name).join("src"), &mut files);
+    }
+    assert!(!files.is_empty());
+    let is_code = |line: &str| !line.trim_start().starts_with("//");
+    files.retain(|path| {
+        let text = std::fs::read_to_string(path).unwrap();
+        !path.starts_with(root.join(allowed))
+            && text
+                .lines()
+                .take_while(|line| *line != "#[cfg(test)]")
+                .any(|line| is_code(line) && line.contains(pattern))
+    });
+    files
+}
+
+#[test]
+fn s19_raft_rs_is_named_in_one_place_only() {
+    let crates = ["proto", "platform", "sim", "storage", "core", "actors", "client", "."];
+    for pattern in ["use raft", "RawNode", "eraftpb", "protobuf"] {
+        let found = offenders(&crates, pattern, "core/src/consensus");
+        assert!(found.is_empty(), "{pattern} in {found:?}");
+    }
+}
+
+#[test]
+fn core_is_pure() {
+    let patterns = [
+        "std::fs",
+        "std::net",
+        "std::thread",
+        "Instant::now",
+        "SystemTime::now",
+        "rand::rng()",
+        "use actix",
+        "use tokio",
+    ];
+    for pattern in patterns {
+        let found = offenders(&["core"], pattern, "nowhere");
+        assert!(found.is_empty(), "{pattern} in {found:?}");
+    }
+}
+
+#[test]
+fn the_client_knows_nothing_of_a_nodes_inside() {
+    for pattern in ["loglog_storage", "loglog_core", "loglog_actors"] {
+        let found = offenders(&["client"], pattern, "nowhere");
+        assert!(found.is_empty(), "{pattern} in {found:?}");
+    }
+}
+
+#[test]
+fn each_rule_of_the_safety_page_names_a_test_that_exists() {
+    let root = crate::kit::root();
+    let mut files = Vec::new();
+    for name in ["proto", "storage", "core", "actors", "client", "cli", "integration-tests"] {
+        find("rs", &root.join(name), &mut files);
+    }
+    let code: String = files.iter().map(|path| std::fs::read_to_string(path).unwrap()).collect();
+    let page = std::fs::read_to_string(root.join("docs/safety.md")).unwrap();
+    let rules: Vec<&str> = page.split("\n## S").skip(1).collect();
+    assert!(rules.len() >= 40);
+    for (number, rule) in (1..).zip(rules) {
+        assert!(rule.starts_with(&format!("{number}\n")), "S{number} is missing, or out of order");
+        let test = rule.split_once("\nTest: `").and_then(|(_, rest)| rest.split('`').next());
+        let test = test.unwrap_or_else(|| panic!("S{number} names no test"));
+        assert!(test.starts_with(&format!("s{number:02}_")), "S{number} names {test}");
+        assert!(
+            code.contains(&format!("fn {test}(")),
+            "S{number} names {test}, which does not exist"
+        );
+    }
+}
+
+/// The anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    text.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
+}
+
+/// All documents of the repository.
+fn pages() -> Vec<PathBuf> {
+    let root = crate::kit::root();
+    let names = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md"];
+    let mut pages: Vec<PathBuf> = names.iter().map(|name| root.join(name)).collect();
+    for name in ["docs", "bench", "configs"] {
+        find("md", &root.join(name), &mut pages);
+    }
+    pages
+}
+
+#[test]
+fn files_that_documents_name_exist() {
+    let root = crate::kit::root();
+    let is_file =
+        |name: &&str| name.contains('/') && [".rs", ".md"].iter().any(|end| name.ends_with(end));
+    let mut count = 0;
+    for page in pages() {
+        let text = std::fs::read_to_string(&page).unwrap();
+        for name in text.split('`').skip(1).step_by(2).filter(is_file) {
+            assert!(root.join(name).exists(), "{name} in {}", page.display());
+            count += 1;
+        }
+    }
+    assert!(count >= 5, "{count} files are named");
+}
+
+#[test]
+fn links_between_documents_lead_somewhere() {
+    for page in &pages() {
+        let text = std::fs::read_to_string(page).unwrap();
+        for link in text.split("](").skip(1).map(|rest| rest.split(')').next().unwrap()) {
+            if link.starts_with("http") {
+                continue;
+            }
+            let (file, part) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            assert!(target.exists(), "{link} in {}", page.display());
+            let found = part.is_empty()
+                || std::fs::read_to_string(&target)
+                    .unwrap()
+                    .lines()
+                    .any(|line| line.starts_with('#') && anchor(line) == part);
+            assert!(found, "{link} in {}", page.display());
+        }
+    }
+}
+
+/// With a second such package, `cargo install --git` would ask which one is meant.
+#[test]
+fn all_programs_belong_to_one_package() {
+    let folders = [
+        crate::kit::root().to_owned(),
+        crate::kit::root().join("cli"),
+        crate::kit::root().join("bench"),
+    ];
+    let below = folders.iter().flat_map(|folder| std::fs::read_dir(folder).unwrap());
+    let mut packages: Vec<PathBuf> = below.map(|entry| entry.unwrap().path()).collect();
+    packages.push(crate::kit::root().to_owned());
+    packages.retain(|package| {
+        let Ok(manifest) = std::fs::read_to_string(package.join("Cargo.toml")) else {
+            return false;
+        };
+        let has_main = ["src/main.rs", "src/bin"].iter().any(|it| package.join(it).exists());
+        manifest.contains("[[bin]]") || (has_main && !manifest.contains("autobins = false"))
+    });
+    assert_eq!(packages, [crate::kit::root().join("cli")]);
+}

@@ -1,0 +1,8 @@
+//! Retention, archives and copies, with real processes.
+
+mod archive;
+mod copy;
+mod readers;
+mod restore;
+mod retention;
+mod s3;

@@ -1,0 +1,88 @@
+//! The leader trims by size and age, waits for cursors, and keeps what is protected.
+
+use loglog::{Offset, block_on};
+use loglog_integration_tests::{Tmpfs, until};
+
+use crate::kit::archives::retention::outlast_a_dead_reader;
+use crate::kit::archives::{
+    DEADLINE, Scratch, append, cluster, command, ends_with, files, number, run, start,
+};
+
+#[test]
+fn s43_disks_stay_within_the_limit_and_two_segments_under_any_leader() {
+    let (mut cluster, log) = cluster("4 MiB");
+    for step in 0..80 {
+        append(&log, 0..512);
+        // Beside the segments there is `meta`, and a segment ends with a whole batch.
+        let limit = (6 << 20) + (128 << 10);
+        for id in cluster.ids() {
+            until("the disk is within the limit", DEADLINE, || {
+                let files = files(cluster.data(id), "");
+                files.iter().flat_map(std::fs::metadata).map(|it| it.len()).sum::<u64>() <= limit
+            });
+        }
+        match step {
+            20 => cluster.inject(cluster.leader().0, "trimmer", "handler"),
+            40 => {
+                let leader = cluster.leader().0;
+                cluster.kill(leader);
+                cluster.restart(leader);
+            }
+            _ => {}
+        }
+    }
+    assert!(
+        block_on(log.ends()).unwrap().length().get() > 2 << 20,
+        "no more is trimmed than needed"
+    );
+}
+
+#[test]
+fn s43_a_slow_reader_loses_nothing() {
+    let dir = Scratch::new();
+    let (_node, log) = dir.node("data", &["keep.bytes_max=128 KiB"]);
+    block_on(log.set_cursor("slow", Offset::ZERO)).unwrap();
+    let end = append(&log, 0..1280);
+    for quarter in 0..4 {
+        let mut cursor = block_on(log.cursor("slow")).unwrap();
+        let near = cursor.at().get().saturating_sub(160 << 10);
+        until("the log is trimmed up to the reader", DEADLINE, || start(&log) >= near);
+        let mut entries = log.follow(cursor.at());
+        let read: Vec<_> = (0..320).map(|_| block_on(entries.next()).unwrap().unwrap()).collect();
+        assert!(read.iter().map(number).eq(quarter * 320..quarter * 320 + 320));
+        block_on(cursor.save(&read[319])).unwrap();
+    }
+    until("the log is within its limit", DEADLINE, || end.get() - start(&log) <= 128 << 10);
+}
+
+#[test]
+fn s43_a_dead_reader_is_named_and_holds_as_long_as_allowed() {
+    outlast_a_dead_reader();
+}
+
+#[test]
+fn s43_old_segments_go_and_protected_ones_stay_whoever_asks() {
+    let dir = Scratch::new();
+    let protected = ["keep.age_max=1 s", "keep.bytes_max=64 KiB", "keep.never_before=7 years"];
+    let (node, log) = dir.node("data", &protected);
+    append(&log, 0..3000);
+    let refusal = run!(1, "trim --before end --endpoints {}", node.address());
+    assert!(refusal.contains("keep.never_before protects entries for 7 years"), "{refusal}");
+    assert_eq!(start(&log), 0);
+    node.stop();
+    let (_node, log) = dir.node("data", &["keep.age_max=1 s", "keep.never_before=2 s"]);
+    until("old segments are trimmed", DEADLINE, || start(&log) > 2900 << 10);
+}
+
+#[test]
+fn s43_a_dead_reader_cannot_fill_the_disk() {
+    let dir = Scratch::new();
+    std::fs::create_dir(dir.path("disk")).unwrap();
+    let Some(_mount) = Tmpfs::mount(dir.path("disk").as_ref(), "8m") else { return };
+    let (node, log) = dir.node("disk/data", &["keep.bytes_max=1 MiB"]);
+    block_on(log.set_cursor("dead", Offset::ZERO)).unwrap();
+    for _ in 0..500 {
+        until("there is space", DEADLINE, || block_on(log.append(vec![7; 32 << 10])).is_ok());
+    }
+    assert!(node.records().iter().any(|it| it["cursor"] == "dead" && it["disk_full"] == true));
+}

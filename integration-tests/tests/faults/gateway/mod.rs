@@ -1,0 +1,6 @@
+//! Gateways as real processes.
+
+mod access;
+mod crowds;
+mod others;
+mod restarts;
