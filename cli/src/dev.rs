@@ -109,7 +109,7 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     tell(&started, streams.as_ref(), args);
     if let Some(streams) = streams {
         actix_rt::spawn(async {
-            if let Err(error) = streams.serve(Box::pin(std::future::pending())).await {
+            if let Err(error) = streams.serve(std::future::pending()).await {
                 tell!("loglog: the streams have ended: {error}");
             }
         });

@@ -11,6 +11,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use futures_util::future::BoxFuture;
 use tokio::task::{AbortHandle, JoinHandle};
 
 pub use crate::simulated::{SimulatedListener, SimulatedSocket};
@@ -53,8 +54,15 @@ pub fn spawn<F>(task: F) -> JoinHandle<F::Output>
 where
     F: Future<Output: Send> + Send + 'static,
 {
+    spawn_boxed(Box::pin(task))
+}
+
+/// Tokio's code for a task is compiled for each type of future. Boxed, there is one type for each
+/// type of result.
+fn spawn_boxed<T: Send + 'static>(task: BoxFuture<'static, T>) -> JoinHandle<T> {
     let Some(machine) = here() else { return tokio::spawn(task) };
-    let task = tokio::spawn(OnMachine::new(Arc::clone(&machine), Box::pin(task)));
+    let task: BoxFuture<'static, T> = Box::pin(OnMachine::new(Arc::clone(&machine), task));
+    let task = tokio::spawn(task);
     machine.adopt(task.abort_handle());
     task
 }

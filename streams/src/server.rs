@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
@@ -84,10 +84,7 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] says what to change.
-    pub fn start(
-        log: Client,
-        options: Options,
-    ) -> LocalBoxFuture<'static, Result<Self, GatewayError>> {
+    pub fn start(log: Client, options: Options) -> BoxFuture<'static, Result<Self, GatewayError>> {
         Box::pin(Self::open(log, options))
     }
 
@@ -119,14 +116,15 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
-    pub fn serve(
-        self,
-        stop: LocalBoxFuture<'_, ()>,
-    ) -> LocalBoxFuture<'_, Result<(), GatewayError>> {
+    pub async fn serve(self, stop: impl Future<Output = ()> + Send) -> Result<(), GatewayError> {
+        self.serve_boxed(Box::pin(stop)).await
+    }
+
+    fn serve_boxed(self, stop: BoxFuture<'_, ()>) -> BoxFuture<'_, Result<(), GatewayError>> {
         Box::pin(self.serve_until(stop))
     }
 
-    async fn serve_until(mut self, stop: LocalBoxFuture<'_, ()>) -> Result<(), GatewayError> {
+    async fn serve_until(mut self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
         let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
         let kernel = Arc::<KernelBudget>::default();
         let serving = async {

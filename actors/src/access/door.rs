@@ -29,7 +29,7 @@ use super::lobby::Lobby;
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
-use crate::runtime::thread::Thread;
+use crate::runtime::thread::{Thread, spawn_here};
 
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -256,7 +256,7 @@ async fn admit_all(
         let (access, to) = (Arc::clone(&access), to.clone());
         let handshake = Arc::new(handshakes.begin(socket.source()));
         let own = Arc::clone(&handshake);
-        let task = actix_rt::spawn(async move {
+        let task = spawn_here(async move {
             let admitting = with_pauses(access.admit(socket, port, &own));
             let admitted = timeout(HANDSHAKE_TIMEOUT, admitting).await;
             if let Ok(Some(socket)) = admitted {

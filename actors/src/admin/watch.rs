@@ -16,6 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use super::health::{self, Health};
+use crate::runtime::thread::spawn_here;
 use crate::state::NodeState;
 
 /// Time between two looks.
@@ -31,7 +32,7 @@ impl Watch {
         health: Option<watch::Sender<Health>>,
         log: Logger,
     ) -> Self {
-        Self(actix_rt::spawn(async move {
+        Self(spawn_here(async move {
             let mut looks = interval_at(Instant::now() + INTERVAL, INTERVAL);
             looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             let (mut seen, mut told) = (Health::default(), Health::default());

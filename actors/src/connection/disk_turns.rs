@@ -13,6 +13,7 @@ use tokio::sync::{Mutex, Semaphore, oneshot};
 use tokio::task::unconstrained;
 
 use crate::budget::owners::ByOwner;
+use crate::runtime::thread::spawn_here;
 use crate::runtime::workers::{self, Panicked};
 
 /// Jobs in flight. A disk gains little from more.
@@ -96,7 +97,7 @@ fn start_task() -> UnboundedSender<Job> {
     let queue = stream::unfold(queue, async |mut queue| {
         unconstrained(queue.recv()).await.map(|job| (job, queue))
     });
-    actix_rt::spawn(queue.for_each_concurrent(None, |job| job));
+    spawn_here(queue.for_each_concurrent(None, |job| job));
     jobs
 }
 

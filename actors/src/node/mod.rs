@@ -47,7 +47,7 @@ use crate::repair::snapshot::Received;
 use crate::runtime::family::{Failure, Family, Verdict};
 use crate::runtime::handle::{ChildEvent, Handle};
 use crate::runtime::stats::{ActorStats, State};
-use crate::runtime::thread::Thread;
+use crate::runtime::thread::{Thread, spawn_here};
 use crate::runtime::workers;
 use crate::state::NodeState;
 use crate::tree::STORAGE_GROUP;
@@ -325,7 +325,7 @@ impl Node {
         if let Some(repairer) = self.group.online_repairer(offset, &self.identity) {
             let committed = self.state.view.committed();
             // On its own, so that the node can be stopped.
-            self.repairing_online = Some(actix_rt::spawn(repairer.run(offset, committed, lease)));
+            self.repairing_online = Some(spawn_here(repairer.run(offset, committed, lease)));
             return Ok(());
         }
         // The others go on at once under a leader whose log is whole (S26 in spirit: a leader that
@@ -384,7 +384,7 @@ impl Node {
         };
         match self.group.repairer(&refused, known, &self.identity) {
             // On its own, so that the node can be stopped, and goes on serving reads.
-            Some(repairer) => self.repairing = Some(actix_rt::spawn(repairer.run())),
+            Some(repairer) => self.repairing = Some(spawn_here(repairer.run())),
             None => return Err(refused.into()),
         }
         Ok(())

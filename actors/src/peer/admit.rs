@@ -22,6 +22,7 @@ use super::receipts::Receipts;
 use super::{PeerIdentity, digest, socket};
 use crate::access::Proven;
 use crate::runtime::stats::lock;
+use crate::runtime::thread::spawn_here;
 
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.
@@ -132,7 +133,7 @@ impl PeerIdentity {
             }
         }
         // No hello waits for this: a leader whose disk hangs needs new links to hand over.
-        actix_rt::spawn(self.keep_receipts(&notes));
+        spawn_here(self.keep_receipts(&notes));
         Ok(())
     }
 

@@ -29,6 +29,7 @@ use crate::budget::owners::ByOwner;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::repair::source::BulkSource;
+use crate::runtime::thread::spawn_here;
 use crate::runtime::workers::{self, Panicked};
 use crate::view::LogView;
 
@@ -129,7 +130,7 @@ impl DamageCheck {
         self.reader_of(offset)?;
         let alone = self.owners.alone(owner).ok_or_else(busy)?;
         let this = Arc::clone(self);
-        let checking = actix_rt::spawn(async move {
+        let checking = spawn_here(async move {
             let _alone = alone;
             let lease = timeout(TURN_WAIT, Arc::clone(&this.running).lock_owned()).await;
             let lease = lease.map_err(|_| busy())?;

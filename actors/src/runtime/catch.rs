@@ -61,6 +61,13 @@ pub(crate) fn note_locations() {
 ///
 /// Unwind safety is the caller's: every caller here drops what `f` may have left half done.
 pub(crate) fn catch<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
+    let (mut f, mut value) = (Some(f), None);
+    catch_any(&mut || value = f.take().map(|f| f()))?;
+    Ok(value.expect("it was called, and has returned"))
+}
+
+/// Not generic, since a hundred places catch panics.
+fn catch_any(f: &mut dyn FnMut()) -> Result<(), Panic> {
     LOCATION.take();
     let outer = GUARDED.replace(true);
     let result = catch_unwind(AssertUnwindSafe(f));

@@ -22,7 +22,7 @@ use crate::runtime::context::Ctx;
 use crate::runtime::guard::Guard;
 use crate::runtime::handle::{ChildEvent, Handle, Shared, Stop};
 use crate::runtime::registry::Registry;
-use crate::runtime::thread::ThreadHandle;
+use crate::runtime::thread::{ThreadHandle, spawn_here};
 
 /// Who a child is.
 #[derive(Debug, Clone)]
@@ -98,7 +98,7 @@ impl Supervisor {
             seed,
         );
         // A refused closure is dropped, and the guard in it reports the end.
-        thread.run(move || drop(actix_rt::spawn(Box::new(guard).run())));
+        thread.run(move || drop(spawn_here(Box::new(guard).run())));
         Handle::new(address, shared)
     }
 

@@ -7,9 +7,11 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use actix_rt::{Arbiter, ArbiterHandle, System, SystemRunner};
+use futures_util::future::LocalBoxFuture;
 use loglog_platform::machine;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::task::JoinHandle;
 use tokio::task::LocalSet;
 
 /// Limits the wait for a thread's end. That takes milliseconds, unless the thread hangs.
@@ -104,16 +106,24 @@ impl ThreadHandle {
     /// Runs `work` there, where it may start tasks that stay on that thread; `work` is dropped if
     /// the thread has ended.
     pub(crate) fn run(&self, work: impl FnOnce() + Send + 'static) {
+        let work: Box<dyn FnOnce() + Send> = Box::new(work);
         match &self.0 {
             Kind::Arbiter(arbiter) => drop(arbiter.spawn_fn(work)),
-            Kind::Simulated(commands) => drop(commands.send(Command::Run(Box::new(work)))),
+            Kind::Simulated(commands) => drop(commands.send(Command::Run(work))),
         }
     }
 
     /// Starts a task there; it is dropped if the thread has ended.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.run(|| drop(actix_rt::spawn(task)));
+        self.run(|| drop(spawn_here(task)));
     }
+}
+
+/// Starts a task on this thread. It is boxed, since tokio's code for a task is compiled for each
+/// type of future.
+pub(crate) fn spawn_here<T: 'static>(task: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+    let task: LocalBoxFuture<'static, T> = Box::pin(task);
+    actix_rt::spawn(task)
 }
 
 /// What an arbiter does on a thread of the operating system.

@@ -66,5 +66,5 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
             _ = tokio::signal::ctrl_c() => {}
         }
     };
-    Ok(server.serve(Box::pin(stop)).await?)
+    Ok(server.serve(stop).await?)
 }

@@ -115,6 +115,13 @@ struct Place {
 /// A read in the background. Dropping it stops the read.
 struct Ahead(JoinHandle<Result<(Data, Connection), Error>>);
 
+impl Ahead {
+    /// A plain function, so that the task is compiled here and not in each crate that reads.
+    fn start(client: Client, read: ReadOptions) -> Self {
+        Self(machine::spawn(async move { client.read_from(read).await }))
+    }
+}
+
 impl Drop for Ahead {
     fn drop(&mut self) {
         self.0.abort();
@@ -196,9 +203,7 @@ impl Reading {
             }
             let next = wanted + Length::of(data.bytes.len());
             if next < place.to {
-                let (client, read) = (self.client.clone(), self.options.read(next));
-                place.ahead =
-                    Some(Ahead(machine::spawn(async move { client.read_from(read).await })));
+                place.ahead = Some(Ahead::start(self.client.clone(), self.options.read(next)));
             }
             place.failed =
                 place.sources.feed(&mut place.splitter, (data, connection), &mut ready).err();
