@@ -1,5 +1,4 @@
-//! The description that the admin endpoint serves, and the examples in docs/admin.md, against
-//! what nodes answer.
+//! The check of answers against the admin endpoint's description finds a mismatch.
 
 use loglog_integration_tests::RawClient;
 use loglog_integration_tests::http::get_json;

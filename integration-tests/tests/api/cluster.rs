@@ -1,5 +1,4 @@
-//! Three real nodes: they form one log, and nothing acknowledged is lost, doubled, reordered or
-//! changed, whichever of them dies.
+//! A follower refuses appends and names the leader.
 
 use bytes::Bytes;
 use loglog_integration_tests::RawClient;

@@ -1,5 +1,4 @@
-//! What a newcomer types: README's first session, and the examples, as they stand and against
-//! daemons.
+//! The README's first session, and the quick examples.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,9 +1,4 @@
-//! Directories that are put back from older copies, and what was acknowledged meanwhile
-//! (S38, S39, S40).
-//!
-//! Each test has its own mishap; after all of them the same holds: no two nodes show
-//! different bytes at one offset and call themselves ready, and nothing is lost that
-//! was acknowledged afterwards.
+//! How a node notices that its directory is a copy (S39).
 
 use std::process::Command;
 

@@ -1,14 +1,5 @@
-//! What needs attention on a node is said in the same words and as urgently wherever people look:
-//! by the health check (which the node's page shows, see page.rs), the metrics, the node's log,
+//! A node that waits for its cluster says so in its health check, metrics and log, and in
 //! `loglog status` and `loglog top`.
-//!
-//! ```text
-//!   a cluster forms         one node of three runs
-//!   a disk is full
-//!   a node joins, and goes  not taken in yet; removed
-//!   nodes go away           a clock is wrong; one of three is down; two are
-//!   a directory is damaged  with nobody there who could repair it; then reverted: a fork
-//! ```
 
 use loglog_integration_tests::Cluster;
 

@@ -1,5 +1,4 @@
-//! Limits: whatever a client sends or leaves unread, and whatever the system runs out of, memory
-//! stays bounded, every request is answered, and the node serves on.
+//! A client that sends many requests at once, or stops sending, gets every answer.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Members come, go, die and are replaced, and the log is trimmed, while appends go on.
+//! Trims and joins that need no failing node.
 
 use loglog_integration_tests::appender::{Appender, payload};
 use loglog_integration_tests::{Cluster, until};

@@ -1,5 +1,4 @@
-//! Upgrades: this version and the release before it, which `integration-tests/release-before`
-//! builds.
+//! A data directory that an older version wrote is read and upgraded.
 
 use std::fs;
 

@@ -1,5 +1,4 @@
-//! One log, four lives: over TCP, over a Unix socket, inside the program, in memory. All of them
-//! do the same.
+//! An embedded node that is one of three passes the checks of `kit/conformance.rs`.
 
 use std::time::Instant;
 

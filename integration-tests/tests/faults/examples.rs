@@ -1,5 +1,4 @@
-//! What a newcomer types: README's first session, and the examples, as they stand and against
-//! daemons.
+//! The slower examples, alone and against daemons.
 
 use loglog_integration_tests::Cluster;
 

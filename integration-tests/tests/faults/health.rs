@@ -3,7 +3,6 @@
 //! `loglog status` and `loglog top`.
 //!
 //! ```text
-//!   a cluster forms         one node of three runs
 //!   a disk is full
 //!   a node joins, and goes  not taken in yet; removed
 //!   nodes go away           a clock is wrong; one of three is down; two are

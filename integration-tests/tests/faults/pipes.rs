@@ -1,5 +1,4 @@
-//! Output that nobody reads, or that cannot be written: a command ends, and says by its exit code
-//! what came of it.
+//! A node whose log output nobody reads, and an append that fails midway.
 
 use std::io::{BufRead, BufReader, Write as _};
 use std::net::TcpStream;

@@ -1,5 +1,4 @@
-//! What nodes say to each other, and what it costs: payloads come from clients, and
-//! strangers get nothing.
+//! A client that uploads to all nodes causes no payload traffic between them.
 
 use bytes::Bytes;
 use loglog_integration_tests::appender::payload;

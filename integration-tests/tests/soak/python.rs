@@ -1,4 +1,4 @@
-//! A client in another language, written from docs/protocol.md alone, against a real node.
+//! A Python client finds the next leader when one falls silent.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};

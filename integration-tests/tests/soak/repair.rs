@@ -1,4 +1,4 @@
-//! A node whose log is damaged repairs it from the others, before it votes or leads (S10).
+//! A node that waits for a repair stops soon when asked to.
 
 use std::time::Duration;
 

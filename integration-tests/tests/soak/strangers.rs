@@ -1,5 +1,4 @@
-//! Strangers at the peer port: nobody is believed there without a reason, and nobody keeps
-//! a member out.
+//! False members cause no election.
 
 use crate::kit::strangers::{pretend_to_be_members, run_a_copy_of_a_member};
 

@@ -1,5 +1,4 @@
-//! Payloads reach the nodes in every way that clients may choose, wrong ones included: the log is
-//! the same everywhere, and holds what the appends say.
+//! No way of bringing payloads needs more than two retries.
 
 use crate::kit::uploads::bring_payloads_in_every_way;
 

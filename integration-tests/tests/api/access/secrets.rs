@@ -1,4 +1,4 @@
-//! Tokens, keys and payloads are neither on the wire nor in what a node prints.
+//! Nothing that is printed contains a token or a key.
 
 use std::path::Path;
 

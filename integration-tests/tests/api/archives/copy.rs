@@ -1,4 +1,4 @@
-//! Copies between logs: over bad links, by copiers that die.
+//! Copies between logs skip nothing and double nothing (S45).
 
 use loglog::block_on;
 

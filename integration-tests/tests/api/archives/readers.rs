@@ -1,4 +1,4 @@
-//! Readers that meet an outage, or hang up.
+//! Readers that hang up, or have saved no entry yet.
 
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpStream};

@@ -1,4 +1,4 @@
-//! Several gateways on one log, long bodies, slow readers.
+//! Several gateways on one log, and long bodies.
 
 use loglog_integration_tests::{http, until};
 

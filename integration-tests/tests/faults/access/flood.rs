@@ -1,4 +1,4 @@
-//! Floods of handshakes cost a connected client little, and a new one finds a place.
+//! Unknown clients cannot use up the file descriptors that the log needs.
 
 use loglog_proto::response::ResponseBody;
 

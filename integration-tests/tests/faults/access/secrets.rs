@@ -1,4 +1,4 @@
-//! Tokens, keys and payloads are neither on the wire nor in what a node prints.
+//! A network capture contains no payload, token or key.
 
 use std::fs;
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! Readers that meet an outage, or hang up.
+//! A reader with a cursor outlasts an outage.
 
 use std::fs;
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! What others have written for the protocol: its test suite, and its clients.
+//! Clients that others wrote: TypeScript, Python and curl.
 
 use std::io;
 use std::io::{BufRead as _, BufReader};

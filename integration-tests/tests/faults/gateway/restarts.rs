@@ -1,4 +1,4 @@
-//! A gateway is killed, or meets a log that does not continue its store.
+//! A gateway builds its store only from the whole of one log.
 
 use loglog_integration_tests::until;
 

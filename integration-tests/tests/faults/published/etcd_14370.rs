@@ -4,6 +4,8 @@
 //!
 //! Fails if a node counts itself towards the quorum before its own sync (S1), or
 //! answers before that.
+//!
+//! `simulations/published.rs` tries it in the simulator.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};

@@ -1,6 +1,6 @@
 //! Simulates the ways in which a node forgets acknowledged entries (S39, S40).
 //!
-//! `forks.rs` has the same on real processes.
+//! `faults/forks.rs` has the same on real processes.
 
 mod schedule;
 

@@ -1,4 +1,4 @@
-//! What each word of the access file allows.
+//! A client that is removed from the access file is disconnected in time.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Clients that say by a token who they are.
+//! An unknown name and a wrong token take equally long to refuse.
 
 use crate::kit::access::tokens::guess;
 

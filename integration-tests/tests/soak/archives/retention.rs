@@ -1,4 +1,4 @@
-//! The leader trims by size and age, waits for cursors, and keeps what is protected.
+//! The hold of a dead reader ends on time.
 
 use std::time::Duration;
 

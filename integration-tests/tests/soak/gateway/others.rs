@@ -1,4 +1,4 @@
-//! What others have written for the protocol: its test suite, and its clients.
+//! The conformance suite of Durable Streams.
 
 use std::process::Stdio;
 use std::thread;

@@ -1,4 +1,4 @@
-//! A gateway is killed, or meets a log that does not continue its store.
+//! Many streams and followers outlast their gateway.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,4 +1,4 @@
-//! Several gateways on one log, long bodies, slow readers.
+//! Long bodies and slow readers cost a gateway bounded memory.
 
 use loglog_integration_tests::daemon::peak_resident_bytes;
 
