@@ -4,10 +4,11 @@ use std::time::SystemTime;
 
 use chrono::{DateTime, Utc};
 use loglog_integration_tests::cluster::CLUSTER;
+use loglog_proto::certificates::CLIENT_PROTOCOL;
 
 use crate::kit::access::certificates::assert_refused;
 use crate::kit::access::{
-    Certs, DAY, assert_says, knock, loglog_as, params, run, says, text, write_private,
+    Certs, DAY, assert_says, loglog_as, params, run, says, silent, text, write_private,
 };
 
 fn day(time: SystemTime) -> String {
@@ -24,7 +25,9 @@ fn n01_a_certificate_of_another_authority_is_refused() {
     assert_eq!(refused.status.code(), Some(1), "a retry cannot help");
     write_private(&stranger.join("ca.crt"), &text(&certs.path("ca.crt")));
     assert_refused(&node, &certs, &stranger, "a certificate that ca.crt does not vouch for");
-    assert_says(knock(node.address(), &stranger, None).unwrap_err(), "alert");
+    // Without a hello, whose write could meet the closed connection before the alert is read.
+    let mut listener = silent(node.address(), &stranger, CLIENT_PROTOCOL);
+    assert_says(listener.try_receive().unwrap_err(), "alert");
 }
 
 #[test]
