@@ -29,8 +29,8 @@ fn twenty_seeds_of_faults_break_no_promise() {
         let report = run(&options(seed, 300)).result;
         let report = report.unwrap_or_else(|why| {
             panic!(
-                "{why}; again: cargo run --profile checked -p loglog-integration-tests --example simulate -- --seed \
-                 {seed} --seconds 300"
+                "{why}; again: cargo run --profile checked -p loglog-integration-tests \
+                 --example simulate -- --seed {seed} --seconds 300"
             )
         });
         counts.merge(&report.counts);
