@@ -1,6 +1,8 @@
 //! `loglog top`: a live view of a cluster and its actors.
 //!
+//! ```text
 //!     node's admin endpoint ──a sample a second──► View ──lines──► Screen
+//! ```
 //!
 //! A node that answers late, or not at all, does not delay the others.
 
