@@ -68,7 +68,7 @@ fn token_file() -> Outcome<Option<PathBuf>> {
     }
 }
 
-/// The token in the file that [`TOKEN_FILE`] names, if any.
+/// The token in the file that `LOGLOG_TOKEN_FILE` names, if any.
 pub fn token() -> Outcome<Option<Token>> {
     let text = token_file()?.as_deref().map(read_private).transpose();
     let text = text.map_err(|error| Stop::new(Exit::Usage, error.to_string()))?;
