@@ -402,6 +402,8 @@ def main(address):
           f"a repeat is answered with the first place, not {again}")
     print("repeated the last append with its old sequence:", again)
 
+    # The repeat may be answered before its time mark is committed, which would wake the reader.
+    other.append(b"behind the mark")
     woken, end = [], log.end(True)[1]
     def wait():
         began = time.monotonic()

@@ -3,6 +3,7 @@
 //! Owns:   the driver's process, the session, the browser's profile. All end when this is dropped.
 //! Never:  waits for a page: whoever drives asks again until what they want is there.
 
+use std::cell::RefCell;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -29,6 +30,8 @@ pub struct Browser {
     driver: Child,
     address: String,
     session: String,
+    /// Complaints that were taken from the browser, and that nobody has asked for yet.
+    unread: RefCell<Vec<String>>,
     _profile: TempDir,
 }
 
@@ -65,7 +68,13 @@ impl Browser {
             .expect("the driver starts");
         let address = format!("127.0.0.1:{}", port(&mut driver));
         let profile = tempfile::tempdir().expect("a folder");
-        let mut browser = Self { driver, address, session: String::new(), _profile: profile };
+        let mut browser = Self {
+            driver,
+            address,
+            session: String::new(),
+            unread: RefCell::default(),
+            _profile: profile,
+        };
         let mut arguments: Vec<String> = [
             "headless",
             "no-sandbox",
@@ -100,9 +109,17 @@ impl Browser {
         self.devtools("Emulation.setEmulatedMedia", &media);
     }
 
-    /// Opens a page.
+    /// Opens a page. Whenever another test adds a network interface, the browser drops its
+    /// requests, and a page without one of its scripts stays empty. Then it is loaded again.
     pub fn open(&self, url: &str) {
-        self.ask("POST", "/url", &json!({ "url": url }));
+        let mut unread = self.complaints();
+        let load = || {
+            self.ask("POST", "/url", &json!({ "url": url }));
+            let new = self.complaints();
+            (!new.iter().any(|it| it.contains("ERR_NETWORK_CHANGED"))).then_some(new)
+        };
+        unread.extend(crate::within("the page is loaded whole", Duration::from_secs(60), load).0);
+        self.unread.replace(unread);
     }
 
     /// What a script returns.
@@ -144,7 +161,8 @@ impl Browser {
     pub fn complaints(&self) -> Vec<String> {
         let log = self.ask("POST", "/se/log", &json!({ "type": "browser" }));
         let records = log.as_array().into_iter().flatten();
-        records.filter_map(|it| it["message"].as_str().map(str::to_owned)).collect()
+        let new = records.filter_map(|it| it["message"].as_str().map(str::to_owned));
+        self.unread.take().into_iter().chain(new).collect()
     }
 
     fn devtools(&self, command: &str, parameters: &Value) {
