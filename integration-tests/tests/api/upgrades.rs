@@ -6,14 +6,13 @@ use loglog_proto::versions::LEVELS;
 
 use crate::kit::daemon;
 
-/// `integration-tests/data/level-1` was written by version 0.1.0: 3,000 numbers, the first of them
-/// trimmed.
+/// Commit 18eedb1 wrote this directory at level 1: 3,000 numbers, the first of them trimmed.
 #[test]
 fn a_directory_of_an_older_version_is_read_and_goes_on() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     fs::create_dir(&data).unwrap();
-    let old = crate::kit::root().join("integration-tests/data/level-1");
+    let old = crate::kit::root().join("integration-tests/releases/18eedb1/data/level-1");
     for file in fs::read_dir(old).unwrap() {
         let file = file.unwrap();
         fs::copy(file.path(), data.join(file.file_name())).unwrap();

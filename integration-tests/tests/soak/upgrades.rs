@@ -1,4 +1,4 @@
-//! Upgrades: this version and the release before it, which `integration-tests/release-before`
+//! Upgrades: this version and the release before it, which `integration-tests/releases/build`
 //! builds.
 
 use std::path::{Path, PathBuf};
@@ -16,9 +16,9 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const THIS: &str = LOGLOGD;
 
 fn release_before() -> Option<PathBuf> {
-    let built = Path::new(THIS).parent()?.parent()?.join("release-before/loglogd");
+    let built = Path::new(THIS).parent()?.parent()?.join("releases/18eedb1/loglogd");
     if !built.exists() {
-        println!("skipped: needs the release before; run integration-tests/release-before");
+        println!("skipped: needs the release before; run integration-tests/releases/build");
         return None;
     }
     Some(built)
