@@ -178,8 +178,10 @@ async fn a_hung_follower_costs_neither_memory_nor_latency() {
     println!("appends beside a hung follower: median {:?}, longest {:?}", took[100], took[199]);
     assert!(took[100] < Duration::from_millis(50), "{:?}", took[100]);
     assert_eq!(cluster.log.data().len(), 1710);
-    // The other node is not affected.
-    assert!(counts(&client, 2).taken > hung.taken, "{:?}", counts(&client, 2));
+    // The other node is not affected. How many uploads either lane skips depends on the machine.
+    let (sound, uploads) = (counts(&client, 2), cluster.nodes[1].uploads().len());
+    assert!(sound.connections == 1 && uploads > cluster.nodes[2].uploads().len(), "{sound:?}");
+    upload_to(&client, &cluster, &cluster.nodes[1]).await;
 }
 
 #[tokio::test]
