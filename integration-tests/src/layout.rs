@@ -17,7 +17,8 @@ use crate::netns::{Netns, PEER_PORT};
 
 /// Below what the system gives to outgoing connections: a node that is down must find its port free
 /// when it comes back, and whoever tries to reach it meanwhile must not be connected to himself.
-const PORTS: std::ops::Range<u16> = 10_000..32_000;
+/// Above the default ports, which another node on this machine may take at any moment.
+const PORTS: std::ops::Range<u16> = 20_000..32_000;
 
 /// A cluster to be.
 #[derive(Clone, Debug)]
