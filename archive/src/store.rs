@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use loglog_proto::header::{HEADER, SegmentHeader};
+use loglog_proto::header::{HEADER, HeaderError, SegmentHeader, VERSION};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Length, Offset};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
@@ -194,6 +194,10 @@ impl Store {
             Ok(SegmentHeader { cluster, base_offset, .. }) => {
                 Err(self
                     .damaged(object, format!("it holds offset {base_offset} of cluster {cluster}")))
+            }
+            Err(HeaderError::Version { found }) if found > VERSION => {
+                let why = format!("{} has format version {found}: update LogLog", object.name());
+                Err(ArchiveError::Unusable { url: self.url.clone(), why })
             }
             Err(error) => Err(self.damaged(object, error)),
         }

@@ -254,6 +254,7 @@ impl NamedWriter {
             sequence: Sequence::new(position),
             known_end: None,
             expect_end: None,
+            is_legacy: false,
             crc: Some(crc32c(&payload)),
             payload: Some(payload),
         }

@@ -19,8 +19,11 @@ pub struct Append {
     pub sequence: Sequence,
     /// An end of the log learnt before this append was first sent.
     pub known_end: Option<Offset>,
-    /// Append only if the entry will lie here.
+    /// Append only if no client's entry lies at or behind this offset.
     pub expect_end: Option<Offset>,
+    /// Whether a client of the first release sent it. Then the entry must lie exactly at
+    /// `expect_end`, and a repeat is known by its sequence alone.
+    pub is_legacy: bool,
     /// The bytes.
     pub payload: Bytes,
     /// Their CRC-32C.
@@ -45,6 +48,7 @@ impl Append {
             sequence: request.sequence,
             known_end: request.known_end,
             expect_end: request.expect_end,
+            is_legacy: request.is_legacy,
             payload,
             payload_crc,
         })

@@ -27,9 +27,8 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use loglog_proto::limits::{NAMES_MAX, POSITION_MAX};
-use loglog_proto::marks;
 use loglog_proto::versions::LEVELS;
-use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId};
+use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId, legacy, marks};
 use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
 
 use crate::names::{Named, Statement};
@@ -116,8 +115,15 @@ impl Control {
     /// Reads an entry's payload.
     ///
     /// # Errors
-    /// [`ControlError`] for anything that [`Control::encode`] does not write.
+    /// [`ControlError`] for anything that no release up to this one writes.
     pub fn decode(bytes: &[u8]) -> Result<Self, ControlError> {
+        Self::decode_current(bytes).or_else(|error| {
+            let widened = widen_legacy(bytes);
+            widened.and_then(|bytes| Self::decode_current(&bytes).ok()).ok_or(error)
+        })
+    }
+
+    fn decode_current(bytes: &[u8]) -> Result<Self, ControlError> {
         let error = ControlError(bytes.len());
         let mut from = Fields(bytes);
         let control = match from.u8() {
@@ -186,6 +192,22 @@ pub fn encode_membership(membership: Option<&Membership>) -> Bytes {
 pub fn decode_membership(bytes: &[u8]) -> Option<Membership> {
     let mut from = Fields(bytes);
     from.membership().filter(|_| from.0.is_empty())
+}
+
+/// An entry of the first release in today's layout: its trim had a term of 32 bits, and its members
+/// had no level. Entries are never rewritten, so a log may hold them for ever.
+fn widen_legacy(bytes: &[u8]) -> Option<Vec<u8>> {
+    match bytes {
+        [TRIM, ..] => {
+            let (place, term) = bytes.split_last_chunk()?;
+            let term = legacy::widen_term(u32::from_le_bytes(*term));
+            Some([place, &term.get().to_le_bytes()].concat())
+        }
+        [MEMBERS, members @ ..] => {
+            Some([&[MEMBERS], &legacy::LEVEL.to_le_bytes()[..], members].concat())
+        }
+        _ => None,
+    }
 }
 
 fn put_membership(out: &mut BytesMut, membership: &Membership) {
@@ -377,6 +399,21 @@ mod tests {
                 ],
             }),
         ]
+    }
+
+    #[test]
+    fn entries_of_the_first_release_are_read() {
+        let trim = [&[TRIM][..], &77_u64.to_le_bytes(), &9_u64.to_le_bytes(), &[3, 0, 0, 0]];
+        let previous_term = Term::new(0x3_0000_0003);
+        let start = LogStart { offset: Offset::new(77), index: Index::new(9), previous_term };
+        assert_eq!(Control::decode(&trim.concat()), Ok(Control::Trim(start)));
+
+        let members = b"\x02\x01\x01\
+            \x01\0\0\0\x07\0\0\0\x06peer:1\x08client:1\
+            \x03\0\0\0\x07\0\0\0\x06peer:3\x08client:3";
+        let (voters, learners) = (vec![member(1)], vec![member(3)]);
+        assert_eq!(Control::decode(members), Ok(Control::Members { level: 1, voters, learners }));
+        assert!(Control::changes_members(members));
     }
 
     #[test]

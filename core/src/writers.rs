@@ -169,7 +169,7 @@ impl Writers {
         };
         if append.sequence <= last.sequence {
             return match listed(&writer.records, append.sequence, self.sequences_max, window) {
-                Some(record) if self.is_repeat(append, &record) => {
+                Some(record) if append.is_legacy || self.is_repeat(append, &record) => {
                     Decision::Repeat(record.appended())
                 }
                 // Whoever appends under the name, and however late, learns how far the log is.
@@ -347,7 +347,7 @@ impl Writers {
     fn expected(&self, append: &Append, end: Offset) -> Decision {
         let clients_end = self.tail.back().map_or(self.settled_end, |last| last.end);
         // What lies before the window may be forgotten on another node.
-        let since = clients_end.max(self.window(end)).min(end);
+        let since = if append.is_legacy { end } else { clients_end.max(self.window(end)).min(end) };
         match append.expect_end {
             Some(expected) if !(since..=end).contains(&expected) => {
                 Decision::Refuse(Refusal::conflict(expected, end))

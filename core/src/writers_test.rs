@@ -17,6 +17,7 @@ fn append(writer: u64, previous: Option<u64>, sequence: u64, known_end: Option<u
         sequence: Sequence::new(sequence),
         known_end: known_end.map(Offset::new),
         expect_end: None,
+        is_legacy: false,
         payload: Bytes::from_static(&[0; 8]),
         payload_crc: 0,
     }
@@ -68,6 +69,9 @@ fn s28_decides_in_order() {
     let later = Offset::new(160);
     assert_eq!(table.decide(&expecting(80), later), Decision::Go);
     assert_eq!(code(table.decide(&expecting(79), later)), Some(Code::Conflict));
+    let exactly = |at| Append { is_legacy: true, ..expecting(at) };
+    assert_eq!(code(table.decide(&exactly(80), later)), Some(Code::Conflict));
+    assert_eq!(table.decide(&exactly(160), later), Decision::Go);
     table.commit(later);
     assert_eq!(table.decide(&expecting(80), later), Decision::Go);
     record(&mut table, 9, 1, 160);

@@ -13,7 +13,10 @@ fuzz_target!(|bytes: &[u8]| {
         assert!(content.log_len().get() >= 32);
     }
     if let Ok(control) = Control::decode(bytes) {
-        assert_eq!(control.encode(), shared);
+        // An entry of the first release is four bytes shorter.
+        let encoded = control.encode();
+        assert!(encoded == shared || encoded.len() == shared.len() + 4);
+        assert_eq!(Control::decode(&encoded).as_ref(), Ok(&control));
         if let Control::Members { voters, learners, .. } = &control {
             assert!(!voters.is_empty() && voters.len() + learners.len() <= MEMBERS_MAX);
         }

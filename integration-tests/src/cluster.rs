@@ -436,7 +436,9 @@ impl Cluster {
         self.ids().find(|id| *id != leader && self.is_up(*id)).expect("a follower")
     }
 
-    fn path(&self) -> &Path {
+    /// The folder of all nodes' files, which is removed with the cluster.
+    #[must_use]
+    pub fn path(&self) -> &Path {
         self.dir.as_ref().expect("the folder lives as long as the cluster").path()
     }
 

@@ -9,6 +9,7 @@ pub mod error;
 pub mod frame;
 pub mod header;
 pub mod ids;
+pub mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod marks;

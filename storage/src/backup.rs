@@ -22,7 +22,7 @@ use crate::recovery::walk::Walker;
 use crate::repair::copy;
 use crate::scan::{position, used_end};
 use crate::vfs::{OpenMode, Vfs};
-use crate::{Finding, Note, OsVfs, VerifyReport, verify_on};
+use crate::{Finding, Note, OsVfs, VerifyReport, legacy, verify_on};
 
 /// How often the end of the log is copied before a fault there counts as damage, and how often it
 /// is read while it changes.
@@ -165,12 +165,13 @@ impl Copier<'_> {
                 }
                 continue;
             };
-            end = end.max(self.end_of(&segment)?);
+            end = end.max(self.end_of(&segment, image)?);
         }
         Ok(end)
     }
 
-    fn end_of(&self, segment: &Found) -> Result<Offset, IoFailure> {
+    fn end_of(&self, segment: &Found, image: &MetaImage) -> Result<Offset, IoFailure> {
+        let group_bytes_max = legacy::group_bytes_max(image.is_legacy, WRITE_GROUP_BYTES_MAX);
         let Found { path, header, len, .. } = segment;
         let (base, mut end) = (header.base_offset, header.base_offset);
         let file = self.vfs.open(path, OpenMode::Read).meant("open", path)?;
@@ -185,7 +186,7 @@ impl Copier<'_> {
                 break;
             }
             let tail = SegmentEnd { file: &*file, path, base, term: header.term.tag(), used };
-            match tail.judge(&stop, Some(WRITE_GROUP_BYTES_MAX))? {
+            match tail.judge(&stop, Some(group_bytes_max))? {
                 Verdict::Damaged(_) => {
                     return Ok(end.max(walker.end + Length::new(used - cut) + Length::of(SUFFIX)));
                 }

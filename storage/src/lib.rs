@@ -19,6 +19,7 @@ mod frame;
 pub mod inspect;
 pub mod install;
 pub mod keeper;
+mod legacy;
 mod limits;
 pub mod meta;
 mod names;

@@ -9,6 +9,7 @@ use loglog_proto::limits::WRITE_GROUP_BYTES_MAX;
 use loglog_proto::{Index, Length, LogId, Offset, Term};
 
 use crate::error::{IoFailure, Meant};
+use crate::legacy;
 use crate::meta::{LogStart, Mark, Meta, MetaOpenError, MetaState};
 use crate::names::{self, Name};
 use crate::recovery::segment::{Found, SegmentFile, accept, is_ours};
@@ -73,6 +74,8 @@ pub struct VerifyReport {
     /// Whether the directory is another tool's copy that no node has used yet. If it was copied
     /// while its node ran, it may end before the mark.
     pub is_fresh_copy: bool,
+    /// Whether the first release wrote the directory last.
+    pub is_legacy: bool,
     /// Whether two reads gave different bytes. Then the log may be longer than `end` says.
     pub has_changed: bool,
     pub findings: Vec<Finding>,
@@ -109,6 +112,7 @@ pub fn verify_with(
 ) -> Result<VerifyReport, IoFailure> {
     let mut report = VerifyReport::default();
     check_meta(vfs, dir, &mut report)?;
+    let group_bytes_max = legacy::group_bytes_max(report.is_legacy, group_bytes_max);
     let mut files = Vec::new();
     for name in vfs.list(dir).meant("list", dir)? {
         let path = dir.join(&name);
@@ -143,6 +147,11 @@ fn check_meta(vfs: &dyn Vfs, dir: &Path, report: &mut VerifyReport) -> Result<()
         Ok((state, mark, findings)) => {
             (report.is_installing, report.is_fresh_copy) =
                 (findings.is_installing, findings.is_fresh_copy);
+            report.is_legacy = findings.is_legacy;
+            if findings.is_legacy {
+                let what = "it has the format of the first release; the next start migrates it";
+                report.find(&path, None, false, what.to_owned());
+            }
             if findings.is_installing {
                 let what = "a snapshot's installation was interrupted; the next start finishes it";
                 report.find(&path, None, false, what.to_owned());

@@ -172,6 +172,7 @@ mod tests {
             sequence,
             known_end: None,
             expect_end: None,
+            is_legacy: false,
             crc: None,
             payload,
         })

@@ -61,15 +61,22 @@ impl Connection {
                 continue;
             }
             match body {
-                RequestBody::Hello { versions, cluster, credentials } => {
+                RequestBody::Hello { versions, cluster, credentials, is_legacy } => {
                     match self.greet(versions, cluster, credentials.as_ref(), ctx) {
-                        Ok(welcome) => self.reply(id, ResponseBody::Welcome(Box::new(welcome))),
+                        Ok(welcome) => {
+                            self.is_legacy = is_legacy;
+                            self.reply(id, ResponseBody::Welcome(Box::new(welcome)));
+                        }
                         Err(refusal) => self.refuse(id, refusal),
                     }
                     words = access.words(&self.caller.who);
                 }
                 _ if !self.is_greeted() => {
                     let message = "a connection begins with a hello";
+                    self.refuse(id, Refusal::new(Code::BadRequest, message));
+                }
+                RequestBody::Append(append) if append.is_legacy && !self.is_legacy => {
+                    let message = "7 fields after the request id instead of 8";
                     self.refuse(id, Refusal::new(Code::BadRequest, message));
                 }
                 RequestBody::Append(append) => {

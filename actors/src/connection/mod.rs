@@ -98,6 +98,8 @@ pub struct Connection {
     is_yielding: bool,
     /// Whether a hello was accepted. Its reader looks at this, too.
     is_greeted: Arc<AtomicBool>,
+    /// Whether that hello had the form of the first release.
+    is_legacy: bool,
     hello_timer: SpawnHandle,
     /// Kept, since a new address takes three allocations.
     this: Option<Arc<Handle<Self>>>,
@@ -155,6 +157,7 @@ impl Connection {
             is_reading: false,
             is_yielding: false,
             is_greeted: Arc::default(),
+            is_legacy: false,
             hello_timer: SpawnHandle::default(),
             this: None,
             caller,
@@ -240,7 +243,7 @@ impl Connection {
 
     fn reply(&mut self, id: RequestId, body: ResponseBody) {
         if let Some(outbox) = &mut self.outbox {
-            outbox.push(Response { id, body });
+            outbox.push(Response { id, body }, self.is_legacy);
         }
     }
 
@@ -434,7 +437,7 @@ impl Handler<Replies> for Connection {
             self.usage.entries_appended += appended.count() as u64;
         }
         if let Some(outbox) = &mut self.outbox {
-            outbox.extend(replies);
+            outbox.extend(replies, self.is_legacy);
         }
         self.go_on(ctx);
     }

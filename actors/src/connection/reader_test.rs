@@ -185,7 +185,12 @@ async fn a_hello_that_was_not_accepted_allows_no_large_frame() {
     let buffers = Buffers::new(0);
     let (mut reader, _rest) = reader(node, &buffers);
     let mut sent = BytesMut::new();
-    let body = RequestBody::Hello { versions: PROTOCOL, cluster: None, credentials: None };
+    let body = RequestBody::Hello {
+        versions: PROTOCOL,
+        cluster: None,
+        credentials: None,
+        is_legacy: false,
+    };
     Request { id: RequestId::new(1), body }.encode(&mut sent);
     sent.extend_from_slice(&100_000_u32.to_be_bytes());
     client.write_all(&sent).await.unwrap();

@@ -398,6 +398,11 @@ impl StorageGroup {
             "last" => %recovered.last,
             "segments" => report.segments, "scanned" => report.segments_scanned,
             "rewritten_bytes" => report.bytes_rewritten, "took" => ?took);
+        if report.is_migrated {
+            info!(self.parts.log, "migrated the directory from the format of the first release, \
+                whose program can no longer open it";
+                "segments" => report.segments);
+        }
         if report.torn_bytes > 0 {
             let words = match report.may_have_been_acknowledged {
                 false => {

@@ -106,6 +106,7 @@ impl Cluster {
             sequence: Sequence::new(number),
             known_end: Some(Offset::ZERO),
             expect_end: None,
+            is_legacy: false,
             payload: self.payload.clone(),
             payload_crc: self.crc,
         };

@@ -4,7 +4,7 @@
 
 use std::fmt;
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use loglog_proto::header::HEADER;
@@ -104,8 +104,16 @@ fn covers(report: &VerifyReport, offset: Offset) -> bool {
 /// The first difference of two files, as far as both are complete; the base if the headers differ.
 fn first_difference(a: &VerifiedSegment, b: &VerifiedSegment) -> io::Result<Option<Offset>> {
     let base = a.header.base_offset;
-    let length = a.end.min(b.end) - base + Length::of(HEADER);
-    let open = |path| File::open(path).map(|file| BufReader::new(file).take(length.get()));
+    // By their content, since one of the directories may not be migrated yet.
+    if a.header != b.header {
+        return Ok(Some(base));
+    }
+    let length = a.end.min(b.end) - base;
+    let open = |path| -> io::Result<_> {
+        let mut file = File::open(path)?;
+        file.seek(SeekFrom::Start(HEADER as u64))?;
+        Ok(BufReader::new(file).take(length.get()))
+    };
     let (mut a, mut b) = (open(&a.path)?, open(&b.path)?);
     let (mut left, mut right) = (vec![0; CHUNK], vec![0; CHUNK]);
     let mut at = 0_u64;
@@ -114,8 +122,7 @@ fn first_difference(a: &VerifiedSegment, b: &VerifiedSegment) -> io::Result<Opti
         a.read_exact(&mut left[..wanted])?;
         b.read_exact(&mut right[..wanted])?;
         if let Some(place) = left[..wanted].iter().zip(&right[..wanted]).position(|(a, b)| a != b) {
-            let position = at + place as u64;
-            return Ok(Some(base + Length::new(position.saturating_sub(HEADER as u64))));
+            return Ok(Some(base + Length::new(at + place as u64)));
         }
         at += wanted as u64;
     }

@@ -92,7 +92,7 @@ pub(super) fn too_late(endpoint: &Endpoint, after: Duration) -> Error {
 async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, Error> {
     let credentials = greeting.credentials.token_for(endpoint)?;
     let cluster = greeting.cluster;
-    let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials };
+    let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials, is_legacy: false };
     match endpoint {
         Endpoint::Tcp(address) => {
             let greet = |socket, connect| async move {

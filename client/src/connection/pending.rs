@@ -214,6 +214,7 @@ mod tests {
             sequence,
             known_end: None,
             expect_end: None,
+            is_legacy: false,
             crc: None,
             payload: None,
         };

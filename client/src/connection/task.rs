@@ -212,6 +212,7 @@ mod tests {
             sequence: Sequence::new(1),
             known_end: None,
             expect_end: None,
+            is_legacy: false,
             crc: None,
             payload: Some(Bytes::from(vec![7; len])),
         };

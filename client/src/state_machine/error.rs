@@ -51,10 +51,10 @@ pub enum SnapshotError {
         /// What is wrong with the file.
         what: String,
     },
-    /// The snapshot comes from a later version of this library, or is damaged.
+    /// The snapshot comes from a later version of this library.
     #[error(
-        "snapshot {} has version {found}, and this program reads version 1: made by a later \
-         program, or damaged",
+        "snapshot {} has version {found}, and this program reads version 1: a later program \
+         made it, so start that one. If none has, remove the file",
         path.display()
     )]
     Version {

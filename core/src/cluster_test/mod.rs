@@ -276,6 +276,7 @@ impl Cluster {
             sequence: Sequence::new(sequence),
             known_end: Some(state.knows),
             expect_end: None,
+            is_legacy: false,
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };

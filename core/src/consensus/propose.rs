@@ -50,11 +50,16 @@ impl<T> Consensus<T> {
         }
         let mut room = self.settings.group_bytes.get();
         while room > 0 && self.may_propose() && self.queue.next().is_some() {
+            let is_legacy = self.queue.next().is_some_and(|append| append.is_legacy);
             self.tell_time(turn);
             self.keep_names(turn);
             let bytes = self.propose_batch(turn);
             room = room.saturating_sub(bytes.get());
             self.drain(turn);
+            if is_legacy {
+                // Such a client expects its next entry exactly at the end that it learns next.
+                self.tell_time(turn);
+            }
         }
     }
 

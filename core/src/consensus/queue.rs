@@ -194,6 +194,7 @@ mod tests {
             sequence: Sequence::new(sequence),
             known_end: None,
             expect_end: None,
+            is_legacy: false,
             payload: Bytes::from(vec![0; bytes]),
             payload_crc: 0,
         }

@@ -83,10 +83,10 @@ impl ConsensusStatus {
     /// What people have to look at, in a sentence, though the node may serve.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        let doubt = "this directory is a copy, or its log was cut: the node votes again once a \
-            leader has brought it up to date, or once all voters are reachable. This includes \
-            learners that may have become voters. With data.accept_loss = true it waits for them \
-            for 30 election timeouts";
+        let doubt = "this directory is a copy, or its log was cut or migrated: the node votes \
+            again once a leader has brought it up to date, or once all voters are reachable. This \
+            includes learners that may have become voters. With data.accept_loss = true it waits \
+            for them for 30 election timeouts";
         let outdated = "another node says that members came since: this directory may be a copy \
             from before. If only this node was put back, replace it. If all were, name their peer \
             addresses in cluster.nodes here, and restart (docs/backups.md). If no members came, \

@@ -27,11 +27,16 @@ pub(crate) struct MetaFindings {
     pub(crate) is_installing: bool,
     /// The directory is a copy that no node has used yet.
     pub(crate) is_fresh_copy: bool,
+    /// The first release wrote the directory last.
+    pub(crate) is_legacy: bool,
 }
 
 pub(super) struct Contents {
     slots: [Result<Slot, NoSlot>; 2],
+    /// The bytes of those slots that have the layout of the first release.
+    pub(super) legacy: [Option<Vec<u8>>; 2],
     marks: [Option<MarkPage>; 2],
+    newer_mark_version: Option<u32>,
 }
 
 impl Contents {
@@ -54,18 +59,28 @@ impl Contents {
         let found = bytes.len();
         let part =
             |from: usize, len: usize| bytes.get(from..(from + len).min(found)).unwrap_or_default();
+        let slot = |bytes| match Slot::decode(bytes) {
+            Err(_) if let Some((slot, pages)) = Slot::decode_legacy(bytes) => {
+                (Ok(slot), Some(pages))
+            }
+            slot => (slot, None),
+        };
+        let (first, second) = (slot(part(0, SLOT)), slot(part(SLOT, SLOT)));
+        let marks = [part(MARKS_AT, PAGE), part(MARKS_AT + PAGE, PAGE)];
         Self {
-            slots: [Slot::decode(part(0, SLOT)), Slot::decode(part(SLOT, SLOT))],
-            marks: [
-                MarkPage::decode(part(MARKS_AT, PAGE)),
-                MarkPage::decode(part(MARKS_AT + PAGE, PAGE)),
-            ],
+            slots: [first.0, second.0],
+            legacy: [first.1, second.1],
+            marks: marks.map(MarkPage::decode),
+            newer_mark_version: marks.into_iter().find_map(MarkPage::newer_version),
         }
     }
 
     /// # Errors
     /// Also if only one slot is of a newer format: the other one has an older vote.
     pub(super) fn chosen_slot(&self, path: &Path) -> Result<(usize, Slot), MetaOpenError> {
+        if let Some(version) = self.newer_mark_version {
+            return Err(IoFailure::newer(path, &format!("format version {version}")).into());
+        }
         for slot in &self.slots {
             let what = match slot {
                 Err(NoSlot::Newer { version }) => format!("format version {version}"),
@@ -122,7 +137,8 @@ impl Contents {
         let slots_invalid =
             u32::from(invalid_slot(&&self.slots[0])) + u32::from(invalid_slot(&&self.slots[1]));
         let marks_invalid = u32::from(self.marks[0].is_none()) + u32::from(self.marks[1].is_none());
-        MetaFindings { slots_invalid, marks_invalid, ..MetaFindings::default() }
+        let is_legacy = self.legacy.iter().any(Option::is_some);
+        MetaFindings { slots_invalid, marks_invalid, is_legacy, ..MetaFindings::default() }
     }
 }
 
@@ -174,6 +190,15 @@ mod tests {
         let file = sim.open(&dir.join(names::META), OpenMode::ReadWrite).unwrap();
         file.write_all_at(&slot_of_version(9), 0).unwrap();
         assert!(open().contains("format version 9"), "{}", open());
+        // Only the marks are.
+        Meta::form(&sim, dir, &example(), example().start.mark()).unwrap();
+        let mut page = MarkPage { number: 3, mark: example().start.mark() }.encode();
+        page[4] = 7;
+        let crc = loglog_proto::crc32c(&page[..32]);
+        page[32..36].copy_from_slice(&crc.to_le_bytes());
+        let file = sim.open(&dir.join(names::META), OpenMode::ReadWrite).unwrap();
+        file.write_all_at(&page.repeat(2), mark_pos(0)).unwrap();
+        assert!(open().contains("a newer LogLog wrote it (format version 7)"), "{}", open());
     }
 
     /// Found by an adversary: where files have no creation times, a restored backup passed for the

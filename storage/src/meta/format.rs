@@ -19,6 +19,7 @@ use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, Offset, RaftId, Term};
 
 use super::{LogStart, Mark, Member, Membership, MetaState, TrimmedTerms};
+use crate::legacy;
 
 /// The unit that a disk is assumed to write without harming its neighbours.
 pub(super) const PAGE: usize = 4096;
@@ -102,6 +103,23 @@ impl Slot {
 
     /// The content of a slot.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, NoSlot> {
+        let (number, whole) = Self::check(bytes)?;
+        decode_body(number, Fields(&whole[SLOT_HEAD..]))
+            .ok_or(NoSlot::Invalid("fields that make no sense"))
+    }
+
+    /// The content of a slot of the first release, and its bytes in whole pages.
+    pub(super) fn decode_legacy(bytes: &[u8]) -> Option<(Self, Vec<u8>)> {
+        let (number, whole) = Self::check(bytes).ok()?;
+        let slot = decode_body(number, Fields(&legacy::widen_slot(&whole[SLOT_HEAD..])?))?;
+        let mut pages = whole.to_vec();
+        pages.resize(pages.len().next_multiple_of(PAGE), 0);
+        // Otherwise bytes follow the members.
+        (slot.state.trimmed == TrimmedTerms::default()).then_some((slot, pages))
+    }
+
+    /// The number of a slot whose CRC and version are right, and its head and body.
+    fn check(bytes: &[u8]) -> Result<(u64, &[u8]), NoSlot> {
         let mut head = Fields(bytes.get(..SLOT_HEAD).ok_or("cut short")?);
         let magic = head.take(4).ok_or("cut short")?;
         if magic.iter().all(|b| *b == 0) {
@@ -124,8 +142,7 @@ impl Slot {
         if version != VERSION {
             return Err(NoSlot::Invalid("no version of the format"));
         }
-        decode_body(number, Fields(&whole[SLOT_HEAD..]))
-            .ok_or(NoSlot::Invalid("fields that make no sense"))
+        Ok((number, whole))
     }
 }
 
@@ -214,6 +231,14 @@ impl MarkPage {
             && crc == loglog_proto::crc32c(&bytes[..MARK_CRC_AT])
             && positions.into_iter().all(|position| position <= POSITION_MAX);
         whole.then_some(Self { number, mark })
+    }
+
+    /// The version of a sound page that a newer program wrote.
+    pub(super) fn newer_version(bytes: &[u8]) -> Option<u32> {
+        let (covered, rest) = bytes.split_at_checked(MARK_CRC_AT)?;
+        let version = Fields(covered.strip_prefix(&MARK_MAGIC)?).u32()?;
+        let is_sound = Fields(rest).u32()? == loglog_proto::crc32c(covered);
+        (is_sound && version > VERSION).then_some(version)
     }
 }
 

@@ -54,6 +54,8 @@ pub struct Meta {
     slot_at: usize,
     /// Whether the other slot has the same content.
     is_mirrored: bool,
+    /// Which slots still have the layout of the first release.
+    is_legacy: [bool; 2],
     mark: MarkPage,
     /// The page for marks until the next sync. The other one holds the last synced mark.
     mark_at: usize,
@@ -203,8 +205,9 @@ impl Meta {
     }
 
     /// Copies the slot to the other one, so that no damage to one of them loses vote or members.
+    /// It leaves no slot of the first release, whose program would take the vote in there.
     pub(crate) fn mirror(&mut self) -> Result<(), MetaError> {
-        if !self.is_mirrored {
+        while !self.is_mirrored || self.is_legacy.contains(&true) {
             self.save_slot(self.slot.state.clone(), self.slot.install)?;
             self.is_mirrored = true;
         }
@@ -272,6 +275,7 @@ impl Meta {
         self.note(synced.meant("sync", &self.path))?;
         self.slot = slot;
         self.slot_at = at;
+        self.is_legacy[at] = false;
         self.is_mirrored = false;
         self.synced();
         if let Some(shared) = &self.shared {
@@ -374,7 +378,9 @@ impl Meta {
             }
         };
         check_install(&slot, Some(mark.mark), &path)?;
-        let bytes = slot.encode().ok_or_else(|| MetaOpenError::Corrupt {
+        // Only the same bytes can be written over the chosen slot without a risk.
+        let bytes = contents.legacy[slot_at].clone().or_else(|| slot.encode());
+        let bytes = bytes.ok_or_else(|| MetaOpenError::Corrupt {
             path: path.clone(),
             offset: slot_pos(slot_at),
             detail: "a slot that does not fit".to_owned(),
@@ -388,6 +394,7 @@ impl Meta {
             file,
             path,
             is_mirrored: contents.are_slots_alike(),
+            is_legacy: contents.legacy.each_ref().map(Option::is_some),
             slot,
             slot_at,
             mark,
@@ -426,7 +433,8 @@ impl Meta {
         let start = state.start.mark();
         let mark =
             contents.chosen_mark(state.start).map_or(start, |(_, page)| page.mark.max(start));
-        Ok(MetaImage { state, mark, is_installing: install.is_some() })
+        let is_legacy = contents.findings().is_legacy;
+        Ok(MetaImage { state, mark, is_installing: install.is_some(), is_legacy })
     }
 }
 
@@ -435,6 +443,7 @@ pub(crate) struct MetaImage {
     pub(crate) state: MetaState,
     pub(crate) mark: Mark,
     pub(crate) is_installing: bool,
+    pub(crate) is_legacy: bool,
 }
 
 /// A snapshot may only replace a log that ends before it. Otherwise committed entries

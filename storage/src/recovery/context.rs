@@ -1,9 +1,10 @@
 //! What the steps of a recovery share.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use loglog_proto::header::SegmentHeader;
-use loglog_proto::{Index, Length};
+use loglog_proto::{Index, Length, Offset};
 
 use super::error::OpenError;
 use super::options::OpenOptions;
@@ -23,6 +24,8 @@ pub(super) struct Recovery<'a> {
     pub(super) report: RecoveryReport,
     /// Headers in which a bit has flipped, as they should be.
     pub(super) flipped: Vec<(PathBuf, SegmentHeader)>,
+    /// The bases of the segments whose headers have yet to be migrated.
+    pub(super) legacy: BTreeSet<Offset>,
 }
 
 impl Recovery<'_> {

@@ -29,7 +29,7 @@ pub(crate) mod survey;
 pub(crate) mod torn;
 pub(crate) mod walk;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -46,11 +46,11 @@ pub use self::walk::{RecoveredBatch, RecoveredEntry};
 use crate::error::Meant;
 use crate::keeper::SegmentKeeper;
 use crate::meta::{Meta, MetaState};
-use crate::names;
 use crate::reader::LogReader;
 use crate::shared::{Segment, Shared, Table};
 use crate::vfs::{OpenMode, Vfs};
 use crate::writer::{Active, LogWriter, WriterStart};
+use crate::{legacy, names};
 
 /// An open log: what reads and writes it, and what recovery found.
 #[derive(Debug)]
@@ -97,12 +97,20 @@ pub(crate) fn open(
         meta_slots_invalid: findings.slots_invalid,
         mark_pages_invalid: findings.marks_invalid,
         install_finished,
+        is_migrated: findings.is_legacy,
         ..RecoveryReport::default()
     };
-    let (mark, applied) = (meta.mark(), meta.state().membership.index);
-    let flipped = Vec::new();
-    let mut recovery =
-        Recovery { vfs: &*vfs, dir, options, group_bytes_max, mark, applied, report, flipped };
+    let mut recovery = Recovery {
+        vfs: &*vfs,
+        dir,
+        options,
+        group_bytes_max: legacy::group_bytes_max(findings.is_legacy, group_bytes_max),
+        mark: meta.mark(),
+        applied: meta.state().membership.index,
+        report,
+        flipped: Vec::new(),
+        legacy: BTreeSet::new(),
+    };
     recovery.raise_mark(&mut meta)?;
     let kept = recovery.run(&mut meta)?;
     // Done last, so that a refused start changes nothing.
@@ -117,6 +125,7 @@ pub(crate) fn open(
         meta.save(state)?;
     }
     meta.mirror()?;
+    recovery.migrate_headers(&kept)?;
     let mut report = recovery.report;
     report.segments = kept.segments.len();
 
@@ -200,6 +209,16 @@ impl Recovery<'_> {
         self.rewrite(&kept)?;
         survey::tidy(self, &trimmed, &strays)?;
         Ok(kept)
+    }
+
+    fn migrate_headers(&mut self, kept: &Kept) -> Result<(), OpenError> {
+        for segment in &kept.segments {
+            if self.legacy.contains(&segment.header.base_offset) {
+                legacy::migrate_header(self.vfs, &segment.path, &segment.header)?;
+                self.report.is_migrated = true;
+            }
+        }
+        Ok(())
     }
 
     /// Writes everything above the mark again and syncs it (S8), and makes the last

@@ -40,6 +40,8 @@ pub struct RecoveryReport {
     pub strays: usize,
     /// Segments of whose header one bit had flipped.
     pub headers_corrected: usize,
+    /// Whether files of the first release were migrated.
+    pub is_migrated: bool,
     /// The previous start, if the first segments are missing. They were trimmed while the directory
     /// was copied, or their loss was accepted.
     pub began_late: Option<Offset>,

@@ -6,6 +6,7 @@ use loglog_proto::Offset;
 use loglog_proto::header::{HEADER, HeaderError, SegmentHeader, VERSION};
 
 use crate::error::{IoFailure, Meant};
+use crate::legacy;
 use crate::meta::{LogStart, MetaState};
 use crate::vfs::{OpenMode, Vfs, read_full_at};
 
@@ -29,14 +30,16 @@ pub(crate) struct SegmentFile {
     pub(crate) header: Result<SegmentHeader, String>,
     /// Whether one bit of the header on the disk is wrong.
     pub(crate) has_flipped: bool,
+    /// Whether the header on the disk has yet to be migrated.
+    pub(crate) is_legacy: bool,
 }
 
 impl SegmentFile {
     pub(crate) fn read(vfs: &dyn Vfs, base: Offset, path: PathBuf) -> Result<Self, IoFailure> {
-        let (len, header) = read_header(vfs, &path)?;
+        let (len, header, is_legacy) = read_any_header(vfs, &path)?;
         let corrected = if header.is_err() { correct(vfs, &path, base)? } else { None };
         let has_flipped = corrected.is_some();
-        Ok(Self { base, path, len, header: corrected.map_or(header, Ok), has_flipped })
+        Ok(Self { base, path, len, header: corrected.map_or(header, Ok), has_flipped, is_legacy })
     }
 
     /// Behind its last byte, written or reserved.
@@ -123,9 +126,10 @@ fn correct(vfs: &dyn Vfs, path: &Path, base: Offset) -> Result<Option<SegmentHea
     }
     let header = (0..HEADER * 8).find_map(|bit| {
         bytes[bit / 8] ^= 1 << (bit % 8);
-        let header = SegmentHeader::decode(&bytes);
+        let header = SegmentHeader::decode(&bytes).ok();
+        let header = header.map(|header| legacy::header(&bytes).unwrap_or(header));
         bytes[bit / 8] ^= 1 << (bit % 8);
-        header.ok()
+        header
     });
     Ok(header.filter(|header| header.base_offset == base))
 }
@@ -134,14 +138,26 @@ pub(crate) fn read_header(
     vfs: &dyn Vfs,
     path: &Path,
 ) -> Result<(u64, Result<SegmentHeader, String>), IoFailure> {
+    read_any_header(vfs, path).map(|(len, header, _)| (len, header))
+}
+
+/// The file's length, its header, and whether that is one of the first release.
+fn read_any_header(
+    vfs: &dyn Vfs,
+    path: &Path,
+) -> Result<(u64, Result<SegmentHeader, String>, bool), IoFailure> {
     let file = vfs.open(path, OpenMode::Read).meant("open", path)?;
     let len = file.len().meant("ask the length of", path)?;
     let mut bytes = [0; HEADER];
     let found = read_full_at(&*file, &mut bytes, 0).meant("read", path)?;
+    // First, since such a header has a valid CRC, and would pass for one with other terms.
+    if let Some(header) = legacy::header(&bytes[..found]) {
+        return Ok((len, Ok(header), true));
+    }
     match SegmentHeader::decode(&bytes[..found]) {
         Err(HeaderError::Version { found }) if found > VERSION => {
             Err(IoFailure::newer(path, &format!("format version {found}")))
         }
-        header => Ok((len, header.map_err(|error| error.to_string()))),
+        header => Ok((len, header.map_err(|error| error.to_string()), false)),
     }
 }

@@ -92,6 +92,9 @@ pub(super) fn files(recovery: &mut Recovery<'_>) -> Result<Vec<SegmentFile>, Ope
                 if let SegmentFile { header: Ok(header), has_flipped: true, .. } = &file {
                     recovery.flipped.push((file.path.clone(), *header));
                 }
+                if file.is_legacy {
+                    recovery.legacy.insert(base);
+                }
                 files.push(file);
             }
             Name::Temporary | Name::Install(_) => {

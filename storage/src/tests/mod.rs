@@ -10,6 +10,7 @@ mod faults;
 mod headers;
 mod install;
 mod kit;
+mod legacy;
 mod meta;
 mod new_cluster;
 mod online_repair;

@@ -149,6 +149,7 @@ impl Shell {
             sequence: Sequence::new(sequence),
             known_end: Some(Offset::ZERO),
             expect_end: end.map(Offset::new),
+            is_legacy: false,
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };

@@ -1,7 +1,8 @@
-//! Upgrades: this version and the release before it, which `integration-tests/releases/build`
-//! builds.
+//! Upgrades from the programs of earlier commits, which `integration-tests/releases/build` builds.
 
-use std::path::{Path, PathBuf};
+mod first_release;
+
+use std::path::PathBuf;
 use std::time::Duration;
 
 use loglog_integration_tests::checker::Enough;
@@ -9,30 +10,28 @@ use loglog_integration_tests::{Cluster, Load, LoadOptions, until};
 use loglog_proto::manage::Change;
 use loglog_proto::versions::LEVELS;
 
-use crate::kit::LOGLOGD;
 use crate::kit::cluster::same_logs;
+use crate::kit::{LOGLOGD, root};
 
 const DEADLINE: Duration = Duration::from_secs(60);
-const THIS: &str = LOGLOGD;
 
-fn release_before() -> Option<PathBuf> {
-    let built = Path::new(THIS).parent()?.parent()?.join("releases/18eedb1/loglogd");
-    if !built.exists() {
-        println!("skipped: needs the release before; run integration-tests/releases/build");
+/// The folder with the programs of a commit.
+fn programs_of(commit: &str) -> Option<PathBuf> {
+    let built = root().join("target/releases").join(commit);
+    if !built.join("loglogd").exists() {
+        println!("skipped: needs older programs; run integration-tests/releases/build {commit}");
         return None;
     }
     Some(built)
 }
 
-#[test]
-fn a_cluster_is_upgraded_node_by_node_under_load_and_back_until_its_level_is_raised() {
-    let Some(before) = release_before() else { return };
-    let this = PathBuf::from(THIS);
-    let mut cluster = Cluster::start(&before, 3);
+/// Starts a cluster and its load, and replaces the program on one node after the other.
+fn roll(first: &PathBuf, then: &[&PathBuf]) -> (Cluster, Load) {
+    let mut cluster = Cluster::start(first, 3);
     let load =
         Load::start(cluster.clients(), LoadOptions { writers: 4, in_flight: 32, readers: 2 });
     load.progress(200, DEADLINE);
-    for program in [&this, &before, &this] {
+    for program in then {
         cluster.install(program);
         for id in 1..=3 {
             cluster.stop(id);
@@ -40,6 +39,25 @@ fn a_cluster_is_upgraded_node_by_node_under_load_and_back_until_its_level_is_rai
             load.progress(200, DEADLINE);
         }
     }
+    (cluster, load)
+}
+
+#[test]
+fn a_cluster_of_the_last_release_is_upgraded_node_by_node_under_load_and_back() {
+    let Some(before) = programs_of("a7ca1932").map(|it| it.join("loglogd")) else { return };
+    let (cluster, load) = roll(&before, &[&PathBuf::from(LOGLOGD), &before]);
+    load.progress(5000, DEADLINE);
+    let mut finished = load.finish();
+    let (end, _) = cluster.converge();
+    cluster.assert_identical_files(end);
+    println!("{}", finished.check(same_logs(&cluster, end), &Enough::acks(6000)));
+}
+
+#[test]
+fn a_cluster_is_upgraded_node_by_node_under_load_and_back_until_its_level_is_raised() {
+    let Some(before) = programs_of("18eedb1").map(|it| it.join("loglogd")) else { return };
+    let this = PathBuf::from(LOGLOGD);
+    let (mut cluster, load) = roll(&before, &[&this, &before, &this]);
     let level = |cluster: &Cluster| cluster.status(2).map(|status| status.level);
     assert_eq!(level(&cluster), Some(LEVELS.oldest));
     let raised = cluster.manage(&Change::Upgrade).unwrap();
