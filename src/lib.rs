@@ -18,12 +18,26 @@
 //! modules are for the daemon and the command line.
 
 pub mod config;
+mod legacy;
 pub mod logging;
 pub mod node;
 
-pub use loglog_actors::settings::units;
+#[expect(deprecated)]
+pub use legacy::options;
 pub use loglog_client::*;
 pub use node::{Node, NodeBuilder};
+
+/// Parses and prints sizes (`64 MiB`) and durations (`250 ms`) without loss. A plain number is
+/// refused, with a suggestion.
+pub mod units {
+    pub use loglog_actors::settings::units::{
+        about_bytes, format_bytes, format_duration, parse_bytes, parse_bytes_or_plain,
+        parse_duration,
+    };
+
+    #[expect(deprecated)]
+    pub use crate::legacy::{Quantity, UnitError};
+}
 
 /// The guide's code, compiled and where it needs no node run.
 #[cfg(doctest)]

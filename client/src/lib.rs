@@ -96,6 +96,7 @@ mod error;
 mod history;
 mod hub;
 pub mod lease;
+mod legacy;
 mod local;
 mod log;
 mod manage;
@@ -123,6 +124,8 @@ pub use damage::{Damage, Offer};
 pub use endpoints::{Endpoint, Endpoints};
 pub use error::Error;
 pub use lease::{Lease, LeaseError};
+#[expect(deprecated)]
+pub use legacy::Term;
 pub use local::{LocalEndpoint, LocalNode, LocalSocket};
 pub use log::Log;
 pub use memory::MemoryLog;

@@ -30,8 +30,10 @@ pub use events::{Events, Pack};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct PackOptions {
-    pub(crate) compression: Compression,
-    pub(crate) checksums: bool,
+    /// See [`Self::compression()`].
+    pub compression: Compression,
+    /// See [`Self::checksums()`].
+    pub checksums: bool,
 }
 
 impl PackOptions {

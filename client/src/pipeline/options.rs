@@ -6,9 +6,12 @@ use loglog_proto::Offset;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct PipelineOptions {
-    pub(crate) bytes_max: usize,
-    pub(crate) entries_max: usize,
-    pub(crate) timeout: Option<Duration>,
+    /// See [`Self::bytes_max()`].
+    pub bytes_max: usize,
+    /// See [`Self::entries_max()`].
+    pub entries_max: usize,
+    /// See [`Self::timeout()`].
+    pub timeout: Option<Duration>,
 }
 
 impl Default for PipelineOptions {
@@ -46,7 +49,8 @@ impl PipelineOptions {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct AppendOptions {
-    pub(crate) expect_end: Option<Offset>,
+    /// See [`Self::expect_end()`].
+    pub expect_end: Option<Offset>,
 }
 
 impl AppendOptions {

@@ -28,8 +28,10 @@ const RETRIES: u32 = 5;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct EntriesOptions {
-    pub(crate) chunk: Length,
-    pub(crate) checked: bool,
+    /// See [`Self::chunk()`].
+    pub chunk: Length,
+    /// Whether the client checks the entries' CRCs. See [`Self::unchecked()`].
+    pub checked: bool,
 }
 
 impl Default for EntriesOptions {

@@ -37,10 +37,14 @@ const LAG_WAIT: Duration = Duration::from_millis(500);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct ReadOptions {
-    pub(crate) offset: Offset,
-    pub(crate) limit: Length,
-    pub(crate) wait: Duration,
-    pub(crate) min_end: Option<Offset>,
+    /// The first byte wanted.
+    pub offset: Offset,
+    /// See [`Self::limit()`].
+    pub limit: Length,
+    /// See [`Self::wait()`].
+    pub wait: Duration,
+    /// See [`Self::min_end()`].
+    pub min_end: Option<Offset>,
 }
 
 impl ReadOptions {

@@ -31,10 +31,14 @@ use crate::read::{EntriesOptions, Entry, Follow};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct ReplicaOptions {
-    snapshot: Option<PathBuf>,
-    snapshot_every: Option<Length>,
-    at: Offset,
-    entries: EntriesOptions,
+    /// See [`Self::snapshot()`].
+    pub snapshot: Option<PathBuf>,
+    /// See [`Self::snapshot_every()`].
+    pub snapshot_every: Option<Length>,
+    /// See [`Self::at()`].
+    pub from: Offset,
+    /// See [`Self::entries()`].
+    pub entries: EntriesOptions,
 }
 
 impl ReplicaOptions {
@@ -55,7 +59,7 @@ impl ReplicaOptions {
     /// example in a database together with this offset. An entry must begin here, or the log must
     /// end here. If there is a snapshot, it is used instead. By default 0, for an empty state.
     pub const fn at(mut self, offset: Offset) -> Self {
-        self.at = offset;
+        self.from = offset;
         self
     }
 
@@ -151,7 +155,7 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
         options: ReplicaOptions,
     ) -> Result<Self, ReplicaError> {
         let cluster = log.cluster().await?;
-        let mut place = Place { at: options.at, last: None };
+        let mut place = Place { at: options.from, last: None };
         let mut other_log = None;
         let file = options.snapshot.clone().map(SnapshotFile::lock).transpose()?;
         if let Some(file) = &file
