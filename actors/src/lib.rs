@@ -1,5 +1,9 @@
 //! LogLog's actors: thin shells around `core`, and the supervisor that restarts what fails.
 //!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-node` to run
+//! a node in your program. What a program can reach through that crate, such as the settings, keeps
+//! its promise.
+//!
 //! ARCHITECTURE.md says which actors there are, and what happens when one fails.
 //!
 //! Owns:   threads, mailboxes, sockets, restarts.

@@ -1,7 +1,10 @@
 //! `loglog`: the command line. Data goes to standard output, and messages to standard error.
 //!
-//! This crate is internal. It is a library so that it compiles beside the crates that it uses: a
-//! program has to wait until they are complete.
+//! This library is internal and makes no promise: any version may change it. Run the programs, or
+//! use `loglog-client`.
+//!
+//! It is a library so that it compiles beside the crates that it uses: a program has to wait until
+//! they are complete.
 
 #![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
 

@@ -1,5 +1,8 @@
 //! LogLog's decisions, as plain state machines.
 //!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-node` to run
+//! a node in your program.
+//!
 //! Owns:   every decision of a node: consensus, group commit, the writers' table, the upload
 //!         buffer, waiters.
 //! Never:  imports a runtime, opens a socket or a file, reads a clock or draws a random number of

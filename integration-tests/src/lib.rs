@@ -1,5 +1,8 @@
 //! What the integration tests share.
 //!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-sim` to test
+//! your own program.
+//!
 //! Owns:   real processes and how they are started, watched and stopped; networks that fail; load;
 //!         raw sockets; waiting with a deadline; the history of a run and what judges it.
 //! Never:  sleeps for a fixed time in the hope that something has happened.

@@ -1,5 +1,8 @@
 //! What LogLog needs from the machine that it runs on, and what a simulation can replace: sockets,
 //! threads and tasks. [`tls`] lies under sockets.
+//!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-client`, or
+//! `loglog-sim` to simulate a machine.
 
 mod dial;
 #[cfg(target_os = "linux")]

@@ -1,5 +1,8 @@
 //! The bytes on disk and on the wire: ids, positions, entries, segment headers, messages, limits
 //! and error codes. No I/O and no clocks.
+//!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-client`,
+//! which exports the types that a program needs. Those types keep the promise of that crate.
 
 pub mod certificates;
 pub mod check;

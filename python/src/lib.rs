@@ -1,6 +1,9 @@
 //! The native part of the Python package: the Rust client's futures, as objects that Python waits
 //! for. `python/loglog` wraps them twice, for threads and for asyncio.
 //!
+//! This crate is internal and makes no promise: any version may change it. Use the Python package
+//! `loglog`, or `loglog-client` in Rust.
+//!
 //! Of Python code, only signal handlers may run below these functions: at exit the
 //! interpreter ends a daemon thread in it, which aborts the process.
 

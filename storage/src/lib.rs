@@ -1,5 +1,8 @@
 //! The log on disk: segments, `meta`, recovery, repair, truncation, trim.
 //!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-node` to
+//! keep a log in your program.
+//!
 //! ```text
 //!     DataDir ── lock, form, open ──► Recovered
 //!                                      ├─ Meta            term, vote, members, start, mark

@@ -1,5 +1,8 @@
 //! A gateway that serves named streams over HTTP, by the Durable Streams protocol, from one log.
 //!
+//! This crate is internal and makes no promise: any version may change it. Run the program
+//! `loglog-streams`, or use `loglog-client`.
+//!
 //! ```text
 //!     PUT, POST, DELETE ─► command ─► log ─► every gateway applies it to its store ─► answer
 //!     GET, HEAD ─► wait until the store has the log's end ─► read the store

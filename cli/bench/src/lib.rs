@@ -1,5 +1,8 @@
 //! `loglog bench`: measures a log. Only durable acknowledgements count, and acknowledged entries
-//! are looked up in the log. This crate is internal.
+//! are looked up in the log.
+//!
+//! This crate is internal and makes no promise: any version may change it. Run `loglog bench`, or
+//! use `loglog-client`.
 
 #![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
 

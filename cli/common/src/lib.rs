@@ -1,5 +1,6 @@
 //! What the commands of `loglog` share with its benchmarks: connections, exit codes and output.
-//! This crate is internal.
+//!
+//! This crate is internal and makes no promise: any version may change it. Use `loglog-client`.
 
 #![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
 
