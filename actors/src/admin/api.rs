@@ -26,7 +26,7 @@ use tokio::time::{sleep, timeout};
 use super::metrics::{self, Metrics};
 use super::newest::Turn;
 use super::reply::{Refused, Reply, json, text};
-use super::{answers, guard, health, page};
+use super::{answers, guard, health, legacy, page};
 use crate::access::{Caller, Who, Word, Words};
 use crate::budget::owners::ByOwner;
 use crate::runtime::faults::How;
@@ -230,11 +230,13 @@ fn actors(state: &NodeState, query: Option<&str>) -> Answer {
 
 fn actor(state: &NodeState, name: &str) -> Answer {
     let name = percent_decode_str(name).decode_utf8_lossy();
-    state.registry.detail(&name).as_ref().map(ok).ok_or_else(|| {
+    let mut detail = state.registry.detail(&name).ok_or_else(|| {
         Refused::not_found(format!(
             "no actor is called '{name}'; `loglog actors` and /api/actors list them"
         ))
-    })
+    })?;
+    legacy::complete_observed(state, &name, &mut detail.observed);
+    Ok(ok(&detail))
 }
 
 #[derive(Deserialize, Serialize)]

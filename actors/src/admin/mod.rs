@@ -16,6 +16,7 @@ mod described;
 pub(crate) mod guard;
 pub(crate) mod health;
 mod http;
+mod legacy;
 mod metrics;
 mod newest;
 mod page;

@@ -1,0 +1,18 @@
+//! Fields that a release had in its answers, and that no part of the node shows by itself.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use serde_json::Value;
+
+use crate::log::read_waiters;
+use crate::state::NodeState;
+
+/// Adds them to what the actor of this name shows of itself.
+pub(super) fn complete_observed(state: &NodeState, name: &str, observed: &mut Option<Value>) {
+    // Connections count their waiting reads, and the actor does not hear of each change.
+    if name == read_waiters::NAME
+        && let Some(Value::Object(fields)) = observed
+    {
+        fields.insert("waiting".to_owned(), state.waiting_reads.load(Relaxed).into());
+    }
+}
