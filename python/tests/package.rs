@@ -1,5 +1,8 @@
-//! Runs `test_package.py` with the library that cargo has built, which needs no second build for a
+//! Runs the Python tests with the library that cargo has built, which needs no second build for a
 //! wheel.
+
+// Helpers of tests are tests: an unwrap that fails is a test that fails.
+#![allow(clippy::unwrap_used)]
 
 use std::env::consts::DLL_EXTENSION;
 use std::path::Path;
@@ -7,6 +10,15 @@ use std::process::Command;
 
 #[test]
 fn the_python_package_works() {
+    run("tests/test_package.py");
+}
+
+#[test]
+fn the_programs_of_every_release_keep_working() {
+    run("tests/test_releases.py");
+}
+
+fn run(tests: &str) {
     if Command::new("python3").arg("--version").output().is_err() {
         return println!("skipped: needs python3");
     }
@@ -26,7 +38,7 @@ fn the_python_package_works() {
     std::os::unix::fs::symlink(library, dir.path().join("loglog/_native.abi3.so")).unwrap();
     let programs = own.ancestors().nth(2).unwrap().display();
     let status = Command::new("python3")
-        .arg(source.join("tests/test_package.py"))
+        .arg(source.join(tests))
         .env("PYTHONPATH", dir.path())
         .env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()))
         .status();

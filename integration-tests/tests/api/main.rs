@@ -31,6 +31,7 @@ mod named;
 mod notify;
 mod observability;
 mod pipes;
+mod releases;
 mod simulator;
 mod stranger;
 mod strangers;
