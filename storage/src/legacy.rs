@@ -11,6 +11,7 @@ use loglog_proto::legacy::{LEVEL, widen_term};
 use loglog_proto::{Length, crc32c};
 
 use crate::error::{IoFailure, Meant};
+use crate::names::Name;
 use crate::vfs::{OpenMode, Vfs, read_full_at};
 
 const TERM_AT: usize = 32;
@@ -72,6 +73,14 @@ fn with_terms(header: &[u8; HEADER], first: u64, second: u64) -> [u8; HEADER] {
     let crc = crc32c(&bytes[..CRC_AT]);
     bytes[CRC_AT..].copy_from_slice(&crc.to_le_bytes());
     bytes
+}
+
+/// Closes the log's files to other users (S7). The first release left that to the umask.
+pub(crate) fn make_private(vfs: &dyn Vfs, dir: &Path) -> Result<(), IoFailure> {
+    let names = vfs.list(dir).meant("list", dir)?;
+    let ours = names.iter().filter(|name| Name::of(name) != Name::Foreign);
+    ours.for_each(|name| vfs.make_private(&dir.join(name)));
+    Ok(())
 }
 
 /// Writes today's header over an old one, so that all nodes have the same files (S35). A write may

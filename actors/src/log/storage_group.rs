@@ -22,7 +22,9 @@ use loglog_core::membership::Reached;
 use loglog_core::start::{self, History};
 use loglog_core::{Consensus as Core, Recovery, Settings};
 use loglog_proto::{ClusterId, Offset};
-use loglog_storage::{DataDir, Known, Mark, MetaState, OpenError, OpenOptions, Recovered};
+use loglog_storage::{
+    DataDir, Known, Mark, MetaState, OpenError, OpenOptions, Recovered, RecoveryReport,
+};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use slog::{Logger, info, o, warn};
@@ -165,10 +167,12 @@ impl StorageGroup {
         let accepted_before =
             if accept_damage { Offset::new(u64::MAX) } else { self.trimmed_elsewhere };
         let (began, writer_memory) = (Instant::now(), self.parts.settings.writer_memory);
+        let log = self.parts.log.clone();
         let opened = workers::run(move || {
             let options =
                 OpenOptions { cluster, accept_loss, known, tail_bytes, ..OpenOptions::default() };
             let recovered = dir.open(options).map_err(RecoveryError::of)?;
+            log_migration(&log, &recovered.report);
             start::check_controls(&recovered, dir.path())
                 .map_err(|newer| RecoveryError::Open(OpenError::Io(newer)))?;
             let history = start::read_history(&recovered, accepted_before, writer_memory)?;
@@ -398,11 +402,6 @@ impl StorageGroup {
             "last" => %recovered.last,
             "segments" => report.segments, "scanned" => report.segments_scanned,
             "rewritten_bytes" => report.bytes_rewritten, "took" => ?took);
-        if report.is_migrated {
-            info!(self.parts.log, "migrated the directory from the format of the first release, \
-                whose program can no longer open it";
-                "segments" => report.segments);
-        }
         if report.torn_bytes > 0 {
             let words = match report.may_have_been_acknowledged {
                 false => {
@@ -444,6 +443,15 @@ impl StorageGroup {
                 "from" => loss.from.get(), "bytes" => loss.bytes, "why" => &loss.detail,
                 "kept_aside" => ?report.side_files);
         }
+    }
+}
+
+/// Call it as soon as the directory is open: it stays migrated even if the start then fails.
+pub(crate) fn log_migration(log: &Logger, report: &RecoveryReport) {
+    if report.is_migrated {
+        info!(log, "migrated the directory from the format of the first release, whose program can \
+            no longer open it. The node is in doubt for some seconds, and until all voters are back";
+            "segments" => report.segments);
     }
 }
 

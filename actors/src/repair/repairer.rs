@@ -32,6 +32,7 @@ use slog::{Logger, info, warn};
 use super::source::{BulkError, BulkSource};
 use super::sources::BulkSources;
 use crate::failure::RecoveryError;
+use crate::log::storage_group::log_migration;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::runtime::workers;
@@ -221,6 +222,7 @@ impl Repairer {
             Err(OpenError::Corrupt { gap, .. }) => return Ok(Some(gap)),
             Err(error) => return Err(RecoveryError::Open(error)),
         };
+        log_migration(&self.log, &report);
         let aside = &report.side_files;
         if let Some(cut) = &report.disproved {
             self.measures.repaired();

@@ -90,6 +90,9 @@ pub(crate) fn open(
         }
     }
     let (mut meta, findings) = Meta::open(&*vfs, dir, options.accept_loss)?;
+    if findings.is_legacy {
+        legacy::make_private(&*vfs, dir)?;
+    }
     // Renames and deletions of the last run may not be on the disk yet.
     vfs.sync_dir(dir).meant("sync", dir)?;
     let install_finished = installed::finish(&*vfs, dir, &mut meta)?;

@@ -82,6 +82,9 @@ pub trait Vfs: Send + Sync + fmt::Debug {
     /// Makes all names of a directory durable. A failure is final (S2).
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
 
+    /// Lets only its owner use a file, if the file system has owners and allows it.
+    fn make_private(&self, _path: &Path) {}
+
     /// Bytes that can still be written in a directory.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
 

@@ -210,6 +210,12 @@ impl Vfs for OsVfs {
         }
     }
 
+    fn make_private(&self, path: &Path) {
+        if let Ok(file) = self.open_at(path, OFlags::RDONLY) {
+            let _ = rustix::fs::fchmod(&file, FILE_MODE);
+        }
+    }
+
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
         let space = self.space(dir)?;
         // If the next segment could not be made, a trim would wait behind it.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Write as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -151,6 +152,9 @@ fn opens_whole_and_takes_in_a_node(mut cluster: Cluster, acknowledged: &[(u64, S
     cluster.all_serve();
     loglog(&endpoints, &["append"], b"after the upgrade\n");
     assert!(ids.iter().all(|id| migrations(&cluster, *id) == 1));
+    for file in fs::read_dir(cluster.data(1)).unwrap().map(Result::unwrap) {
+        assert!(file.metadata().ok().is_none_or(|it| it.mode() & 0o077 == 0), "S7: {file:?}");
+    }
 
     let new = ids.last().unwrap() + 1;
     cluster.join(new);
@@ -185,6 +189,22 @@ fn a_single_node_that_was_killed_opens_whole() {
     offline(&["backup".as_ref(), data.as_ref(), backup.as_ref()]);
     assert!(verify(&cluster, &[]).contains("the next start migrates it"));
     opens_whole_and_takes_in_a_node(cluster, &acknowledged);
+}
+
+#[test]
+fn a_start_that_migrates_and_then_finds_damage_says_both() {
+    let Some(programs) = programs_of(COMMIT) else { return };
+    let mut cluster = Cluster::alone(programs.join("loglogd"));
+    let writer = Writer::start(&programs, &cluster, "a");
+    writer.running.prints(5000);
+    cluster.stop(1);
+    let first = File::options().write(true).open(cluster.data(1).join("0000000000000000.seg"));
+    first.unwrap().write_all_at(b"damage", 1000).unwrap();
+    cluster.install(Path::new(LOGLOGD));
+    cluster.launch(1);
+    assert!(!cluster.ended(1).success());
+    let text = cluster.text(1);
+    assert!(cluster.says(1, "migrated the directory") && text.contains("is damaged"), "{text}");
 }
 
 #[test]
