@@ -15,6 +15,7 @@ mod options;
 mod other_unix;
 mod simulated;
 mod socket;
+pub mod text;
 pub mod tls;
 mod watched;
 
