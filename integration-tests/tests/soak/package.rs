@@ -1,4 +1,4 @@
-//! The Debian package, on a machine of its own: `packaging/test`.
+//! The Debian package, the archive and the image, on a machine of their own: `packaging/test`.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,7 @@ fn the_package_is_installed_upgraded_and_removed_and_the_data_stays() {
         println!("skipped: installs a package; run as root with LOGLOG_ROOT_TESTS=1");
         return;
     }
-    for tool in ["dpkg-deb", "strip", "systemctl", "unshare"] {
+    for tool in ["buildah", "curl", "dpkg-deb", "lintian", "strip", "systemctl", "unshare"] {
         if !has(tool) {
             println!("skipped: needs `{tool}`, which is not installed");
             return;
