@@ -1,5 +1,5 @@
-# Alerts for a LogLog cluster. Each says what it means and what to do. Adjust the thresholds to your
-# machines.
+# Alerts for LogLog clusters, which the label `cluster` of their targets tells apart. Each says what
+# it means and what to do. Adjust the thresholds to your machines.
 
 groups:
   - name: loglog
@@ -13,18 +13,22 @@ groups:
           description: "Its admin endpoint has not answered for 30 seconds. Appends continue while a majority runs. Read the node's own log."
 
       - alert: LogLogNoLeader
-        expr: sum(loglog_is_leader) == 0 or absent(loglog_is_leader)
+        # Of a cluster whose nodes are all down, only `up` is left.
+        expr: |
+          count by (cluster) (up{job="loglog"} or loglog_is_leader)
+            unless on (cluster) loglog_is_leader == 1
+          or absent(up{job="loglog"} or loglog_is_leader)
         for: 15s
         labels: { severity: critical }
         annotations:
-          summary: "No node leads: nothing can be appended"
+          summary: "No node leads{{ with $labels.cluster }} in {{ . }}{{ end }}: nothing can be appended"
           description: "Check that a majority runs and that the nodes reach each other at listen.peer. /health/ready of each node says more."
 
       - alert: LogLogLeaderChangesOften
-        expr: max(increase(loglog_leader_changes_total[15m])) > 5
+        expr: max by (cluster) (increase(loglog_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: "The leader changed more than five times in 15 minutes"
+          summary: "The leader{{ with $labels.cluster }} in {{ . }}{{ end }} changed more than five times in 15 minutes"
           description: "The network loses packets, or a disk stalls for seconds."
 
       - alert: LogLogFollowerLags
@@ -33,7 +37,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.peer }} is {{ $value | humanize1024 }}B behind"
+          summary: "Node {{ $labels.peer }}{{ with $labels.cluster }} in {{ . }}{{ end }} is {{ $value | humanize1024 }}B behind"
           description: "It is slow, cut off or catching up. Until it has caught up, one more failure may stop appends."
 
       - alert: LogLogPeerDisconnected
@@ -85,7 +89,7 @@ groups:
           description: "It has work and has made no progress for at least five seconds. Most likely a disk hangs."
 
       - alert: LogLogSyncSlow
-        expr: histogram_quantile(0.99, sum by (le, instance) (rate(loglog_sync_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (le, cluster, instance) (rate(loglog_sync_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -111,5 +115,5 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The reader of cursor {{ $labels.cursor }} loses entries in {{ $value | humanizeDuration }}"
+          summary: "The reader of cursor {{ $labels.cursor }}{{ with $labels.cluster }} in {{ . }}{{ end }} loses entries in {{ $value | humanizeDuration }}"
           description: "It keeps the log beyond its limits. Let it catch up, or release the cursor (loglog names release)."

@@ -17,5 +17,7 @@ scrape_configs:
     #   scheme: https
     #   tls_config: { ca_file: certs/ca.crt, server_name: node.loglog }
     #   authorization: { credentials_file: token }
+    # One item for each cluster. The alerts and the dashboard tell them apart by this label.
     static_configs:
       - targets: ["127.0.0.1:19196", "127.0.0.1:19296", "127.0.0.1:19396"]
+        labels: { cluster: local }

@@ -43,6 +43,20 @@ fn every_metric_of_dashboard_and_alerts_is_there() {
 }
 
 #[test]
+fn the_dashboard_shows_one_cluster_at_a_time() {
+    let text = file("grafana-dashboard.json");
+    let selector = r#"{cluster=\"$cluster\""#;
+    let queries = text.lines().filter(|it| it.contains(r#""expr":"#) || it.contains("instance)\""));
+    for query in queries {
+        let metrics = query.matches("loglog_").count() + query.matches("up{").count();
+        assert_eq!(query.matches(selector).count(), metrics, "{query}");
+    }
+    let dashboard: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let variables = dashboard["templating"]["list"].as_array().unwrap();
+    assert!(variables.iter().any(|it| it["name"] == "cluster" && it["multi"] == false));
+}
+
+#[test]
 fn the_dashboard_covers_what_an_operator_asks() {
     let dashboard: serde_json::Value =
         serde_json::from_str(&file("grafana-dashboard.json")).unwrap();

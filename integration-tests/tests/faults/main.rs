@@ -17,6 +17,7 @@ mod archives;
 mod bad_input;
 mod clocks;
 mod cluster;
+mod configs;
 mod conformance;
 mod crash;
 mod damaged_end;

@@ -1,0 +1,76 @@
+# Tests of the alert rules: promtool test rules integration-tests/alerts-test.yml
+
+rule_files:
+  - ../configs/observability/alerts.yml
+
+tests:
+  - name: a cluster without a leader is not hidden by one that has a leader
+    interval: 1m
+    input_series:
+      - { series: 'up{job="loglog", cluster="well", instance="w1"}', values: 1x5 }
+      - { series: 'up{job="loglog", cluster="well", instance="w2"}', values: 1x5 }
+      - { series: 'up{job="loglog", cluster="well", instance="w3"}', values: 0x5 }
+      - { series: 'loglog_is_leader{job="loglog", cluster="well", instance="w1"}', values: 1x5 }
+      - { series: 'loglog_is_leader{job="loglog", cluster="well", instance="w2"}', values: 0x5 }
+      - { series: 'up{job="loglog", cluster="split", instance="s1"}', values: 1x5 }
+      - { series: 'loglog_is_leader{job="loglog", cluster="split", instance="s1"}', values: 0x5 }
+      - { series: 'up{job="loglog", cluster="down", instance="d1"}', values: 0x5 }
+      - { series: 'up{job="other", cluster="foreign", instance="f1"}', values: 0x5 }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="LogLogNoLeader", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{cluster="split"}', value: 1 }
+          - { labels: '{cluster="down"}', value: 1 }
+
+  - name: one cluster needs no label
+    interval: 1m
+    input_series:
+      - { series: 'up{job="loglog", instance="1"}', values: 1x9 }
+      - { series: 'loglog_is_leader{job="loglog", instance="1"}', values: 1x4 0x4 }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{alertname="LogLogNoLeader"}', value: 1 }]
+
+  - name: without any target, no leader is known
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{ labels: '{alertname="LogLogNoLeader"}', value: 1 }]
+
+  - name: alerts that sum keep the cluster, also where nodes have the same name
+    interval: 1m
+    input_series:
+      - { series: 'loglog_is_leader{cluster="a", instance="1"}', values: 1x15 }
+      - { series: 'loglog_is_leader{cluster="b", instance="1"}', values: 1x15 }
+      - { series: 'loglog_leader_changes_total{cluster="a", instance="1"}', values: 0+1x15 }
+      - { series: 'loglog_leader_changes_total{cluster="b", instance="1"}', values: 1x15 }
+      - series: 'loglog_sync_seconds_bucket{cluster="a", instance="1", le="0.01"}'
+        values: 0+10000x15
+      - series: 'loglog_sync_seconds_bucket{cluster="a", instance="1", le="1"}'
+        values: 0+10000x15
+      - series: 'loglog_sync_seconds_bucket{cluster="a", instance="1", le="+Inf"}'
+        values: 0+10000x15
+      - series: 'loglog_sync_seconds_bucket{cluster="b", instance="1", le="0.01"}'
+        values: 0x15
+      - series: 'loglog_sync_seconds_bucket{cluster="b", instance="1", le="1"}'
+        values: 0+10x15
+      - series: 'loglog_sync_seconds_bucket{cluster="b", instance="1", le="+Inf"}'
+        values: 0+10x15
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="LogLogLeaderChangesOften", cluster="a"}', value: 1 }
+          - { labels: '{alertname="LogLogSyncSlow", cluster="b"}', value: 1 }
+    alert_rule_test:
+      - alertname: LogLogLeaderChangesOften
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { cluster: a, severity: warning }
+            exp_annotations:
+              summary: The leader in a changed more than five times in 15 minutes
+              description: The network loses packets, or a disk stalls for seconds.
