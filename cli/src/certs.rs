@@ -9,7 +9,8 @@ use std::time::{Duration, SystemTime};
 
 use chrono::{DateTime, Local};
 use clap::Subcommand;
-use loglog_platform::tls::Certificate;
+use loglog_platform::FileError;
+use loglog_platform::tls::{Certificate, is_host, pem};
 use loglog_proto::certificates::{NODE_NAME, is_of_a_node, member_name};
 use loglog_proto::{ClusterId, NodeId};
 use rcgen::{
@@ -131,6 +132,7 @@ pub(crate) fn issue_node(
     hosts: &[String],
     days: u32,
 ) -> Outcome<String> {
+    check_hosts(hosts)?;
     let authority = Authority::open(dir)?;
     let mut names =
         vec![member_name(node, cluster.unwrap_or(authority.cluster)), NODE_NAME.to_owned()];
@@ -140,6 +142,12 @@ pub(crate) fn issue_node(
 
 pub(crate) fn issue_client(dir: &Path, name: &str, hosts: &[String], days: u32) -> Outcome<String> {
     check_client(name)?;
+    check_hosts(hosts)?;
+    if name.parse::<IpAddr>().is_ok() {
+        return Err(Stop::failed(format!(
+            "'{name}' is an address: give the client's name first, and then its hosts"
+        )));
+    }
     // No client can pass for a node.
     if let Some(host) =
         hosts.iter().find(|it| is_of_a_node(&it.trim_end_matches('.').to_lowercase()))
@@ -191,22 +199,22 @@ pub(crate) fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
 impl Authority {
     fn open(dir: &Path) -> Outcome<Self> {
         let (ca, secret) = (dir.join("ca.crt"), dir.join("ca.key"));
-        let read = |path: &Path| {
-            fs::read_to_string(path).map_err(|error| {
-                Stop::failed(format!("{}: {error} (`loglog certs new` makes it)", path.display()))
-            })
+        let unread = |error: FileError| {
+            let hint = if error.path.exists() { "" } else { " (`loglog certs new` makes it)" };
+            Stop::failed(format!("{error}{hint}"))
         };
-        let (certificate, key) = (read(&ca)?, read(&secret)?);
-        let key = KeyPair::from_pem(&key)
-            .map_err(|_| Stop::failed(format!("{}: this is no key", secret.display())))?;
+        let own = pem::certificates(&ca).map_err(unread)?.swap_remove(0);
+        let certificate = pem::text(&ca).map_err(unread)?;
+        let key = KeyPair::try_from(&pem::key(&secret).map_err(unread)?).map_err(|_| {
+            Stop::failed(format!("{}: no key that `loglog certs new` has made", secret.display()))
+        })?;
         let no_authority = |why: &str| Stop::failed(format!("{}: {why}", ca.display()));
-        let names =
-            Certificate::read_pem(certificate.as_bytes()).map_err(|why| no_authority(&why))?.names;
+        let names = Certificate::read(&own).map_err(|why| no_authority(&why))?.names;
         let cluster = names
             .iter()
             .find_map(|name| name.strip_prefix("ca.")?.strip_suffix(".loglog")?.parse().ok())
             .ok_or_else(|| no_authority("no authority that `loglog certs new` has made"))?;
-        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(failed)?;
+        let issuer = Issuer::from_ca_cert_der(&own, key).map_err(failed)?;
         Ok(Self { cluster, certificate, issuer })
     }
 
@@ -223,9 +231,11 @@ impl Authority {
         params.use_authority_key_identifier_extension = true;
         let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
+        // What nodes would refuse must not replace files that work.
+        Certificate::read(certificate.der()).map_err(Stop::failed)?;
         fs::create_dir_all(dir).map_err(|error| at(dir, &error))?;
         // While a cluster changes its authority, the folder trusts two.
-        match fs::read_to_string(dir.join("ca.crt")) {
+        match pem::text(&dir.join("ca.crt")) {
             Ok(trusted) if trusted.contains(self.certificate.trim()) => {}
             Ok(_) => {
                 return Err(Stop::failed(format!(
@@ -272,6 +282,23 @@ fn params(names: &[String], days: u32) -> Outcome<CertificateParams> {
     Ok(params)
 }
 
+fn check_hosts(hosts: &[String]) -> Outcome {
+    let Some(host) = hosts.iter().find(|host| !is_host(host)) else { return Ok(()) };
+    let advice = if host.contains("://") {
+        "leave out the scheme, the port and the path"
+    } else if host.contains([',', ';', ' ']) {
+        "give each host as an argument of its own"
+    } else if host.contains([':', '[']) {
+        "leave out the port and brackets, since a certificate counts for all ports"
+    } else if !host.is_ascii() {
+        "write it in ASCII (xn--…)"
+    } else {
+        "write it like log.example.com or 10.0.0.1"
+    };
+    let host = host.escape_debug();
+    Err(Stop::failed(format!("'{host}' is neither a DNS name nor an IP address: {advice}")))
+}
+
 fn check_client(name: &str) -> Outcome {
     let is_plain =
         |it: char| it.is_ascii_lowercase() || it.is_ascii_digit() || matches!(it, '-' | '.' | '_');
@@ -299,8 +326,9 @@ fn list(dir: &Path) -> Outcome {
 fn show(files: Vec<PathBuf>) -> Outcome {
     let mut rows = vec![vec!["valid until".to_owned(), "names".to_owned(), "file".to_owned()]];
     for file in files {
-        let read = fs::read(&file).map_err(|error| at(&file, &error))?;
-        let (until, names) = match Certificate::read_pem(&read) {
+        fs::File::open(&file).map_err(|error| at(&file, &error))?;
+        let read = pem::certificates(&file).map_err(|error| error.why);
+        let (until, names) = match read.and_then(|all| Certificate::read(&all[0])) {
             Ok(says) => {
                 let until = DateTime::<Local>::from(says.not_after).format("%Y-%m-%d").to_string();
                 (until, says.names.join(" "))

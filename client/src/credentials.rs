@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use loglog_platform::tls::CredentialsDir;
-use loglog_platform::{FileError, Socket, Watched, read_private};
+use loglog_platform::{FileError, Socket, Watched};
 use loglog_proto::certificates::{CLIENT_PROTOCOL, NODE_NAME, Token};
 
 use crate::endpoints::Endpoint;
@@ -57,5 +57,5 @@ impl Credentials {
 }
 
 fn read_token(file: &Path) -> Result<Token, FileError> {
-    Ok(Token::new(read_private(file)?.trim()))
+    Ok(Token::new(&loglog_platform::read_token(file)?))
 }

@@ -104,11 +104,13 @@ groups:
           description: "Its disk had damaged data. The damaged files are kept in the data directory. Check the disk."
 
       - alert: LogLogCertificateEnds
-        expr: loglog_certificate_expires_unix_seconds - time() < 30 * 86400
+        expr: >-
+          (loglog_certificate_expires_unix_seconds - time())
+          and loglog_certificate_warning_unix_seconds < time()
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: "Then nobody can connect to it. Issue a new one (loglog certs node)."
+          summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          description: "Then nobody can connect to it. loglog status says which one to renew."
 
       - alert: LogLogCursorHolds
         expr: loglog_hold_left_seconds

@@ -29,4 +29,4 @@ pub use options::reset_on_close;
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};
 pub use system::{refuse_descriptors, tcp_bytes, unix_socket};
-pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private};
+pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private, read_token};

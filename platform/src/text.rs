@@ -9,13 +9,17 @@ use std::path::Path;
 /// # Errors
 /// Those of reading and of [`decode`], or the file is too large. They do not name the path.
 pub fn read(path: &Path, bytes_max: usize) -> io::Result<String> {
+    decode(&read_bytes(path, bytes_max)?)
+}
+
+pub(crate) fn read_bytes(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take((bytes_max as u64).saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() > bytes_max {
         let message = format!("it has more than {bytes_max} bytes: is it the right file?");
         return Err(io::Error::new(ErrorKind::FileTooLarge, message));
     }
-    decode(&bytes)
+    Ok(bytes)
 }
 
 /// The text without its byte order mark. Line ends stay as they are.

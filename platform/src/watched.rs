@@ -1,10 +1,13 @@
 //! Files that may change while they are used.
 
 use std::fs;
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
+
+use crate::text;
 
 /// How often files are checked for changes. A check costs a few system calls, and a right that was
 /// taken away should end soon.
@@ -12,6 +15,13 @@ pub const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A file that has not changed for so long is complete.
 const SETTLED_AFTER: Duration = Duration::from_secs(1);
+
+/// Limits a token's file. The head of an HTTP request has no room for more.
+const TOKEN_FILE_BYTES_MAX: usize = 64 << 10;
+
+/// Kubernetes mounts secrets read-only and as root's, so neither `chmod` nor `chown` works there.
+const IN_KUBERNETES: &str = "in Kubernetes, give the volume `defaultMode: 0440` (288 in JSON), and \
+    the pod a `securityContext.fsGroup`";
 
 /// Why a file cannot be used. The words do not quote the file, which may be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -44,6 +54,14 @@ type Stamp = (SystemTime, u64, u64);
 impl FileError {
     pub fn new(path: &Path, why: impl Into<String>) -> Self {
         Self { path: path.to_owned(), why: why.into() }
+    }
+
+    pub(crate) fn unread(path: &Path, error: &io::Error) -> Self {
+        if error.kind() == io::ErrorKind::PermissionDenied {
+            let why = format!("{error}: let this program's user read it ({IN_KUBERNETES})");
+            return Self::new(path, why);
+        }
+        Self::new(path, error.to_string())
     }
 }
 
@@ -120,13 +138,21 @@ fn stamps(path: &Path, files: &[&str]) -> Vec<Option<Stamp>> {
     files.iter().map(|name| stamp(&path.join(name))).collect()
 }
 
-/// The text of a file that only its owner may read.
+/// The text of a file that only its owner may read, and that has at most `bytes_max` bytes.
 ///
 /// # Errors
 /// It cannot be read, or others may read it, too.
-pub fn read_private(path: &Path) -> Result<String, FileError> {
+pub fn read_private(path: &Path, bytes_max: usize) -> Result<String, FileError> {
     check_private(path)?;
-    fs::read_to_string(path).map_err(|error| FileError::new(path, error.to_string()))
+    text::read(path, bytes_max).map_err(|error| FileError::unread(path, &error))
+}
+
+/// The token in a file, without the blanks and line ends around it.
+///
+/// # Errors
+/// Those of [`read_private`].
+pub fn read_token(path: &Path) -> Result<String, FileError> {
+    Ok(read_private(path, TOKEN_FILE_BYTES_MAX)?.trim().to_owned())
 }
 
 /// Refuses a file that others may read. Root's may be readable by its group, as secrets often are.
@@ -134,11 +160,21 @@ pub fn read_private(path: &Path) -> Result<String, FileError> {
 /// # Errors
 /// Says which command ends that.
 pub(crate) fn check_private(path: &Path) -> Result<(), FileError> {
-    let found = fs::metadata(path).map_err(|error| FileError::new(path, error.to_string()))?;
+    let found = fs::metadata(path).map_err(|error| FileError::unread(path, &error))?;
     let allowed = if found.uid() == 0 { 0o640 } else { 0o600 };
     if found.mode() & 0o077 & !allowed != 0 {
-        let why = format!("others may read or change it: chmod 600 {}", path.display());
+        let file = quoted(path);
+        let why = format!("others may read or change it: chmod 600 {file} ({IN_KUBERNETES})");
         return Err(FileError::new(path, why));
     }
     Ok(())
+}
+
+/// A path as one word of a shell's command.
+pub(crate) fn quoted(path: &Path) -> String {
+    let path = path.display().to_string();
+    if path.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it)) {
+        return path;
+    }
+    format!("'{}'", path.replace('\'', r"'\''"))
 }

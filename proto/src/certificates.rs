@@ -1,6 +1,7 @@
 //! How nodes and clients are known: names in certificates, tokens, and what TLS calls the protocols
 //! of the ports (ALPN, RFC 7301). Source: docs/security.md.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::ids::{ClusterId, NodeId};
@@ -47,20 +48,43 @@ pub fn is_of_a_node(name: &str) -> bool {
     name.ends_with(NODES)
 }
 
-/// Checks that a certificate has one owner. Its first name says whose it is, and a node's may go on
-/// with host names.
+/// The name that says whose a certificate is: a node's wherever it stands, or else the first.
+/// Issuers such as Vault sort the names, so a node's host name may come first.
+#[must_use]
+pub fn owner(names: &[String]) -> &str {
+    let of_nodes = || names.iter().filter(|name| is_of_a_node(name));
+    let of_node = of_nodes().find(|name| *name != NODE_NAME).or_else(|| of_nodes().next());
+    of_node.or(names.first()).map_or("", String::as_str)
+}
+
+/// Checks that a certificate has one owner. One with [`NODE_NAME`] is a node's, and its names
+/// outside `.loglog` are hosts.
 ///
 /// # Errors
-/// It begins with a client's name and has a node's, too.
+/// It is a client's and has a node's name, too, or it names two nodes of one cluster.
 pub fn check_one_identity(names: &[String]) -> Result<(), String> {
-    match names.iter().position(|name| is_of_a_node(name)) {
-        None | Some(0) => Ok(()),
-        Some(at) => Err(format!(
-            "the certificate names a client and a node, '{}' and '{}': a node's must begin with \
-             its name below {NODES}",
-            names[0], names[at]
-        )),
+    let owner = owner(names);
+    if !names.iter().any(|name| name == NODE_NAME)
+        && names.first().is_some_and(|it| !is_of_a_node(it) && it != owner)
+    {
+        return Err(format!(
+            "the certificate names a client and a node, '{}' and '{owner}': a node's needs the \
+             name {NODE_NAME}, too, and a client's no name below {NODES}",
+            names[0]
+        ));
     }
+    let members = names
+        .iter()
+        .filter_map(|name| name.strip_prefix("node-")?.strip_suffix(NODES)?.split_once('.'));
+    let mut nodes = BTreeMap::new();
+    for (node, cluster) in members {
+        if let Some(other) = nodes.insert(cluster, node).filter(|other| *other != node) {
+            return Err(format!(
+                "the certificate names two nodes, {other} and {node}: give each node its own"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// A client's secret, which `Debug` does not print.
@@ -100,5 +124,18 @@ mod tests {
         assert_eq!(cluster_of(&names, node), Some(one));
         assert_eq!(cluster_of(&names, NodeId::new(1).unwrap()), None);
         assert_eq!(names.map(|name| is_of_a_node(&name)), [true, false, true]);
+    }
+
+    #[test]
+    fn a_certificate_has_the_same_owner_in_every_order_of_its_names() {
+        let mut names = ["localhost", "node-7.ab.loglog", NODE_NAME].map(str::to_owned);
+        for swapped in [1, 2, 1, 2, 1, 2] {
+            names.swap(0, swapped);
+            assert_eq!((owner(&names), check_one_identity(&names)), ("node-7.ab.loglog", Ok(())));
+            let with = |name: &str| check_one_identity(&[&names[..], &[name.to_owned()]].concat());
+            assert!(with("node-8.ab.loglog").unwrap_err().contains("two nodes"));
+            assert_eq!(with("node-1.cd.loglog"), Ok(()));
+        }
+        assert_eq!(owner(&["orders".to_owned(), "example.org".to_owned()]), "orders");
     }
 }

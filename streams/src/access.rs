@@ -1,12 +1,15 @@
 //! Who may do what, and which web pages may ask.
 
-use std::sync::Arc;
+use std::io::{Write as _, stderr};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use hyper::{HeaderMap, StatusCode};
 use loglog_actors::{Rights, Word, names_an_address};
-use loglog_platform::Watched;
-use loglog_platform::tls::{Certificate, CredentialsDir};
+use loglog_platform::tls::{Certificate, Credentials, CredentialsDir};
+use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
+use loglog_proto::certificates::owner;
+use tokio::time::sleep;
 
 use crate::connections::Place;
 use crate::error::GatewayError;
@@ -19,6 +22,8 @@ pub(crate) struct Access {
     rights: Option<Watched<Rights>>,
     origins: Vec<String>,
     is_open: bool,
+    /// Why newer files are not used.
+    file_error: Mutex<Option<FileError>>,
 }
 
 /// What a request needs, and what it has shown. A long request checks it again and again.
@@ -35,8 +40,8 @@ impl Access {
         if !options.listen.ip().is_loopback() && options.serve_tls.is_none() && !options.open {
             return Err(GatewayError::Unprotected { address: options.listen });
         }
-        Ok(Self {
-            tls: options.serve_tls.as_deref().map(CredentialsDir::open).transpose()?,
+        let access = Self {
+            tls: options.serve_tls.as_deref().map(CredentialsDir::open_to_serve).transpose()?,
             rights: options
                 .access
                 .as_deref()
@@ -44,7 +49,48 @@ impl Access {
                 .transpose()?,
             origins: options.allow_origin.clone(),
             is_open: options.open,
-        })
+            file_error: Mutex::default(),
+        };
+        if let Some((tls, dir)) = access.tls.as_ref().zip(options.serve_tls.as_ref()) {
+            access.check(&tls.current()).map_err(|why| FileError::new(dir, why))?;
+        }
+        Ok(access)
+    }
+
+    /// Checks that callers have a way to say who they are.
+    fn check(&self, credentials: &Credentials) -> Result<(), String> {
+        if credentials.has_authorities() || self.rights.is_some() {
+            return Ok(());
+        }
+        Err("without ca.crt, callers are known by tokens alone: name an access file with --access. \
+             Do not copy a public issuer to ca.crt, which would let all its customers in"
+            .to_owned())
+    }
+
+    /// Reads files that have changed, and tells each new trouble on standard error.
+    pub(crate) async fn watch(self: Arc<Self>) {
+        let mut told = None;
+        loop {
+            let trouble = self.trouble();
+            if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
+                let _ = writeln!(stderr(), "loglog-streams: {why}");
+            }
+            told = trouble;
+            sleep(LOOK_INTERVAL).await;
+            let tls = self.tls.as_ref().filter(|it| it.has_changed());
+            let rights = self.rights.as_ref().filter(|it| it.has_changed());
+            let tls = tls.and_then(|it| it.reload(|new| self.check(new)).err());
+            let rights = rights.and_then(|it| it.reload(|_| Ok(())).err());
+            *self.file_error.lock().unwrap_or_else(PoisonError::into_inner) = tls.or(rights);
+        }
+    }
+
+    /// Why the files need attention, if they do.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        if let Some(error) = &*self.file_error.lock().unwrap_or_else(PoisonError::into_inner) {
+            return Some(format!("new files cannot be used, old ones stay: {error}"));
+        }
+        Some(self.tls.as_ref()?.current().ends().ending("gateway", SystemTime::now())?.why)
     }
 
     pub(crate) const fn scheme(&self) -> &'static str {
@@ -102,14 +148,14 @@ impl Permit {
         let unknown =
             || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
         let certificate = self.certificate.as_ref().filter(|it| SystemTime::now() < it.not_after);
-        let Some(rights) = self.access.rights.as_ref().map(Watched::renewed) else {
+        let Some(rights) = self.access.rights.as_ref().map(Watched::current) else {
             return (self.access.tls.is_none() || certificate.is_some())
                 .then_some(())
                 .ok_or_else(unknown);
         };
         let name = match &self.token {
             Some(token) => rights.holder_of(token),
-            None => certificate.map(|certificate| &*certificate.names[0]),
+            None => certificate.map(|certificate| owner(&certificate.names)),
         };
         let (name, words) =
             name.and_then(|name| Some((name, rights.of(name)?))).ok_or_else(unknown)?;

@@ -1,12 +1,15 @@
 //! What a gateway counts, as Prometheus reads it.
 
 use std::sync::atomic::AtomicU64;
+use std::time::SystemTime;
 
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
+
+use crate::access::Access;
 
 pub(crate) const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -16,6 +19,8 @@ pub(crate) struct Metrics {
     pub(crate) connections: Gauge,
     pub(crate) streams: Gauge<u64, AtomicU64>,
     pub(crate) applied_offset: Gauge<u64, AtomicU64>,
+    files_trouble: Gauge,
+    certificate_expires: Gauge<u64, AtomicU64>,
 }
 
 impl Metrics {
@@ -26,6 +31,16 @@ impl Metrics {
             connections: Gauge::default(),
             streams: Gauge::default(),
             applied_offset: Gauge::default(),
+            files_trouble: Gauge::default(),
+            certificate_expires: Gauge::default(),
+        }
+    }
+
+    pub(crate) fn note_files(&self, access: &Access) {
+        self.files_trouble.set(access.trouble().is_some().into());
+        let ends = access.tls.as_ref().and_then(|tls| tls.current().ends().earliest());
+        if let Some(since) = ends.and_then(|it| it.duration_since(SystemTime::UNIX_EPOCH).ok()) {
+            self.certificate_expires.set(since.as_secs());
         }
     }
 
@@ -41,6 +56,16 @@ impl Metrics {
         all.register("stored", "Streams in the store", self.streams.clone());
         let applied = "How far the store has the log. Compare it with loglog_committed_offset";
         all.register("applied_offset", applied, self.applied_offset.clone());
+        let trouble = "1 if certificates or the access file need attention. /health/ready says why";
+        all.register("files_trouble", trouble, self.files_trouble.clone());
+        if self.certificate_expires.get() > 0 {
+            let expires = "When the first certificate in tls.crt and ca.crt ends, since 1970";
+            all.register(
+                "certificate_expires_unix_seconds",
+                expires,
+                self.certificate_expires.clone(),
+            );
+        }
         let mut text = String::new();
         prometheus_client::encoding::text::encode(&mut text, &all).expect("a string takes all");
         text

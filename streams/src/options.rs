@@ -16,8 +16,8 @@ pub struct Options {
     #[arg(long, value_name = "DIR", default_value = "./loglog-streams-data")]
     pub data: PathBuf,
 
-    /// Speak HTTPS, with ca.crt, tls.crt and tls.key of this folder. Callers then need a
-    /// certificate or a token
+    /// Speak HTTPS, with tls.crt and tls.key of this folder. Callers then need a token (--access),
+    /// or a certificate of an authority in its ca.crt
     #[arg(long, value_name = "DIR")]
     pub serve_tls: Option<PathBuf>,
 

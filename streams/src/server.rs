@@ -138,6 +138,7 @@ impl Server {
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&turns).run());
         helpers.spawn(Arc::clone(&kernel).enforce());
+        helpers.spawn(Arc::clone(&self.routes.access).watch());
         helpers.spawn(Arc::clone(gateway).ask_for_ends());
         helpers.spawn(Arc::clone(gateway).skip_own_entries());
         // In a task of its own, so that no flood of connections delays it.
@@ -177,7 +178,7 @@ impl Routes {
     async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
         place.limit_kernel_memory(&socket, self.access.tls.is_some())?;
-        if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.renewed()) {
+        if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.current()) {
             let accepting =
                 tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes(), drop);
             socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
@@ -269,7 +270,10 @@ impl Routes {
                 .body(include_str!("example.html"))),
             ("GET" | "HEAD", "/health/live") => Ok(ok.text("live")),
             ("GET" | "HEAD", "/health/ready") => match timeout(GRACE, gateway.catch_up()).await {
-                Ok(Ok(())) => Ok(ok.text("ready")),
+                Ok(Ok(())) => Ok(match self.access.trouble() {
+                    Some(why) => ok.text(format!("ready, but {why}")),
+                    None => ok.text("ready"),
+                }),
                 _ => Err(Failure::unavailable(
                     "the gateway lags behind the log, or reaches no leader",
                 )),
@@ -281,6 +285,7 @@ impl Routes {
                     .set(gateway.store.view()?.paths.len().map_err(redb::Error::from)?);
                 self.metrics.connections.set(place.count().try_into().unwrap_or_default());
                 self.metrics.applied_offset.set(gateway.applied().get());
+                self.metrics.note_files(&self.access);
                 Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics.text()))
             }
             _ if !path.starts_with("/v1/stream/") || path.len() > TEXT_BYTES_MAX => {

@@ -1,7 +1,7 @@
 //! Finds out who a client is, and what it may do now.
 
 use loglog_platform::Socket;
-use loglog_proto::certificates::{Token, is_of_a_node, member_of};
+use loglog_proto::certificates::{Token, is_of_a_node, member_of, owner};
 use loglog_proto::error::{Code, Refusal};
 
 use super::Access;
@@ -19,7 +19,7 @@ impl Access {
         }
         if let Some(certificate) = socket.certificate() {
             let member = self.cluster.get().and_then(|it| member_of(&certificate.names, *it));
-            let client = || Who::Certificate(certificate.names[0].as_str().into());
+            let client = || Who::Certificate(owner(&certificate.names).into());
             return member.map_or_else(client, Who::Node);
         }
         match socket.is_encrypted() {
@@ -52,6 +52,7 @@ impl Access {
         let rights = self.rights();
         match (who, rights.as_ref().and_then(|rights| rights.holder(&hash))) {
             (Who::Anyone | Who::Plain | Who::User(_), _) => Ok(who.clone()),
+            (_, None) if token.is_empty() => unknown("the token is empty: check its file"),
             (_, None) => unknown("this name and token are not known here"),
             (Who::Unknown, Some(holder)) => Ok(Who::Token(holder.into(), hash)),
             (Who::Certificate(name) | Who::Token(name, _), Some(holder)) if **name == *holder => {

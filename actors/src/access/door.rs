@@ -12,7 +12,7 @@ use loglog_platform::tls::ClientAuth;
 use loglog_platform::{Acceptor, DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
 use loglog_proto::certificates::{
-    CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity,
+    CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity, owner,
 };
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
@@ -137,7 +137,7 @@ impl Access {
         };
         let Err(refusal) = self.check_arrival(&socket, port) else { return Some(socket) };
         if let Some(certificate) = socket.certificate() {
-            caller.who = Who::Certificate(certificate.names[0].as_str().into());
+            caller.who = Who::Certificate(owner(&certificate.names).into());
         }
         self.audit.refused(&caller, what, &refusal.message);
         // The caller may be gone.

@@ -16,10 +16,6 @@ use tokio::time::sleep;
 use super::Access;
 use crate::settings::NodeSettings;
 
-const DAY_SECONDS: u64 = 86_400;
-/// The node warns so many days before its certificate ends: longer than an operator's holiday.
-const WARNING_DAYS: u64 = 30;
-
 pub(super) fn open_tls(dir: &Path) -> Result<CredentialsDir, FileError> {
     let opened = CredentialsDir::open(dir)?;
     check(&opened.current(), None).map_err(|why| FileError::new(dir, why))?;
@@ -103,19 +99,14 @@ impl Access {
         if let Some(error) = error {
             return Some((Severity::Error, error));
         }
-        let left = self.certificate_ends()?.duration_since(SystemTime::now());
-        let (severity, what) = match left.map(|left| left.as_secs().div_ceil(DAY_SECONDS)) {
-            Err(_) => (Severity::Error, "has ended, and nobody can connect any more".to_owned()),
-            Ok(..=1) => (Severity::Warning, "ends within a day".to_owned()),
-            Ok(days @ ..=WARNING_DAYS) => (Severity::Warning, format!("ends within {days} days")),
-            Ok(_) => return None,
-        };
-        let advice = "issue a new one (`loglog certs node`)";
-        Some((severity, format!("the node's certificate {what}: {advice}")))
+        let ending = self.tls.as_ref()?.current().ends().ending("node", SystemTime::now())?;
+        Some((if ending.is_fatal { Severity::Error } else { Severity::Warning }, ending.why))
     }
 
-    /// When the node's own certificate ends.
-    pub(crate) fn certificate_ends(&self) -> Option<SystemTime> {
-        self.own_certificate().map(|says| says.not_after)
+    /// When the first of the node's certificates and authorities ends, and when the node begins to
+    /// warn of an end.
+    pub(crate) fn certificate_ends(&self) -> Option<(SystemTime, SystemTime)> {
+        let credentials = self.tls.as_ref()?.current();
+        credentials.ends().earliest().zip(credentials.ends().warning_begins())
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use loglog_platform::Socket;
 use loglog_platform::tls::Certificate;
 use loglog_proto::certificates::{
-    NODE_NAME, PEER_PROTOCOL, check_one_identity, cluster_of, member_name, member_of,
+    NODE_NAME, PEER_PROTOCOL, check_one_identity, cluster_of, member_name, member_of, owner,
 };
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{ClusterId, NodeId};
@@ -97,7 +97,8 @@ impl Proven {
         let Some(Certificate { names, .. }) = socket.certificate() else { return Ok(Self(None)) };
         check_one_identity(names).map_err(|why| Refusal::new(Code::Unknown, why))?;
         let node = member_of(names, cluster).ok_or_else(|| {
-            let message = format!("'{}' has no node's certificate of cluster {cluster}", names[0]);
+            let message =
+                format!("'{}' has no node's certificate of cluster {cluster}", owner(names));
             Refusal::new(Code::WrongCluster, message)
         })?;
         Ok(Self(Some(node)))

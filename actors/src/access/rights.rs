@@ -8,9 +8,12 @@ use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::request::RequestBody;
-use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+/// Limits an access file, which then has room for 100,000 clients with tokens.
+const FILE_BYTES_MAX: usize = 16 << 20;
 
 /// What a client may do. No word contains another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,47 +138,124 @@ impl Words {
     }
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Entry {
-    may: Vec<Spanned<String>>,
-    token: Option<Spanned<String>>,
-    #[serde(default)]
-    names: Vec<String>,
+/// At which byte an access file is wrong, and why. It quotes nothing: the file may be a secret.
+type Mistake = (usize, &'static str);
+
+const EXPECTED: &str =
+    "not as expected: [client], then may = [\"read\"], and perhaps token and names";
+const TWICE: &str = "this client or key is there twice: keep one";
+
+impl Client {
+    /// Reads the keys of the table that begins at the byte `at`.
+    fn parse(table: &DeTable<'_>, at: usize) -> Result<Self, Mistake> {
+        let (mut may, mut token, mut names) = (None, None, Vec::new());
+        for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
+            match &**key.get_ref() {
+                "may" => {
+                    let words = may.insert(Words::NONE);
+                    for (at, word) in texts(value)? {
+                        let found = Word::ALL.into_iter().find(|it| it.name() == word);
+                        let why = "no such word; there are read, append, trim, manage";
+                        words.0 |= found.ok_or((at, why))? as u8;
+                    }
+                }
+                "token" => {
+                    let why = "no token: `loglog certs token` prints the line";
+                    let hash = value.get_ref().as_str().and_then(from_hex);
+                    token = Some(hash.ok_or((value.span().start, why))?);
+                }
+                "names" => names.extend(texts(value)?.into_iter().map(|(_, it)| it.to_owned())),
+                _ => return Err((key.span().start, EXPECTED)),
+            }
+        }
+        let why = "this client has no rights: add a line such as may = [\"read\"], or may = []";
+        Ok(Self { may: may.ok_or((at, why))?, token, names })
+    }
+}
+
+/// The texts of a list, each with the byte at which it begins.
+fn texts<'a>(list: &'a Spanned<DeValue<'_>>) -> Result<Vec<(usize, &'a str)>, Mistake> {
+    let mistake = (list.span().start, "write a list of texts, such as [\"read\", \"append\"]");
+    let items = list.get_ref().as_array().ok_or(mistake)?.iter();
+    items.map(|it| Ok((it.span().start, it.get_ref().as_str().ok_or(mistake)?))).collect()
+}
+
+/// Why `text` is not TOML.
+fn syntax_mistake(text: &str, error: &toml::de::Error) -> Mistake {
+    let at = error.span().map_or(0, |span| span.start);
+    let line = text.lines().nth(line_at(text, at) - 1).unwrap_or_default().trim_ascii();
+    let why = if error.message().contains("duplicate") {
+        TWICE
+    } else if line.contains('\0') {
+        "this part of the file is in UTF-16, as PowerShell's >> writes it: save it all in UTF-8"
+    } else if line.contains(['“', '”', '„', '‘', '’']) {
+        "it has typographic quotes: write straight ones (\")"
+    } else if line.contains(|it: char| it.is_whitespace() && !it.is_ascii()) {
+        "it has a no-break space, as text from a web page may: type its blanks again"
+    } else if line.starts_with('[') && line.ends_with(']') && !line.contains(['"', '\'']) {
+        "a name with other characters than letters, digits, - _ and . needs quotes: [\"uid:1001\"]"
+    } else {
+        EXPECTED
+    };
+    (at, why)
+}
+
+/// The number of the line that has the byte `at`.
+fn line_at(text: &str, at: usize) -> usize {
+    text.as_bytes()[..at.min(text.len())].split(|it| *it == b'\n').count()
+}
+
+/// Whether `name` fits a `pattern` in which `*` stands for any characters. A pattern that ends with
+/// `/` stands for all names below it.
+fn fits(pattern: &str, name: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = parts.next().and_then(|first| name.strip_prefix(first)) else {
+        return false;
+    };
+    let is_open = pattern.ends_with('/');
+    let last = if is_open { None } else { parts.next_back() };
+    for part in parts {
+        let Some((_, behind)) = rest.split_once(part) else { return false };
+        rest = behind;
+    }
+    last.map_or(is_open || rest.is_empty(), |last| rest.ends_with(last))
 }
 
 impl Rights {
     /// # Errors
     /// The file and the line at fault, without quoting the file.
     pub fn read(path: &Path) -> Result<Self, FileError> {
-        let text = read_private(path)?;
+        // A file that was joined from others has their byte order marks inside.
+        let text = read_private(path, FILE_BYTES_MAX)?.replace('\u{feff}', "");
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
         Self::parse(&text).map_err(|(at, why)| {
-            let line = text.as_bytes()[..at.min(text.len())].split(|it| *it == b'\n').count();
-            FileError::new(path, format!("line {line}: {why}"))
+            FileError::new(path, format!("line {}: {why}", line_at(&text, at)))
         })
     }
 
-    /// Errors say at which byte.
-    fn parse(text: &str) -> Result<Self, (usize, &'static str)> {
-        let entries: BTreeMap<String, Entry> = toml::from_str(text).map_err(|error| {
-            let at = error.span().map_or(0, |span| span.start);
-            (at, "not as expected: [client], then may = [\"read\"], and perhaps token and names")
-        })?;
-        let client = |entry: Entry| {
-            let mut may = Words::NONE;
-            for word in entry.may {
-                let found = Word::ALL.into_iter().find(|it| it.name() == word.as_ref());
-                let why = "no such word; there are read, append, trim, manage";
-                may.0 |= found.ok_or((word.span().start, why))? as u8;
+    fn parse(text: &str) -> Result<Self, Mistake> {
+        let file = DeTable::parse(text).map_err(|error| syntax_mistake(text, &error))?;
+        let mut rights = Self(BTreeMap::new());
+        for (name, value) in file.get_ref() {
+            let at = name.span().start;
+            rights.add(name.get_ref(), value.get_ref().as_table().ok_or((at, EXPECTED))?, at)?;
+        }
+        Ok(rights)
+    }
+
+    /// Adds the client `name` and those in the tables below it: to TOML, `[app.example]` is a table
+    /// inside the table `app`. Its parser limits the depth.
+    fn add(&mut self, name: &str, table: &DeTable<'_>, at: usize) -> Result<(), Mistake> {
+        let is_client = table.is_empty() || table.values().any(|it| !it.get_ref().is_table());
+        if is_client && self.0.insert(name.to_owned(), Client::parse(table, at)?).is_some() {
+            return Err((at, TWICE));
+        }
+        for (key, value) in table {
+            if let Some(inner) = value.get_ref().as_table() {
+                self.add(&format!("{name}.{}", key.get_ref()), inner, key.span().start)?;
             }
-            let token = entry.token.map(|token| {
-                let why = "no token: `loglog certs token` prints the line";
-                from_hex(token.as_ref()).ok_or((token.span().start, why))
-            });
-            Ok(Client { may, token: token.transpose()?, names: entry.names })
-        };
-        let clients = entries.into_iter().map(|(name, entry)| Ok((name, client(entry)?)));
-        clients.collect::<Result<_, _>>().map(Self)
+        }
+        Ok(())
     }
 
     /// What a client may do. `None` if it is not known.
@@ -213,10 +293,9 @@ impl Rights {
         self.0.get(client).is_some_and(|client| client.token == Some(*hash))
     }
 
-    /// Whether the writer or cursor `name` belongs to `client`. A listed name that ends with `/`
-    /// stands for all names below it.
+    /// Whether the writer or cursor `name` belongs to `client`.
     pub(super) fn owns(&self, client: &str, name: &str) -> bool {
-        let covers = |own: &String| own == name || (own.ends_with('/') && name.starts_with(own));
+        let covers = |own: &String| fits(own, name);
         name == client || self.0.get(client).is_some_and(|it| it.names.iter().any(covers))
     }
 }
@@ -248,6 +327,46 @@ mod tests {
     }
 
     #[test]
+    fn a_star_in_a_listed_name_stands_for_any_characters() {
+        let names = ["jobs/1", "jobs/1/in", "jobs/1/in/2", "jobs", "old/jobs/1"];
+        for (pattern, owned) in [
+            ("jobs/*", [true, true, true, false, false]),
+            ("jobs*", [true, true, true, true, false]),
+            ("jobs/*/in", [false, true, false, false, false]),
+            ("jobs/*/in/", [false, false, true, false, false]),
+            ("jobs*jobs", [false; 5]),
+            ("*", [true; 5]),
+        ] {
+            let rights = Rights::parse(&format!("[a]\nmay = []\nnames = ['{pattern}']")).unwrap();
+            assert_eq!(names.map(|name| rights.owns("a", name)), owned, "{pattern}");
+        }
+    }
+
+    #[test]
+    fn a_name_with_dots_needs_no_quotes() {
+        let text = "[app.example.org]\nmay = ['read']\n[app]\nmay = ['trim']\n['a.b']\nmay = []";
+        let rights = Rights::parse(text).unwrap();
+        assert_eq!(
+            ["app.example.org", "app.example", "app", "a.b"].map(|name| rights.of(name)),
+            [Some(Words(1)), None, Some(Words(4)), Some(Words::NONE)]
+        );
+    }
+
+    #[test]
+    fn a_file_is_read_as_editors_save_it_and_up_to_its_limit() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let text = "\u{feff}\r\n[a] \r\n\r\nmay = []\t\r\n\u{feff}[orders]\rmay = ['append']";
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.as_bytes(), &utf16] {
+            fs::write(file.path(), bytes).unwrap();
+            assert_eq!(Rights::read(file.path()).unwrap().of("orders"), Some(Words(2)));
+        }
+        file.as_file().set_len(FILE_BYTES_MAX as u64 + 1).unwrap();
+        let why = Rights::read(file.path()).unwrap_err().why;
+        assert!(why.contains("more than 16777216 bytes"), "{why}");
+    }
+
+    #[test]
     fn a_file_with_a_mistake_is_refused_by_its_line() {
         let token = "ll_reports_secret";
         let hash: String =
@@ -270,6 +389,14 @@ mod tests {
             ),
             ("[a]\nmay = []\ntoken = \"secret\"", "line 3: no token"),
             ("[a]\nmay = []\nhe = 1", "line 3: not as expected"),
+            ("[a]\nmay = 'read'", "line 2: write a list"),
+            ("[a]\nmay = []\n[b.c]", "line 3: this client has no rights"),
+            ("[a]\nmay = []\n[a]\nmay = []", "line 3: this client or key is there twice"),
+            ("[a.b]\nmay = []\n['a.b']\nmay = []", "is there twice"),
+            ("[uid:7]\nmay = []", "line 1: a name with other characters"),
+            ("[a]\nmay = [“read”]", "line 2: it has typographic quotes"),
+            ("[a]\nmay = []\n[\0b\0]\0", "line 3: this part of the file is in UTF-16"),
+            ("[a]\nmay\u{a0}= []", "line 2: it has a no-break space"),
             ("root:x:0:0", "line 1: not as expected"),
         ] {
             fs::write(&path, text).unwrap();

@@ -116,8 +116,10 @@ metrics! {
         lost, since they came faster than they could be written.");
     OPEN_CONNECTIONS = plain("open_connections", "Connections of clients without TLS that \
         access.open lets in. Turn it off once there are none.");
-    CERTIFICATE_EXPIRES = seconds("certificate_expires_unix", "When the node's certificate ends, \
-        in seconds since 1970. Issue a new one in time.");
+    CERTIFICATE_EXPIRES = seconds("certificate_expires_unix", "When the first certificate in the \
+        node's tls.crt and ca.crt ends, in seconds since 1970. Issue a new one in time.");
+    CERTIFICATE_WARNING = seconds("certificate_warning_unix", "When the node begins to warn that \
+        one of those certificates ends, in seconds since 1970: at most 30 days before.");
     BUILD = plain("build", "The version of the program.");
     CPU = seconds("cpu", "Processor time that all threads of the process have used.");
     RESIDENT_MEMORY = bytes("resident_memory", "Memory that the process uses.");

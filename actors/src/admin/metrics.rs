@@ -186,9 +186,12 @@ impl NodeCollector {
             out.counter(&metric::LOG_RECORDS_DROPPED, log.dropped())?;
         }
         out.gauge(&metric::OPEN_CONNECTIONS, self.0.access.plain_connections.load(Relaxed))?;
-        if let Some(ends) = self.0.access.certificate_ends() {
-            let since = ends.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-            out.gauge(&metric::CERTIFICATE_EXPIRES, since.as_secs())?;
+        if let Some((ends, warns)) = self.0.access.certificate_ends() {
+            let unix = |time: SystemTime| {
+                time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs()
+            };
+            out.gauge(&metric::CERTIFICATE_EXPIRES, unix(ends))?;
+            out.gauge(&metric::CERTIFICATE_WARNING, unix(warns))?;
         }
         let mut info = out.describe(&metric::BUILD, MetricType::Info)?;
         info.encode_info(&[("version", self.0.version)])

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use loglog_archive::{ArchiveError, is_archive_url};
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
-use loglog_platform::read_private;
+use loglog_platform::read_token;
 use loglog_platform::tls::CredentialsDir;
 use loglog_proto::certificates::{NODE_NAME, Token};
 
@@ -70,9 +70,9 @@ fn token_file() -> Outcome<Option<PathBuf>> {
 
 /// The token in the file that `LOGLOG_TOKEN_FILE` names, if any.
 pub fn token() -> Outcome<Option<Token>> {
-    let text = token_file()?.as_deref().map(read_private).transpose();
+    let text = token_file()?.as_deref().map(read_token).transpose();
     let text = text.map_err(|error| Stop::new(Exit::Usage, error.to_string()))?;
-    Ok(text.map(|text| Token::new(text.trim())))
+    Ok(text.map(|text| Token::new(&text)))
 }
 
 #[derive(Args, Clone, Debug)]

@@ -2,13 +2,14 @@
 
 use std::time::{Duration, SystemTime};
 
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject as _;
-use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
+use rustls::pki_types::{DnsName, ServerName};
+use x509_parser::prelude::{ASN1Time, FromDer as _, GeneralName, X509Certificate, X509Name};
 
 /// These limit the work that a stranger's certificate causes. Real ones are far smaller.
 const NAMES_MAX: usize = 100;
 pub(super) const BYTES_MAX: usize = 16 << 10;
+/// The characters of a name that a message shows: all that a common name may have.
+const NAME_CHARS_MAX: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
@@ -20,16 +21,6 @@ pub struct Certificate {
 }
 
 impl Certificate {
-    /// Reads the first certificate of a PEM file.
-    ///
-    /// # Errors
-    /// What is wrong with it.
-    pub fn read_pem(pem: &[u8]) -> Result<Self, String> {
-        let der =
-            CertificateDer::from_pem_slice(pem).map_err(|_| "there is no certificate in it")?;
-        Self::read(&der)
-    }
-
     /// Reads a certificate in DER, whose signature was checked already or is the reader's own.
     ///
     /// # Errors
@@ -62,9 +53,28 @@ impl Certificate {
         if names.iter().any(|name| name.is_empty() || !name.chars().all(is_plain)) {
             return Err("the certificate has a name that is no DNS name".to_owned());
         }
-        let seconds = u64::try_from(found.validity().not_after.timestamp()).unwrap_or(0);
-        let not_after = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        let not_after = system_time(found.validity().not_after);
         let usage = found.extended_key_usage().ok().flatten();
         Ok(Self { names, not_after, is_for_clients: usage.is_some_and(|it| it.value.client_auth) })
     }
+}
+
+/// Whether a certificate can be for `host`: an IP address, or a DNS name that may begin with `*.`.
+#[must_use]
+pub fn is_host(host: &str) -> bool {
+    match host.strip_prefix("*.") {
+        Some(domain) => DnsName::try_from(domain).is_ok(),
+        None => ServerName::try_from(host).is_ok(),
+    }
+}
+
+pub(super) fn system_time(time: ASN1Time) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_secs(u64::try_from(time.timestamp()).unwrap_or(0))
+}
+
+/// What people call the owner of this name.
+pub(super) fn short_name(name: &X509Name<'_>) -> String {
+    let common = name.iter_common_name().find_map(|it| it.as_str().ok());
+    let name = common.map_or_else(|| name.to_string(), str::to_owned);
+    name.chars().filter(|it| !it.is_control()).take(NAME_CHARS_MAX).collect()
 }

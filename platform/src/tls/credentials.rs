@@ -1,5 +1,8 @@
 //! Credentials: a folder with `ca.crt`, `tls.crt` and `tls.key`, as `loglog certs`, cert-manager
 //! and Kubernetes' secrets make it. `ca.crl` may lie beside them.
+//!
+//! Nodes, gateways and clients all read their folder here. What is taken can be used for
+//! connections, so that bad files never replace good ones.
 
 use std::io;
 use std::ops::Deref;
@@ -9,22 +12,25 @@ use std::time::SystemTime;
 
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use rustls::server::danger::ClientCertVerifier as _;
+use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{CipherSuite, ClientConfig, NamedGroup, RootCertStore, ServerConfig};
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use super::certificate::Certificate;
+use super::certificate::{Certificate, short_name, system_time};
+use super::ends::Ends;
 use super::error::refused;
 use super::verifier::{Verifier, ended};
+use super::{pem, revoked};
 use crate::watched::{FileError, Watched, check_private};
 
 const AUTHORITIES: &str = "ca.crt";
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
 const REVOKED: &str = "ca.crl";
+const FILES: &[&str] = &[AUTHORITIES, CERTIFICATE, KEY, REVOKED];
 
 /// Whether callers of a port must show a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,9 +43,12 @@ pub enum ClientAuth {
 /// What lay in the folder when it was read.
 #[derive(Debug)]
 pub struct Credentials {
+    /// Empty only for a web server whose callers show no certificates.
     roots: Arc<RootCertStore>,
     revoked: Vec<CertificateRevocationListDer<'static>>,
-    own: Option<(Arc<CertifiedKey>, Certificate)>,
+    own: Option<Arc<CertifiedKey>>,
+    says: Option<Certificate>,
+    ends: Ends,
     /// What [`Credentials::server`] has made: thousands may knock in a second.
     servers: Mutex<Vec<(ClientAuth, Arc<ServerConfig>)>>,
 }
@@ -52,7 +61,16 @@ impl CredentialsDir {
     /// # Errors
     /// Which file is at fault, and why.
     pub fn open(path: &Path) -> Result<Self, FileError> {
-        Watched::open(path, &[AUTHORITIES, CERTIFICATE, KEY, REVOKED], Credentials::read).map(Self)
+        Watched::open(path, FILES, Credentials::read).map(Self)
+    }
+
+    /// Opens the folder of a web server. It needs a certificate of its own, which may be for IP
+    /// addresses alone. Without authorities in `ca.crt` it asks no caller for a certificate.
+    ///
+    /// # Errors
+    /// Which file is at fault, and why.
+    pub fn open_to_serve(path: &Path) -> Result<Self, FileError> {
+        Watched::open(path, FILES, Credentials::read_to_serve).map(Self)
     }
 }
 
@@ -66,60 +84,74 @@ impl Deref for CredentialsDir {
 
 impl Credentials {
     pub(super) fn read(dir: &Path) -> Result<Self, FileError> {
-        let (authorities, certificate) = (dir.join(AUTHORITIES), dir.join(CERTIFICATE));
-        let (key, revoked) = (dir.join(KEY), dir.join(REVOKED));
-        let mut roots = RootCertStore::empty();
-        for root in certificates(&authorities)? {
-            let no_authority =
-                |error| FileError::new(&authorities, format!("no authority: {error}"));
-            roots.add(root).map_err(no_authority)?;
+        let authorities = pem::certificates(&dir.join(AUTHORITIES))?;
+        if !dir.join(CERTIFICATE).exists() && !dir.join(KEY).exists() {
+            return Self::assemble(dir, &authorities, None);
         }
-        let revoked = if revoked.exists() {
-            let read = CertificateRevocationListDer::pem_file_iter(&revoked)
-                .and_then(Iterator::collect::<Result<Vec<_>, _>>);
-            let lists = read.map_err(|error| FileError::new(&revoked, describe(&error)))?;
-            if lists.is_empty() {
-                return Err(FileError::new(&revoked, "there is no revocation list in PEM in it"));
-            }
-            lists
+        let own = read_own(dir)?;
+        let says = Certificate::read(&own.cert[0])
+            .map_err(|why| FileError::new(&dir.join(CERTIFICATE), why))?;
+        Ok(Self { says: Some(says), ..Self::assemble(dir, &authorities, Some(own))? })
+    }
+
+    fn read_to_serve(dir: &Path) -> Result<Self, FileError> {
+        let file = dir.join(AUTHORITIES);
+        // For a public issuer, cert-manager may write an empty file.
+        let has_authorities = file.exists() && !pem::text(&file)?.is_empty();
+        let authorities = if has_authorities { pem::certificates(&file)? } else { Vec::new() };
+        Self::assemble(dir, &authorities, Some(read_own(dir)?))
+    }
+
+    fn assemble(
+        dir: &Path,
+        authorities: &[CertificateDer<'static>],
+        own: Option<CertifiedKey>,
+    ) -> Result<Self, FileError> {
+        let mut roots = RootCertStore::empty();
+        for authority in authorities {
+            roots.add(authority.clone()).map_err(|error| {
+                FileError::new(&dir.join(AUTHORITIES), format!("no authority: {error}"))
+            })?;
+        }
+        let chain = own.as_ref().map_or(&[][..], |own| &own.cert);
+        let lists = dir.join(REVOKED);
+        let revoked = if lists.exists() {
+            let known: Vec<_> = authorities.iter().chain(chain.iter().skip(1)).collect();
+            revoked::read(&lists, &known, &provider())?
         } else {
             Vec::new()
         };
-        let own = match (certificate.exists(), key.exists()) {
-            (false, false) => None,
-            _ => Some(Self::read_own(&certificate, &key)?),
+        let credentials = Self {
+            roots: Arc::new(roots),
+            revoked,
+            ends: Ends::of(chain, authorities),
+            own: own.map(Arc::new),
+            says: None,
+            servers: Mutex::default(),
         };
-        Ok(Self { roots: Arc::new(roots), revoked, own, servers: Mutex::default() })
+        match credentials.verifier(ClientAuth::Optional) {
+            Ok(_) => Ok(credentials),
+            Err(error) => Err(FileError::new(&lists, revoked::explain(&error))),
+        }
     }
 
-    fn read_own(
-        certificate: &Path,
-        key: &Path,
-    ) -> Result<(Arc<CertifiedKey>, Certificate), FileError> {
-        let chain = certificates(certificate)?;
-        let first = chain.first().ok_or_else(|| FileError::new(certificate, "it is empty"))?;
-        let says = Certificate::read(first).map_err(|why| FileError::new(certificate, why))?;
-        if says.not_after < SystemTime::now() {
-            let why = ended(&format!("'{}'", says.names[0]), says.not_after);
-            return Err(FileError::new(certificate, why));
-        }
-        check_private(key)?;
-        let read = PrivateKeyDer::from_pem_file(key)
-            .map_err(|error| FileError::new(key, describe(&error)))?;
-        let signer = provider().key_provider.load_private_key(read).map_err(|_| {
-            FileError::new(key, "this kind of key is not supported: use P-256 or Ed25519")
-        })?;
-        let certified = CertifiedKey::new(chain, signer);
-        if certified.keys_match().is_err() {
-            return Err(FileError::new(key, "it is the key of another certificate than tls.crt"));
-        }
-        Ok((Arc::new(certified), says))
-    }
-
-    /// What the own certificate says, if there is one.
+    /// What the own certificate says of its owner. `None` if there is none, or it is a web
+    /// server's.
     #[must_use]
     pub fn certificate(&self) -> Option<&Certificate> {
-        self.own.as_ref().map(|(_, says)| says)
+        self.says.as_ref()
+    }
+
+    /// When the certificates in the folder end.
+    #[must_use]
+    pub const fn ends(&self) -> &Ends {
+        &self.ends
+    }
+
+    /// Whether the other side can be known by its certificate.
+    #[must_use]
+    pub fn has_authorities(&self) -> bool {
+        !self.roots.is_empty()
     }
 
     /// Checks the own certificate as another side with the same `ca.crt` would.
@@ -127,14 +159,17 @@ impl Credentials {
     /// # Errors
     /// Why it would be refused.
     pub fn check_own(&self) -> io::Result<()> {
-        let chain = self.own.as_ref().and_then(|(key, _)| key.cert.split_first());
+        let chain = self.own.as_ref().and_then(|key| key.cert.split_first());
         let (own, issuers) = chain.ok_or_else(no_certificate)?;
-        let verifier = self.verifier(ClientAuth::Required)?;
+        let verifier = self.verifier(ClientAuth::Required).map_err(io::Error::other)?;
         let verified = verifier.verify_client_cert(own, issuers, UnixTime::now());
         verified.map(drop).map_err(|error| refused(&error))
     }
 
-    fn verifier(&self, callers: ClientAuth) -> io::Result<Verifier> {
+    fn verifier(&self, callers: ClientAuth) -> Result<Verifier, VerifierBuilderError> {
+        if callers == ClientAuth::Optional && !self.has_authorities() {
+            return Ok(Verifier(WebPkiClientVerifier::no_client_auth()));
+        }
         let mut verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
                 .with_crls(self.revoked.iter().cloned())
@@ -142,13 +177,13 @@ impl Credentials {
         if callers == ClientAuth::Optional {
             verifier = verifier.allow_unauthenticated();
         }
-        verifier.build().map(Verifier).map_err(io::Error::other)
+        verifier.build().map(Verifier)
     }
 
     /// How connections are accepted that speak `protocol`.
     ///
     /// # Errors
-    /// The folder has no certificate of its own, or a list that cannot be used.
+    /// The folder has no certificate of its own.
     pub(super) fn server(
         &self,
         protocol: &[u8],
@@ -161,11 +196,11 @@ impl Credentials {
         if let Some((_, config)) = servers.iter().find(is_same) {
             return Ok(Arc::clone(config));
         }
-        let (key, _) = self.own.as_ref().ok_or_else(no_certificate)?;
+        let key = self.own.as_ref().ok_or_else(no_certificate)?;
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(io::Error::other)?
-            .with_client_cert_verifier(Arc::new(self.verifier(callers)?))
+            .with_client_cert_verifier(Arc::new(self.verifier(callers).map_err(io::Error::other)?))
             .with_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(Arc::clone(key))));
         config.alpn_protocols = vec![protocol.to_vec()];
         // Without tickets each connection is judged by the files of its time.
@@ -178,7 +213,7 @@ impl Credentials {
     /// How connections are opened that speak `protocol`.
     ///
     /// # Errors
-    /// A list of revoked certificates cannot be used.
+    /// The folder has no authorities.
     pub(super) fn client(&self, protocol: &[u8]) -> io::Result<ClientConfig> {
         let verifier =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), provider())
@@ -191,7 +226,7 @@ impl Credentials {
             .map_err(io::Error::other)?
             .with_webpki_verifier(verifier);
         let mut config = match &self.own {
-            Some((key, _)) => config.with_client_cert_resolver(Arc::new(
+            Some(key) => config.with_client_cert_resolver(Arc::new(
                 rustls::sign::SingleCertAndKey::from(Arc::clone(key)),
             )),
             None => config.with_no_client_auth(),
@@ -200,6 +235,42 @@ impl Credentials {
         config.resumption = rustls::client::Resumption::disabled();
         Ok(config)
     }
+}
+
+/// The key, with a chain that begins with its certificate.
+fn read_own(dir: &Path) -> Result<CertifiedKey, FileError> {
+    let (chain_file, key_file) = (dir.join(CERTIFICATE), dir.join(KEY));
+    let mut chain = pem::certificates(&chain_file)?;
+    check_private(&key_file)?;
+    let key = pem::key(&key_file)?;
+    let signer = provider().key_provider.load_private_key(key.clone_key());
+    let signer = signer.map_err(|_| FileError::new(&key_file, pem::why_unsupported(&key)))?;
+    let matches = |der: &CertificateDer<'static>| {
+        CertifiedKey::new(vec![der.clone()], Arc::clone(&signer)).keys_match()
+    };
+    let Some(at) = chain.iter().position(|der| matches(der).is_ok()) else {
+        return Err(match matches(&chain[0]) {
+            Err(rustls::Error::InconsistentKeys(_)) => {
+                FileError::new(&key_file, "it is the key of another certificate than tls.crt")
+            }
+            _ => FileError::new(
+                &chain_file,
+                "the certificate is damaged, has an unknown critical extension, or is of version \
+                 1 and so has no DNS name: issue one with a subjectAltName",
+            ),
+        });
+    };
+    // Some tools write the issuers first.
+    chain[..=at].rotate_right(1);
+    if let Ok((_, own)) = X509Certificate::from_der(&chain[0]) {
+        let not_after = system_time(own.validity().not_after);
+        if not_after < SystemTime::now() {
+            let name = Certificate::read(&chain[0])
+                .map_or_else(|_| short_name(own.subject()), |mut it| it.names.swap_remove(0));
+            return Err(FileError::new(&chain_file, ended(&format!("'{name}'"), not_after)));
+        }
+    }
+    Ok(CertifiedKey::new(chain, signer))
 }
 
 fn no_certificate() -> io::Error {
@@ -215,23 +286,4 @@ fn provider() -> Arc<CryptoProvider> {
     // With P-384 a stranger could make each handshake ten times as costly.
     provider.kx_groups.retain(|group| group.name() != NamedGroup::secp384r1);
     Arc::new(provider)
-}
-
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    match read {
-        Ok(found) if found.is_empty() => Err(FileError::new(path, "there is no certificate in it")),
-        Ok(found) => Ok(found),
-        Err(error) => Err(FileError::new(path, describe(&error))),
-    }
-}
-
-/// What is wrong with a file, without a word of what is in it.
-fn describe(error: &rustls::pki_types::pem::Error) -> String {
-    use rustls::pki_types::pem::Error;
-    match error {
-        Error::Io(error) => error.to_string(),
-        Error::NoItemsFound => "what should be in it is missing".to_owned(),
-        _ => "it is no PEM file".to_owned(),
-    }
 }

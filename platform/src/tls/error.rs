@@ -15,7 +15,13 @@ pub(super) fn refused(error: &Error) -> io::Error {
             CertificateError::NotValidForNameContext { .. }
             | CertificateError::InvalidPurposeContext { .. },
         ) => "what answers there has no node's certificate".to_owned(),
-        Error::InvalidCertificate(_) => explain(error, "the node", UnixTime::now()),
+        // rustls does not say which certificate of the chain it is.
+        Error::InvalidCertificate(CertificateError::ExpiredContext { .. }) => {
+            explain(error, "the node", UnixTime::now()) + ", and check its intermediate ones"
+        }
+        Error::InvalidCertificate(_) | Error::InvalidCertRevocationList(_) => {
+            explain(error, "the node", UnixTime::now())
+        }
         Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
             "the other side does not speak TLS".to_owned()
         }

@@ -4,8 +4,13 @@
 
 pub(crate) mod certificate;
 mod credentials;
+mod ends;
 mod error;
+#[cfg(test)]
+mod files_test;
+pub mod pem;
 mod records;
+mod revoked;
 pub(crate) mod session;
 #[cfg(test)]
 mod tests;
@@ -19,8 +24,9 @@ use rustls::{ClientConnection, Connection, ServerConnection};
 use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 
-pub use certificate::Certificate;
+pub use certificate::{Certificate, is_host};
 pub use credentials::{ClientAuth, Credentials, CredentialsDir};
+pub use ends::{Ending, Ends};
 use records::Records;
 pub use session::Session;
 use session::Wire;

@@ -204,7 +204,7 @@ fn files_that_do_not_hold_together_are_refused_and_the_last_good_ones_stay() {
     assert!(why(path).contains("tls.key: others may read"), "{}", why(path));
     fs::write(path.join("tls.key"), "root:x:0:0").unwrap();
     fs::set_permissions(path.join("tls.key"), fs::Permissions::from_mode(0o600)).unwrap();
-    assert!(why(path).ends_with("tls.key: what should be in it is missing"), "{}", why(path));
+    assert!(why(path).ends_with("tls.key: there is no private key in PEM in it"), "{}", why(path));
     fs::write(path.join("tls.key"), KeyPair::generate().unwrap().serialize_pem()).unwrap();
     assert!(why(path).contains("the key of another certificate"), "{}", why(path));
     assert!(opened.reload(|_| Ok(())).is_err());

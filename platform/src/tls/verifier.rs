@@ -7,7 +7,8 @@ use rustls::client::danger::HandshakeSignatureValid;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme,
+    CertRevocationListError, CertificateError, DigitallySignedStruct, DistinguishedName, Error,
+    OtherError, SignatureScheme,
 };
 
 use super::certificate::{BYTES_MAX, Certificate};
@@ -49,6 +50,13 @@ impl ClientCertVerifier for Verifier {
         }
         let says = Certificate::read(certificate).map_err(refuse)?;
         let why = match self.0.verify_client_cert(certificate, chain, now) {
+            Err(Error::InvalidCertificate(CertificateError::ExpiredContext {
+                not_after, ..
+            })) if system(not_after) != says.not_after => format!(
+                "an intermediate certificate of '{}' ended on {}: get a new chain for its tls.crt",
+                says.names[0],
+                date(system(not_after))
+            ),
             Err(error) => explain(&error, &format!("'{}'", says.names[0]), now),
             Ok(verified) if says.is_for_clients => return Ok(verified),
             Ok(_) => format!(
@@ -61,6 +69,10 @@ impl ClientCertVerifier for Verifier {
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         self.0.root_hint_subjects()
+    }
+
+    fn offer_client_auth(&self) -> bool {
+        self.0.offer_client_auth()
     }
 
     fn client_auth_mandatory(&self) -> bool {
@@ -91,7 +103,6 @@ impl ClientCertVerifier for Verifier {
 }
 
 pub(super) fn explain(error: &Error, owner: &str, now: UnixTime) -> String {
-    let system = |time: UnixTime| SystemTime::UNIX_EPOCH + Duration::from_secs(time.as_secs());
     let day = |time| date(system(time));
     match error {
         Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
@@ -112,8 +123,23 @@ pub(super) fn explain(error: &Error, owner: &str, now: UnixTime) -> String {
         Error::InvalidCertificate(CertificateError::Revoked) => {
             format!("the certificate of {owner} was revoked")
         }
+        Error::InvalidCertificate(
+            CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+            | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => format!(
+            "the certificate of {owner} is signed in a way that is not supported, as with SHA-1 or \
+             by a P-521 key: use SHA-256, and an authority with P-256, P-384, Ed25519 or RSA"
+        ),
+        Error::InvalidCertRevocationList(CertRevocationListError::BadSignature) => format!(
+            "the list in ca.crl for the authority of {owner} is signed by another key: make it \
+             again, and give each authority a name of its own"
+        ),
         error => format!("the certificate of {owner} is refused: {error}"),
     }
+}
+
+fn system(time: UnixTime) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())
 }
 
 pub(super) fn ended(owner: &str, not_after: SystemTime) -> String {

@@ -27,6 +27,14 @@ fn n05_an_unknown_name_and_a_wrong_token_get_the_same_words() {
 }
 
 #[test]
+fn an_empty_token_is_named() {
+    let certs = Certs::new();
+    let node = certs.daemon_with(&certs.usual_rights()).start();
+    let refused = refusal(knock(node.address(), &certs.path("nobody"), Some("")).unwrap());
+    assert_eq!(refused.message, "the token is empty: check its file");
+}
+
+#[test]
 fn n06_a_huge_token_is_refused_and_takes_no_memory() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();

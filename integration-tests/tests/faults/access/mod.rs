@@ -5,6 +5,7 @@
 mod admin;
 mod certificates;
 mod flood;
+mod issuers;
 mod neighbours;
 mod peers;
 mod rights;
