@@ -74,3 +74,14 @@ tests:
             exp_annotations:
               summary: The leader in a changed more than five times in 15 minutes
               description: The network loses packets, or a disk stalls for seconds.
+
+  - name: a certificate for one day is no trouble until its node warns
+    interval: 1m
+    input_series:
+      - { series: 'loglog_certificate_expires_unix_seconds{instance="1"}', values: 86400x9 }
+      - { series: 'loglog_certificate_warning_unix_seconds{instance="1"}', values: 300x9 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname="LogLogCertificateEnds"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (instance) (ALERTS{alertname="LogLogCertificateEnds"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{instance="1"}', value: 1 }]
