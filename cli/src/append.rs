@@ -19,6 +19,7 @@ use loglog::units::{about_bytes, parse_duration};
 use loglog_cli_common::connect::{Endpoints, stop_append};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
+use loglog_cli_common::signals;
 use loglog_cli_common::table::{counted, grouped};
 use loglog_cli_common::tell;
 use loglog_client::{
@@ -80,9 +81,10 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     };
     let client = at.connect_to_append(args.timeout).await?;
     let mut acknowledged = Acknowledged::new(progress(size, !args.quiet), !args.quiet);
+    signals::listen();
     let outcome = tokio::select! {
         outcome = append_all(&client, chunks, &args, &mut acknowledged) => outcome,
-        _ = tokio::signal::ctrl_c() => {
+        () = signals::asked() => {
             let message = "interrupted: some of the next entries may be in the log, too";
             Err(Stop::new(Exit::Unknown, message))
         }

@@ -9,6 +9,7 @@ use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::signals;
 use loglog_cli_common::tell;
 use loglog_client::Client;
 use loglog_proto::NodeId;
@@ -114,6 +115,7 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
             }
         });
     }
+    signals::listen_without_limit();
     let (stop, stopped) = watch::channel(false);
     let serving = started.into_iter().map(|node| {
         let mut stopped = stopped.clone();
@@ -123,15 +125,9 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
         })
     });
     actix_rt::spawn(async move {
-        let mut terminate =
-            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
-        tokio::select! {
-            interrupted = tokio::signal::ctrl_c() => interrupted?,
-            _ = terminate.recv() => {}
-        }
+        signals::asked().await;
         // There may be no receiver, if the nodes have ended by themselves.
         let _ = stop.send(true);
-        Ok::<(), std::io::Error>(())
     });
     let results = futures_util::future::join_all(serving).await;
     results

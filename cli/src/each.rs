@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
-use std::pin::pin;
 use std::process::{Command, ExitStatus};
 use std::task::Poll;
 
@@ -11,9 +10,9 @@ use futures_util::stream::LocalBoxStream;
 use futures_util::{StreamExt, poll};
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::signals;
 use loglog_client::{Entry, Error};
 use rustix::fs::{MemfdFlags, memfd_create};
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::place::Place;
 
@@ -34,15 +33,7 @@ async fn until_stopped(
     mut entries: LocalBoxStream<'_, Result<Entry, Error>>,
     place: &mut Place,
 ) -> Outcome {
-    let cannot = |error| Stop::failed(format!("cannot watch for signals: {error}"));
-    let mut interrupted = signal(SignalKind::interrupt()).map_err(cannot)?;
-    let mut terminated = signal(SignalKind::terminate()).map_err(cannot)?;
-    let mut stopped = pin!(async {
-        tokio::select! {
-            _ = interrupted.recv() => {}
-            _ = terminated.recv() => {}
-        }
-    });
+    signals::listen_without_limit();
     loop {
         let next = match poll!(entries.next()) {
             Poll::Ready(next) => next,
@@ -50,16 +41,15 @@ async fn until_stopped(
                 place.save().await?;
                 tokio::select! {
                     next = entries.next() => next,
-                    () = &mut stopped => return Ok(()),
+                    () = signals::asked() => return Ok(()),
                 }
             }
         };
         let Some(entry) = next else { return Ok(()) };
         let entry = entry.map_err(|error| stop(&error))?;
         let outcome = run_for(command, &entry).await;
-        // Lets the runtime notice a signal, which the command may have got as well.
-        tokio::task::yield_now().await;
-        let is_stopped = poll!(&mut stopped).is_ready();
+        // The command may have got the signal as well.
+        let is_stopped = signals::is_asked();
         match outcome {
             Ok(()) => {
                 if place.is_done(entry) {

@@ -45,7 +45,7 @@ use clap::{Parser, Subcommand};
 use loglog_cli_bench::Bench;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{EXIT_CODES, Outcome, Stop};
-use loglog_cli_common::{online, tell};
+use loglog_cli_common::{online, signals, tell};
 
 /// Appends to a log, reads it, and manages its nodes
 #[derive(Parser)]
@@ -123,6 +123,7 @@ enum Command {
 
 /// Runs the command that the process was started with.
 pub fn main() -> ExitCode {
+    signals::prepare();
     let outcome = match Cli::try_parse() {
         Ok(cli) => run(cli),
         // Clap exits with 2 if the command line is wrong.

@@ -4,14 +4,18 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use loglog_cli_common::connect::stop;
-use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::signals;
 use loglog_client::{Client, Cursor, Entry};
 use loglog_proto::Offset;
+use tokio::time::sleep;
 
 use crate::notices::Notices;
 
 /// How often it is saved while entries come all the time. So many are done again after a crash.
 const SAVE_EVERY: Duration = Duration::from_secs(1);
+/// How long a save may take at least, however long ago a signal has come.
+const LAST_SAVE_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Place {
     cursor: Cursor,
@@ -45,7 +49,16 @@ impl Place {
     pub(crate) async fn save(&mut self) -> Outcome {
         if let Some(entry) = self.done.take() {
             let save = async || self.cursor.save(&entry).await.map_err(|error| stop(&error));
-            Notices::new(&ProgressBar::hidden()).retry(self.outage_max, save).await?;
+            let notices = Notices::new(&ProgressBar::hidden());
+            // The command of --each may have used up the time after a signal.
+            let too_late = async { tokio::join!(signals::overdue(), sleep(LAST_SAVE_WAIT)) };
+            tokio::select! {
+                saved = notices.retry(self.outage_max, save) => saved?,
+                _ = too_late => {
+                    let message = "stopped before the cursor was saved: some entries come again";
+                    return Err(Stop::new(Exit::Unavailable, message));
+                }
+            }
             self.saved = Instant::now();
         }
         Ok(())

@@ -15,6 +15,7 @@ use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Form, Output, Shape, unread};
+use loglog_cli_common::signals;
 pub(crate) use range::{From, Wanted};
 
 mod boundary;
@@ -142,7 +143,11 @@ pub(crate) async fn follow(
     let (mut stream, mut unread) = (pin!(client.follow(from)), pin!(unread()));
     let (mut output, mut left, mut at) = (Output::new(), wanted.number, from);
     tell_time(client, from, wanted.form, &mut output).await?;
-    while left > 0 && at < wanted.to {
+    // A read that has an end is not done when a signal comes.
+    if (wanted.number, wanted.to.get()) == (u64::MAX, u64::MAX) {
+        signals::listen();
+    }
+    while left > 0 && at < wanted.to && !signals::is_asked() {
         let next = match poll!(stream.next()) {
             Poll::Ready(next) => next,
             Poll::Pending => {
@@ -151,6 +156,7 @@ pub(crate) async fn follow(
                 tokio::select! {
                     next = stream.next() => next,
                     () = &mut unread => return Err(Stop::Unread),
+                    () = signals::asked() => break,
                 }
             }
         };

@@ -24,6 +24,7 @@ use loglog_cli_common::admin::AdminAt;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
+use loglog_cli_common::signals;
 use sample::Sample;
 use screen::{Key, Screen};
 use view::View;
@@ -124,8 +125,7 @@ async fn watch(admins: Vec<String>) -> Outcome {
     }
     let cannot = |error: std::io::Error| Stop::failed(format!("cannot watch for signals: {error}"));
     let mut resized = signal(SignalKind::window_change()).map_err(cannot)?;
-    let mut interrupted = signal(SignalKind::interrupt()).map_err(cannot)?;
-    let mut terminated = signal(SignalKind::terminate()).map_err(cannot)?;
+    signals::listen();
     let mut redraw = interval(INTERVAL);
     let mut screen = Screen::enter()?;
     let mut keys = screen::keys();
@@ -146,8 +146,7 @@ async fn watch(admins: Vec<String>) -> Outcome {
             },
             _ = resized.recv() => {}
             _ = redraw.tick() => {}
-            _ = interrupted.recv() => break,
-            _ = terminated.recv() => break,
+            () = signals::asked() => break,
         }
         let size = screen.size();
         screen.show(&frame::draw(&view, Some(size)), size)?;

@@ -7,8 +7,8 @@ use loglog::units::parse_duration;
 use loglog_cli_common::admin;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::signals;
 use loglog_client::Client;
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::disk::{self, Disk};
 use crate::nodes::{OwnNodes, Plan};
@@ -62,9 +62,7 @@ impl Where {
         at: &Endpoints,
         work: impl AsyncFnOnce(&mut Target) -> Outcome<T>,
     ) -> Outcome<T> {
-        let failed = |error| Stop::failed(format!("cannot listen to signals: {error}"));
-        let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;
-        let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;
+        signals::listen_without_limit();
         let whole = async {
             let mut target = self.open(at).await?;
             let result = work(&mut target).await;
@@ -75,8 +73,7 @@ impl Where {
         // Dropping the nodes kills their processes and removes their files.
         tokio::select! {
             biased;
-            _ = terminate.recv() => Err(Stop::failed("interrupted by SIGTERM")),
-            _ = interrupt.recv() => Err(Stop::failed("interrupted")),
+            () = signals::asked() => Err(Stop::failed("interrupted")),
             result = whole => result,
         }
     }

@@ -8,6 +8,7 @@ pub mod admin;
 pub mod connect;
 pub mod exit;
 pub mod output;
+pub mod signals;
 pub mod statuses;
 pub mod stdio;
 pub mod table;

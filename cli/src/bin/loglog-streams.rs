@@ -7,10 +7,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
+use loglog_cli_common::signals;
 use loglog_client::Client;
 use loglog_streams::{Options, Server};
 use tokio::runtime::Builder;
-use tokio::signal::unix::{SignalKind, signal};
 
 #[derive(Parser)]
 #[command(name = "loglog-streams", version, max_term_width = 110)]
@@ -41,6 +41,7 @@ struct Cli {
 const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
 
 fn main() -> ExitCode {
+    signals::prepare();
     let runtime =
         Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_KEEP_ALIVE).build();
     match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
@@ -58,13 +59,7 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         cli.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
     let log = loglog_archive::connect(builder, &cli.endpoints).await?;
     let server = Server::start(log, cli.options).await?;
-    let mut terminate = signal(SignalKind::terminate())?;
+    signals::listen_without_limit();
     let _ = writeln!(stdout(), "serving {}", server.url());
-    let stop = async {
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = tokio::signal::ctrl_c() => {}
-        }
-    };
-    Ok(server.serve(stop).await?)
+    Ok(server.serve(signals::asked()).await?)
 }

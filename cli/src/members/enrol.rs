@@ -14,6 +14,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use loglog_cli_common::connect::{stop, stop_change};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::after_change;
+use loglog_cli_common::signals;
 use loglog_cli_common::tell;
 use loglog_client::{Change, Client, Error, Managed, MemberStatus, NewMember, NodeId};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -101,9 +102,10 @@ pub(super) async fn run(
     if until.learner || was_learner || standing(&managed, node) == Standing::Voter {
         return after_change(show(&managed, how.json));
     }
+    signals::listen();
     let managed = tokio::select! {
         promoted = promote(client, node, (deadline, until.timeout)) => promoted?,
-        _ = tokio::signal::ctrl_c() => {
+        () = signals::asked() => {
             return Err(Stop::failed(format!("interrupted: node {node} is a member without a vote \
                 yet; {}", go_on(node))));
         }
