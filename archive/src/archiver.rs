@@ -8,9 +8,9 @@ use loglog_client::{Client, Code, Error, ReadOptions, Refusal};
 use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::SegmentStatus;
+use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::walk::whole_batches;
 use loglog_proto::{ClusterId, Length, Offset, crc32c};
-use object_store::PutMode;
 use tokio::time::timeout;
 
 use crate::contents::{Contents, Object};
@@ -19,6 +19,9 @@ use crate::store::{Description, Store};
 
 /// How long a round waits for the leader. Without one, any node still gives what is committed.
 const LEADER_WAIT: Duration = Duration::from_secs(1);
+
+/// The level of a description that cannot be read. It is below all others, so it is written again.
+const UNREADABLE: u32 = 0;
 
 /// What an [`Archiver`] reports during a round.
 #[derive(Debug)]
@@ -44,7 +47,10 @@ pub struct Archiver {
     held: Option<Offset>,
     /// The level in the archive's description, once that is known to be this log's.
     level: Option<u32>,
+    /// The newest objects.
     contents: Contents,
+    /// The object that was written or checked last, and its header. It may be cold by now.
+    known: Option<(Object, SegmentHeader)>,
 }
 
 impl Archiver {
@@ -56,7 +62,6 @@ impl Archiver {
     pub async fn new(log: Client, url: &str, cursor: Option<String>) -> Result<Self, ArchiveError> {
         let cluster = log.cluster().await?;
         let store = Store::create(url)?;
-        store.remove_abandoned();
         let cursor = cursor.unwrap_or_else(|| cursor_name(&store.url));
         Ok(Self {
             log,
@@ -66,10 +71,12 @@ impl Archiver {
             held: None,
             level: None,
             contents: Contents::default(),
+            known: None,
         })
     }
 
-    /// Archives what is committed now, and returns the end of the archive.
+    /// Archives what is committed now, and returns the end of the archive. If the log has not
+    /// grown, it asks the store nothing.
     ///
     /// # Errors
     /// [`ArchiveError`]. The next round continues wherever this one has stopped.
@@ -94,7 +101,8 @@ impl Archiver {
                 }
                 Ok(Some(end)) => return Ok(end),
                 // Another archiver has replaced a part.
-                Ok(None) | Err(ArchiveError::Gone { .. }) => {}
+                Err(ArchiveError::Gone { .. }) => self.contents = Contents::default(),
+                Ok(None) => {}
                 Err(ArchiveError::Log(Error::Trimmed { start: new, .. })) => start = new,
                 Err(error) => return Err(error),
             }
@@ -108,7 +116,12 @@ impl Archiver {
         goal: Offset,
         tell: &impl Fn(ArchiverEvent),
     ) -> Result<Option<Offset>, ArchiveError> {
-        let last = self.list().await?;
+        let is_idle = self.contents.last().is_some_and(|last| last.to >= goal);
+        let is_current = is_idle || (self.contents.last().is_some() && self.store.is_as_listed());
+        if !is_current || self.level.is_none() {
+            self.list(goal).await?;
+        }
+        let last = self.contents.last();
         let archived = last.map(|last| last.to);
         // A segment is read again as a whole once it is sealed.
         let next = last.map(|last| if last.is_sealed { last.to } else { last.base });
@@ -123,13 +136,13 @@ impl Archiver {
         let too_old =
             || Error::Refused(Refusal::new(Code::Version, "update the node to archive it"));
         let segment = answer.segment.ok_or_else(too_old)?;
-        self.describe(answer.level, &segment).await?;
         let header = segment.header(self.cluster);
         if let Some(last) = last {
             self.check_history(&last, &segment).await?;
         }
+        self.describe(answer.level, &segment).await?;
         let base = segment.base_offset;
-        self.hold(base, tell).await;
+        self.hold(base, answer.level, tell).await;
         tell(ArchiverEvent::Left(base.max(archived.unwrap_or(base))..goal));
         let object = match segment.is_sealed {
             true => Some(Object { base, from: base, to: segment.end, is_sealed: true }),
@@ -138,16 +151,18 @@ impl Archiver {
         if let Some(object) = object {
             self.store.put(&object, self.fetch(&header, &object).await?).await?;
             self.contents.insert(object);
+            self.known = Some((object, header));
             if let Some(archived) = archived.filter(|archived| *archived < base) {
                 tell(ArchiverEvent::Hole(archived..base));
             }
-            for part in self.contents.take_replaced() {
-                if let Err(error) = self.store.delete(&part).await {
-                    tell(ArchiverEvent::NotDeleted(error));
-                    break;
-                }
+        }
+        for part in self.contents.take_replaced() {
+            if let Err(error) = self.store.delete(&part).await {
+                tell(ArchiverEvent::NotDeleted(error));
+                break;
             }
         }
+        self.contents.keep_last();
         let end = segment.end.max(archived.unwrap_or_default());
         if !segment.is_sealed && end < goal {
             // This node lags: the read waits for it, or turns to another one.
@@ -156,54 +171,61 @@ impl Archiver {
         Ok((!segment.is_sealed && end >= goal).then_some(end))
     }
 
-    /// Looks for what other archivers have added, and returns the last object.
-    async fn list(&mut self) -> Result<Option<Object>, ArchiveError> {
-        let mut base = self.contents.last().map(|last| last.base).unwrap_or_default();
-        let mut listed = self.store.list(base).await?;
-        if listed.is_empty() && self.contents.last().is_some() {
+    /// Looks for what other archivers have added.
+    async fn list(&mut self, goal: Offset) -> Result<(), ArchiveError> {
+        let base = self.contents.last().map(|last| last.base);
+        let listed = self.store.list_newest(base, goal).await?;
+        self.contents.update(Offset::ZERO, listed);
+        if base.is_none() || self.contents.last().map(|last| last.base) < base {
             // Somebody may have emptied the archive.
-            (base, self.level) = (Offset::ZERO, None);
-            listed = self.store.list(base).await?;
+            (self.level, self.known) = (None, None);
         }
-        self.contents.update(base, listed);
         if self.level.is_none() {
             self.read_description().await?;
         }
-        Ok(self.contents.last())
+        Ok(())
     }
 
     /// Makes sure that the place is empty, or this log's archive.
     async fn read_description(&mut self) -> Result<(), ArchiveError> {
         let url = self.store.url.clone();
-        match self.store.description().await? {
-            Some(Description { cluster: found, .. }) if found != self.cluster => {
-                Err(ArchiveError::OtherCluster { url, expected: self.cluster, found })
-            }
-            None if self.contents.last().is_some() => {
+        let found = match (self.store.description().await, self.contents.last()) {
+            (Ok(None), Some(_)) => {
                 let why = "it has segments and no archive.json: choose an empty place, or write \
                     that file again (docs/format.md)"
                     .to_owned();
-                Err(ArchiveError::Unusable { url, why })
+                return Err(ArchiveError::Unusable { url, why });
             }
-            description => {
-                self.level = description.map(|description| description.level);
-                Ok(())
+            // Each header names the log, too.
+            (Err(ArchiveError::Cold { .. }), Some(last)) => {
+                Some((self.store.header_of_any_log(&last).await?.cluster, UNREADABLE))
             }
+            (Err(ArchiveError::Cold { .. }), None) => Some((self.cluster, UNREADABLE)),
+            (description, _) => description?.map(|it| (it.cluster, it.level)),
+        };
+        if let Some((found, _)) = found.filter(|(found, _)| *found != self.cluster) {
+            return Err(ArchiveError::OtherCluster { url, expected: self.cluster, found });
         }
+        self.level = found.map(|(_, level)| level);
+        Ok(())
     }
 
     async fn describe(&mut self, level: u32, segment: &SegmentStatus) -> Result<(), ArchiveError> {
+        let level = level.max(self.level.unwrap_or_default());
         let new =
             Description { cluster: self.cluster, level, segment_bytes_max: segment.bytes_max };
         if self.level.is_none() {
-            // This fails if another archiver was first, and in stores without conditional puts.
-            let _ = self.store.describe(&new, PutMode::Create).await;
+            self.store.describe_if_new(&new).await;
             self.read_description().await?;
         }
-        // A bucket's rule for old objects deletes this one first.
-        let is_lost = segment.is_sealed && self.store.description().await?.is_none();
+        // A bucket's rule for old objects deletes this one first, or moves it to cold storage.
+        let is_lost = segment.is_sealed
+            && match self.store.description().await {
+                Err(ArchiveError::Cold { .. }) => true,
+                description => description?.is_none(),
+            };
         if self.level < Some(level) || is_lost {
-            self.store.describe(&new, PutMode::Overwrite).await?;
+            self.store.describe(&new).await?;
             self.level = Some(level);
         }
         Ok(())
@@ -212,11 +234,15 @@ impl Archiver {
     /// Checks that `segment` continues the archive. Logs with the same term at an offset are equal
     /// up to there (S38).
     async fn check_history(
-        &self,
+        &mut self,
         last: &Object,
         segment: &SegmentStatus,
     ) -> Result<(), ArchiveError> {
-        let ours = self.store.header(last, self.cluster).await?;
+        let ours = match self.known {
+            Some((object, header)) if object == *last => header,
+            _ => self.store.header(last, self.cluster).await?,
+        };
+        self.known = Some((*last, ours));
         let theirs = segment.header(self.cluster);
         let continues = if theirs.base_offset < last.to {
             let is_shorter = segment.is_sealed && segment.end < last.to;
@@ -229,8 +255,14 @@ impl Archiver {
     }
 
     /// Asks retention to keep the log from `base` on. An archive without that is better than none.
-    async fn hold(&mut self, base: Offset, tell: &impl Fn(ArchiverEvent)) {
-        if self.held != Some(base) {
+    async fn hold(&mut self, base: Offset, level: u32, tell: &impl Fn(ArchiverEvent)) {
+        if level < TIMES_AND_NAMES {
+            // The client would repeat the request until its time is up, and lose the cause.
+            let why = format!(
+                "the cluster is at level {level}, which has no cursors: run `loglog upgrade`"
+            );
+            tell(ArchiverEvent::NoCursor(Error::Refused(Refusal::new(Code::Unavailable, why))));
+        } else if self.held != Some(base) {
             let late = Error::TimedOut { after: LEADER_WAIT, last: None };
             let setting = timeout(LEADER_WAIT, self.log.set_cursor(&self.cursor, base));
             match setting.await.unwrap_or(Err(late)) {

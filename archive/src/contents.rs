@@ -74,6 +74,12 @@ impl Contents {
         }
     }
 
+    /// Forgets all but the last segment.
+    pub(crate) fn keep_last(&mut self) {
+        let base = self.0.last().map(|last| last.base);
+        self.0.retain(|object| Some(object.base) == base);
+    }
+
     pub(crate) fn objects(&self) -> &[Object] {
         &self.0
     }

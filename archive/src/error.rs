@@ -13,6 +13,11 @@ pub enum ArchiveError {
     Empty { url: String },
     #[error("cannot {action} {object}: {why}")]
     Store { action: &'static str, object: String, why: String },
+    #[error(
+        "{object} is in cold storage: restore it with the provider's tool, such as `aws s3api \
+         restore-object`, and try again when that is done"
+    )]
+    Cold { object: String },
     #[error("{object} was removed while it was read: try again")]
     Gone { object: String },
     #[error(

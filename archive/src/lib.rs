@@ -15,22 +15,32 @@
 //! # }
 //! ```
 //!
-//! [`Archiver`] fills an archive. Everything here needs a tokio runtime. Source: docs/years.md, and
-//! docs/format.md, "Archives".
+//! [`Archiver`] fills an archive. A request to the store is repeated through an outage of a minute.
+//! After a failure the next one waits, for up to a minute, so you may repeat a call at once.
+//!
+//! Everything here needs a tokio runtime. Source: docs/years.md, and docs/format.md, "Archives".
 
 #![warn(missing_docs)]
 
 mod archive;
 mod archiver;
+mod bucket;
 mod contents;
+mod environment;
 mod error;
+mod failure;
+mod folder;
+mod notice;
+mod retry;
 mod scan;
 mod serve;
 mod store;
+mod transport;
 
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
+pub use notice::on_notice;
 pub use scan::{Scanned, SegmentScan};
 pub use serve::connect;
 pub use store::{Description, is_archive_url};

@@ -73,6 +73,8 @@ impl Archive {
         for part in objects.iter().filter(|object| !object.is_sealed) {
             match self.check_part(part).await {
                 Ok(()) | Err(ArchiveError::Gone { .. }) => {}
+                // The others would each wait for the store in vain.
+                Err(error) if error.is_retryable() => return [errors, vec![error]].concat(),
                 Err(error) => errors.push(error),
             }
         }

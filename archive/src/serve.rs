@@ -1,5 +1,6 @@
 //! Answers a client from an archive, as a node would that takes no appends.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -13,9 +14,9 @@ use loglog_proto::request::{Read, Request, RequestBody};
 use loglog_proto::response::{Data, Response, ResponseBody, Welcome, WireLimits};
 use loglog_proto::versions::PROTOCOL;
 use loglog_proto::{Length, NodeId, Offset};
-use tokio::sync::Mutex;
 use tokio::sync::mpsc::unbounded_channel;
-use tokio::time::{Instant, sleep_until};
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::archive::Archive;
 use crate::error::ArchiveError;
@@ -24,8 +25,15 @@ use crate::store::is_archive_url;
 
 /// How often a read at the end looks for new objects. Object stores charge for each listing.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// An object store is slower than a node.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// Longer than the store's retries take in an outage of a minute.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
+/// A client has asked again or given up by then.
+const FORGOTTEN_AFTER: Duration = REQUEST_TIMEOUT.saturating_mul(2);
+/// A request to the store is sized to take one to four times as long, so that only silence makes a
+/// client give up, and not a slow link.
+const STEP: Duration = Duration::from_secs(2);
+/// The least bytes that are asked for.
+const READ_BYTES_MIN: u64 = 64 << 10;
 
 /// Connects to `endpoints`, separated by commas: nodes, an archive, or both. With both, the archive
 /// serves what the nodes have trimmed.
@@ -52,7 +60,8 @@ impl Archive {
     /// refused. A hole reads as [`Error::Trimmed`](loglog_client::Error::Trimmed).
     #[must_use]
     pub fn client(&self) -> Client {
-        let server = Server { archive: self.clone(), last_read: Arc::default() };
+        let server =
+            Server { archive: self.clone(), last_read: Arc::default(), searches: Arc::default() };
         Client::builder().request_timeout(REQUEST_TIMEOUT).local(LocalEndpoint::new(server))
     }
 }
@@ -61,8 +70,21 @@ impl Archive {
 struct Server {
     archive: Archive,
     /// Clients ask for less at a time than is worth a request to the store.
-    last_read: Arc<Mutex<(Offset, Bytes)>>,
+    last_read: Arc<Mutex<LastRead>>,
+    /// By the time that is looked for, and the end up to which.
+    searches: Arc<Mutex<HashMap<(u64, Offset), Search>>>,
 }
+
+#[derive(Default)]
+struct LastRead {
+    at: Offset,
+    bytes: Bytes,
+    /// How many bytes to ask for next, by the speed of the link.
+    step_bytes: u64,
+}
+
+/// The result of a search by time, once it has one.
+type Search = watch::Receiver<Option<Result<Offset, Refusal>>>;
 
 impl LocalNode for Server {
     fn connect(&self) -> Option<LocalSocket> {
@@ -74,7 +96,9 @@ impl LocalNode for Server {
                 for Request { id, body } in requests {
                     let (server, to_client) = (server.clone(), to_client.clone());
                     tokio::spawn(async move {
-                        let body = server.answer(body).await.unwrap_or_else(ResponseBody::Refused);
+                        let answer = timeout(FORGOTTEN_AFTER, server.answer(body)).await;
+                        let Ok(answer) = answer else { return };
+                        let body = answer.unwrap_or_else(ResponseBody::Refused);
                         // The client may have gone.
                         let _ = to_client.send(vec![Response { id, body }]);
                     });
@@ -95,9 +119,7 @@ impl Server {
                 ResponseBody::End { start: self.archive.range().start, end, term: None }
             }
             RequestBody::Manage(manage) if let Change::Since { unix_ms, end } = manage.what => {
-                self.newest_end().await?;
-                let found = self.archive.offset_at(UNIX_EPOCH + Duration::from_millis(unix_ms));
-                let found = Some(found.await.map_err(refusal)?.min(end));
+                let found = Some(self.search(unix_ms, end).await?);
                 ResponseBody::Managed(Box::new(Managed { found, ..Managed::default() }))
             }
             _ => {
@@ -108,8 +130,33 @@ impl Server {
         })
     }
 
+    /// A search reads up to a whole segment. So it runs on its own, and the client asks again for
+    /// as long as it is refused with [`Code::TimedOut`].
+    async fn search(&self, unix_ms: u64, end: Offset) -> Result<Offset, Refusal> {
+        let begin = || {
+            let (server, (done, search)) = (self.clone(), watch::channel(None));
+            tokio::spawn(async move {
+                let searching = async {
+                    server.newest_end().await?;
+                    let time = UNIX_EPOCH + Duration::from_millis(unix_ms);
+                    server.archive.offset_at(time).await.map_err(|error| server.refusal(error))
+                };
+                done.send_replace(Some(searching.await.map(|found| found.min(end))));
+                sleep(FORGOTTEN_AFTER).await;
+                server.searches.lock().await.remove(&(unix_ms, end));
+            });
+            search
+        };
+        let mut search =
+            self.searches.lock().await.entry((unix_ms, end)).or_insert_with(begin).clone();
+        let has_ended = timeout(STEP, search.wait_for(Option::is_some)).await.is_ok();
+        let code = if has_ended { Code::Unavailable } else { Code::TimedOut };
+        let found = search.borrow().clone();
+        found.unwrap_or_else(|| Err(Refusal::new(code, "the search has found nothing yet")))
+    }
+
     async fn newest_end(&self) -> Result<Offset, Refusal> {
-        self.archive.refresh(self.archive.range().end).await.map_err(refusal)?;
+        self.archive.refresh(self.archive.range().end).await.map_err(|it| self.refusal(it))?;
         Ok(self.archive.range().end)
     }
 
@@ -138,12 +185,21 @@ impl Server {
     }
 
     async fn bytes_at(&self, offset: Offset, limit: Length) -> Result<Bytes, Refusal> {
-        let (at, bytes) = &mut *self.last_read.lock().await;
+        let LastRead { at, bytes, step_bytes } = &mut *self.last_read.lock().await;
         // Callers expect the prefix or suffix of an entry in one piece.
         let needed = offset + limit.min(Length::of(OVERHEAD));
         if offset < *at || needed > *at + Length::of(bytes.len()) {
-            *bytes = self.archive.read(offset, READ_BYTES).await.map_err(refusal)?.1;
+            let wanted = Length::new((*step_bytes).max(READ_BYTES_MIN)).min(READ_BYTES);
+            let began = Instant::now();
+            // If this read fails or is given up, the next one is small.
+            *step_bytes = 0;
+            *bytes = self.archive.read(offset, wanted).await.map_err(|it| self.refusal(it))?.1;
             *at = offset;
+            *step_bytes = match began.elapsed() {
+                took if took < STEP => wanted.get() * 4,
+                took if took < STEP * 4 => wanted.get(),
+                _ => wanted.get() / 4,
+            };
         }
         Ok(bytes.slice((offset - *at).as_usize()..))
     }
@@ -166,12 +222,17 @@ impl Server {
             refuses_uploads: false,
         }
     }
-}
 
-fn refusal(error: ArchiveError) -> Refusal {
-    match error {
-        ArchiveError::Hole { from, to } => Refusal::trimmed(from, to),
-        error if error.is_retryable() => Refusal::new(Code::Unavailable, error.to_string()),
-        error => Refusal::new(Code::Damaged, error.to_string()),
+    fn refusal(&self, error: ArchiveError) -> Refusal {
+        match error {
+            ArchiveError::Hole { from, to } => Refusal::trimmed(from, to),
+            ArchiveError::Cold { .. } => Refusal::new(Code::Forbidden, error.to_string()),
+            error if error.is_retryable() => {
+                // The client repeats its request, and one that follows the log never says why.
+                self.archive.store.retries.tell(&error.to_string());
+                Refusal::new(Code::Unavailable, error.to_string())
+            }
+            error => Refusal::new(Code::Damaged, error.to_string()),
+        }
     }
 }

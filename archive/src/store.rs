@@ -2,41 +2,33 @@
 //! durable.
 
 use std::error::Error;
-use std::fs::{DirBuilder, File};
+use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use std::time::Duration;
+use std::os::unix::fs::FileExt as _;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, TryStreamExt as _};
+use loglog_platform::text;
 use loglog_proto::header::{HEADER, HeaderError, SegmentHeader, VERSION};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Length, Offset};
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
-use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
-use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::prefix::PrefixStore;
-use object_store::{
-    ClientConfigKey, GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as _, PutMode,
-    RetryConfig,
-};
+use object_store::{GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as _, PutMode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use tokio::time::timeout;
 
+use crate::bucket::Bucket;
 use crate::contents::Object;
 use crate::error::ArchiveError;
+use crate::failure::{Failure, with_cause};
+use crate::folder::Folder;
+use crate::retry::Retries;
 
 const DESCRIPTION: &str = "archive.json";
-
-/// The first limit for one request. The library shows no progress, so the limit doubles each time
-/// that it is reached, until even a slow link can transfer a segment.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// No archiver still writes to a temporary file that has not changed for so long.
-const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
+/// Ours has under 100 bytes. A larger object of that name is somebody else's.
+const DESCRIPTION_BYTES_MAX: u64 = 64 << 10;
+/// How far back a bucket is listed at first for its last segment: four of the default size.
+const NEWEST_SPAN: u64 = 256 << 20;
 
 /// What a restore needs beside the segments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,37 +63,48 @@ pub fn is_archive_url(address: &str) -> bool {
 pub(crate) struct Store {
     /// The same text for each way to write a folder's path.
     pub(crate) url: String,
-    objects: Box<dyn ObjectStore>,
-    folder: Option<PathBuf>,
-    /// How often the limit of a request has doubled.
-    doublings: AtomicU32,
+    pub(crate) retries: Retries,
+    objects: Arc<dyn ObjectStore>,
+    place: Place,
+    /// For uploads, once the server has refused one for its checksum and taken it without.
+    without_checksums: OnceLock<Arc<dyn ObjectStore>>,
+}
+
+#[derive(Debug)]
+enum Place {
+    Folder(Arc<Folder>),
+    Bucket(Bucket),
 }
 
 impl Store {
-    /// As [`Store::open`], and makes a folder that does not exist.
+    /// As [`Store::open`], for an archiver: makes a folder that does not exist, and tidies it.
     pub(crate) fn create(url: &str) -> Result<Self, ArchiveError> {
-        let make = |folder: &str| {
-            DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-            // A folder that cannot be opened was not made here, so it needs no sync.
-            let path = std::fs::canonicalize(folder)?;
-            path.ancestors().flat_map(File::open).try_for_each(|folder| folder.sync_all())
-        };
-        let missing = folder_of(url).filter(|folder| !std::path::Path::new(folder).exists());
-        missing.map(make).transpose().map_err(|error| unusable(url, &error))?;
-        Self::open(url)
+        let made = folder_of(url).map(|folder| Folder::create(folder.as_ref()));
+        made.transpose().map_err(|error| unusable(url, &error))?;
+        let store = Self::open(url)?;
+        if let Place::Folder(folder) = &store.place {
+            folder.remove_abandoned();
+        }
+        Ok(store)
     }
 
     pub(crate) fn open(url: &str) -> Result<Self, ArchiveError> {
         let open = || -> Result<Self, Box<dyn Error>> {
-            let folder = folder_of(url).map(std::fs::canonicalize).transpose()?;
-            let (url, objects): (_, Box<dyn ObjectStore>) = match &folder {
+            let (url, objects, place): (_, Arc<dyn ObjectStore>, _) = match folder_of(url) {
                 Some(folder) => {
-                    let files = LocalFileSystem::new_with_prefix(folder)?.with_fsync(true);
-                    (folder.display().to_string(), Box::new(files))
+                    let path = std::fs::canonicalize(folder)?;
+                    let files = LocalFileSystem::new_with_prefix(&path)?.with_fsync(true);
+                    let url = path.display().to_string();
+                    (url, Arc::new(files), Place::Folder(Arc::new(Folder::new(path))))
                 }
-                None => (url.trim_end_matches('/').to_owned(), bucket(url)?),
+                None => {
+                    let bucket = Bucket::open(url, true)?;
+                    let url = url.trim_end_matches('/').to_owned();
+                    (url, Arc::clone(&bucket.objects), Place::Bucket(bucket))
+                }
             };
-            Ok(Self { url, objects, folder, doublings: AtomicU32::new(0) })
+            let retries = Retries::default();
+            Ok(Self { url, retries, objects, place, without_checksums: OnceLock::new() })
         };
         open().map_err(|error| unusable(url, &*error))
     }
@@ -111,41 +114,73 @@ impl Store {
         ArchiveError::Damaged { object, what: what.to_string() }
     }
 
-    async fn request<T>(
+    async fn request<T, F: Future<Output = object_store::Result<T>>>(
         &self,
         action: &'static str,
         name: &str,
-        request: impl Future<Output = object_store::Result<T>>,
+        attempt: impl Fn() -> F,
     ) -> Result<T, ArchiveError> {
         let object = format!("{}/{name}", self.url);
-        let doublings = self.doublings.load(Relaxed);
-        let limit = REQUEST_TIMEOUT * (1 << doublings);
-        let why = match timeout(limit, request).await {
-            Ok(Ok(answer)) => return Ok(answer),
-            Ok(Err(object_store::Error::NotFound { .. }))
-                if ["read", "delete"].contains(&action) =>
-            {
-                return Err(ArchiveError::Gone { object });
-            }
-            Ok(Err(error)) => with_cause(&error),
-            Err(_) => {
-                self.doublings.store((doublings + 1).min(8), Relaxed);
-                format!("no answer within {} s", limit.as_secs())
-            }
-        };
-        Err(ArchiveError::Store { action, object, why })
+        let outcome = self.retries.run(action, &object, attempt).await;
+        outcome.map_err(|failure| error(action, object, failure))
     }
 
     /// The objects of the segments from `base` on. Those that come or go meanwhile may be missing.
     pub(crate) async fn list(&self, base: Offset) -> Result<Vec<Object>, ArchiveError> {
-        let after = Path::from(format!("{:016x}", base.get()));
-        let mut listing = self.objects.list_with_offset(None, &after).fuse();
-        let mut objects = Vec::new();
-        while let Some(found) = self.request("list", "", listing.try_next()).await? {
-            objects.extend(Object::parse(found.location.as_ref(), found.size));
+        let bucket = match &self.place {
+            Place::Folder(folder) => return self.list_folder(folder, Some(base)).await,
+            Place::Bucket(bucket) => bucket,
+        };
+        let (mut objects, mut token) = (Vec::new(), None);
+        loop {
+            let (page, next) =
+                self.request("list", "", || bucket.list(base, token.clone())).await?;
+            objects.extend(page.into_iter().filter(|object| object.base >= base));
+            token = next;
+            if token.is_none() {
+                return Ok(objects);
+            }
         }
-        objects.retain(|object| object.base >= base);
-        Ok(objects)
+    }
+
+    /// The objects of the last segment, and perhaps earlier ones. `last` is its base as last seen,
+    /// and `end` that of the log.
+    pub(crate) async fn list_newest(
+        &self,
+        last: Option<Offset>,
+        end: Offset,
+    ) -> Result<Vec<Object>, ArchiveError> {
+        if let Place::Folder(folder) = &self.place {
+            return self.list_folder(folder, None).await;
+        }
+        let mut span = NEWEST_SPAN;
+        let mut base = last.unwrap_or(end.saturating_back(Length::new(span)));
+        loop {
+            let objects = self.list(base).await?;
+            if !objects.is_empty() || base == Offset::ZERO {
+                return Ok(objects);
+            }
+            base = base.saturating_back(Length::new(span));
+            span = span.saturating_mul(8);
+        }
+    }
+
+    /// From `base` on, or else the newest objects.
+    async fn list_folder(
+        &self,
+        folder: &Arc<Folder>,
+        base: Option<Offset>,
+    ) -> Result<Vec<Object>, ArchiveError> {
+        let attempt = || {
+            let folder = Arc::clone(folder);
+            blocking(move || base.map_or_else(|| folder.list_newest(), |base| folder.list(base)))
+        };
+        self.request("list", "", attempt).await
+    }
+
+    /// Whether it is known that nobody else has changed it since [`Store::list_newest`].
+    pub(crate) fn is_as_listed(&self) -> bool {
+        matches!(&self.place, Place::Folder(folder) if folder.is_as_listed())
     }
 
     /// The bytes at these positions of an object.
@@ -156,16 +191,18 @@ impl Store {
     ) -> Result<Bytes, ArchiveError> {
         let name = object.name();
         let path = Path::from(&*name);
-        let read = self.request("read", &name, self.get_range(&path, at.clone())).await;
-        let is_short = match &read {
-            Ok(bytes) => bytes.len() as u64 != at.end - at.start,
-            Err(ArchiveError::Store { .. }) => {
-                let found = self.request("read", &name, self.objects.head(&path)).await;
-                found.is_ok_and(|found| found.size < at.end)
+        let attempt = || async {
+            match self.get_range(&path, at.clone()).await {
+                Ok(bytes) => Ok((bytes.len() as u64 == at.end - at.start).then_some(bytes)),
+                Err(error) if matches!(Failure::of(&error), Failure::Refusal(_)) => {
+                    let is_short = self.objects.head(&path).await.is_ok_and(|it| it.size < at.end);
+                    if is_short { Ok(None) } else { Err(error) }
+                }
+                Err(error) => Err(error),
             }
-            Err(_) => false,
         };
-        if is_short { Err(self.damaged(object, "it is cut short")) } else { read }
+        let read = self.request("read", &name, attempt).await?;
+        read.ok_or_else(|| self.damaged(object, "it is cut short"))
     }
 
     /// Reads files itself: the library fills its buffer byte by byte unless it is optimised, and
@@ -173,13 +210,11 @@ impl Store {
     async fn get_range(&self, path: &Path, at: Range<u64>) -> object_store::Result<Bytes> {
         let found = self.objects.get_opts(path, GetOptions::new().with_range(Some(at))).await?;
         let GetResultPayload::File(file, _) = found.payload else { return found.bytes().await };
-        let reading = tokio::task::spawn_blocking(move || {
+        blocking(move || {
             let mut bytes = vec![0; Length::new(found.range.end - found.range.start).as_usize()];
             file.read_exact_at(&mut bytes, found.range.start).map(|()| bytes.into())
-        });
-        reading
-            .await?
-            .map_err(|error| object_store::Error::Generic { store: "folder", source: error.into() })
+        })
+        .await
     }
 
     pub(crate) async fn header(
@@ -187,14 +222,21 @@ impl Store {
         object: &Object,
         cluster: ClusterId,
     ) -> Result<SegmentHeader, ArchiveError> {
+        match self.header_of_any_log(object).await? {
+            header if (header.cluster, header.base_offset) == (cluster, object.base) => Ok(header),
+            SegmentHeader { cluster, base_offset, .. } => {
+                let what = format!("it holds offset {base_offset} of cluster {cluster}");
+                Err(self.damaged(object, what))
+            }
+        }
+    }
+
+    pub(crate) async fn header_of_any_log(
+        &self,
+        object: &Object,
+    ) -> Result<SegmentHeader, ArchiveError> {
         match SegmentHeader::decode(&self.read(object, 0..HEADER as u64).await?) {
-            Ok(header) if (header.cluster, header.base_offset) == (cluster, object.base) => {
-                Ok(header)
-            }
-            Ok(SegmentHeader { cluster, base_offset, .. }) => {
-                Err(self
-                    .damaged(object, format!("it holds offset {base_offset} of cluster {cluster}")))
-            }
+            Ok(header) => Ok(header),
             Err(HeaderError::Version { found }) if found > VERSION => {
                 let why = format!("{} has format version {found}: update LogLog", object.name());
                 Err(ArchiveError::Unusable { url: self.url.clone(), why })
@@ -205,25 +247,68 @@ impl Store {
 
     pub(crate) async fn put(&self, object: &Object, bytes: Bytes) -> Result<(), ArchiveError> {
         let name = object.name();
-        let path = Path::from(&*name);
-        self.request("write", &name, self.objects.put(&path, bytes.into())).await.map(drop)
+        self.request("write", &name, || self.put_once(&name, &bytes, PutMode::Overwrite)).await
     }
 
+    async fn put_once(&self, name: &str, bytes: &Bytes, mode: PutMode) -> object_store::Result<()> {
+        let put = |objects: Arc<dyn ObjectStore>| {
+            let (path, payload, mode) = (Path::from(name), bytes.clone().into(), mode.clone());
+            async move { objects.put_opts(&path, payload, mode.into()).await.map(drop) }
+        };
+        if let Some(objects) = self.without_checksums.get() {
+            return put(Arc::clone(objects)).await;
+        }
+        let Err(error) = self.change(put(Arc::clone(&self.objects))).await else { return Ok(()) };
+        // Some servers that speak S3 know no checksums.
+        let is_about_checksum = |why: &str| {
+            why.to_ascii_lowercase().contains("checksum") || why.contains("NotImplemented")
+        };
+        let is_unknown = self.url.starts_with("s3:")
+            && matches!(Failure::of(&error), Failure::Refusal(why) if is_about_checksum(&why));
+        let bucket = is_unknown.then(|| Bucket::open(&self.url, false).ok()).flatten();
+        let Some(objects) = bucket.map(|bucket| bucket.objects) else { return Err(error) };
+        put(Arc::clone(&objects)).await.map_err(|_| error)?;
+        self.without_checksums.get_or_init(|| objects);
+        Ok(())
+    }
+
+    async fn change(
+        &self,
+        change: impl Future<Output = object_store::Result<()>>,
+    ) -> object_store::Result<()> {
+        match &self.place {
+            Place::Folder(folder) => folder.change(change).await,
+            Place::Bucket(_) => change.await,
+        }
+    }
+
+    /// Tries once, since archiving must not wait for it.
     pub(crate) async fn delete(&self, object: &Object) -> Result<(), ArchiveError> {
         let name = object.name();
-        match self.request("delete", &name, self.objects.delete(&Path::from(&*name))).await {
-            Err(ArchiveError::Gone { .. }) => Ok(()),
-            deleted => deleted,
+        let deleted = self.change(self.objects.delete(&Path::from(&*name))).await;
+        match deleted.map_err(|error| Failure::of(&error)) {
+            Ok(()) | Err(Failure::NotFound(_)) => Ok(()),
+            Err(failure) => Err(error("delete", format!("{}/{name}", self.url), failure)),
         }
     }
 
     pub(crate) async fn description(&self) -> Result<Option<Description>, ArchiveError> {
-        let getting = async { self.objects.get(&DESCRIPTION.into()).await?.bytes().await };
-        let bytes = match self.request("read", DESCRIPTION, getting).await {
+        let attempt = || async {
+            let found = self.objects.get(&DESCRIPTION.into()).await?;
+            match found.meta.size {
+                ..=DESCRIPTION_BYTES_MAX => found.bytes().await.map(Ok),
+                _ => Ok(Err(format!("it has more than {DESCRIPTION_BYTES_MAX} bytes"))),
+            }
+        };
+        let bytes = match self.request("read", DESCRIPTION, attempt).await {
             Err(ArchiveError::Gone { .. }) => return Ok(None),
             bytes => bytes?,
         };
-        let why = match serde_json::from_slice::<Description>(&bytes) {
+        let parse = |bytes: Bytes| {
+            let text = text::decode(&bytes).map_err(|error| error.to_string())?;
+            serde_json::from_str::<Description>(&text).map_err(|error| error.to_string())
+        };
+        let why = match bytes.and_then(parse) {
             Ok(description) if LEVELS.contains(description.level) => return Ok(Some(description)),
             Ok(Description { level, .. }) => format!("its log is at level {level}: update LogLog"),
             Err(error) => format!("{DESCRIPTION} is damaged ({error}): see docs/format.md"),
@@ -231,70 +316,43 @@ impl Store {
         Err(ArchiveError::Unusable { url: self.url.clone(), why })
     }
 
-    pub(crate) async fn describe(
-        &self,
-        description: &Description,
-        mode: PutMode,
-    ) -> Result<(), ArchiveError> {
-        let text = serde_json::to_string(description).expect("it has no map") + "\n";
-        let path = DESCRIPTION.into();
-        let putting = self.objects.put_opts(&path, text.into(), mode.into());
-        self.request("write", DESCRIPTION, putting).await.map(drop)
+    pub(crate) async fn describe(&self, description: &Description) -> Result<(), ArchiveError> {
+        let bytes = encode(description);
+        let attempt = || self.put_once(DESCRIPTION, &bytes, PutMode::Overwrite);
+        self.request("write", DESCRIPTION, attempt).await
     }
 
-    /// Removes the temporary files that killed archivers have left in a folder, as far as it can.
-    pub(crate) fn remove_abandoned(&self) {
-        for file in self.folder.iter().flat_map(std::fs::read_dir).flatten().flatten() {
-            let name = file.file_name();
-            let target = name.to_str().and_then(|name| name.split_once('#'));
-            let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
-            if target.is_some_and(|(name, _)| Object::parse(name, 0).is_some())
-                && age() > Some(ABANDONED_AFTER)
-            {
-                let _ = std::fs::remove_file(file.path());
-            }
-        }
+    /// Does nothing if another archiver was first, and in stores without conditional puts.
+    pub(crate) async fn describe_if_new(&self, description: &Description) {
+        let _ = self.put_once(DESCRIPTION, &encode(description), PutMode::Create).await;
     }
+}
+
+fn encode(description: &Description) -> Bytes {
+    (serde_json::to_string(description).expect("it has no map") + "\n").into()
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> object_store::Result<T> {
+    let done = tokio::task::spawn_blocking(work).await?;
+    done.map_err(|error| object_store::Error::Generic { store: "folder", source: error.into() })
 }
 
 fn folder_of(url: &str) -> Option<&str> {
     url.strip_prefix("file://").or((!url.contains(":/")).then_some(url))
 }
 
-/// Credentials and endpoints come from the environment, as for the providers' own tools.
-fn bucket(url: &str) -> Result<Box<dyn ObjectStore>, Box<dyn Error>> {
-    // This fails if the program has chosen its cryptography already.
-    #[expect(deprecated, reason = "docs/decisions.md says why it is ring")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let (scheme, rest) = url.split_once("://").unwrap_or_default();
-    let prefix = Path::parse(rest.split_once('/').unwrap_or_default().1)?;
-    // Callers retry for longer, and tell their users meanwhile.
-    let retry = RetryConfig { max_retries: 3, ..RetryConfig::default() };
-    macro_rules! open {
-        ($builder:ty, $key:ident) => {{
-            let builder = <$builder>::from_env().with_url(url).with_retry(retry);
-            let builder = builder.with_config($key::Client(ClientConfigKey::Timeout), "1day");
-            Ok(Box::new(PrefixStore::new(builder.build()?, prefix)))
-        }};
-    }
-    match scheme {
-        "s3" => open!(AmazonS3Builder, AmazonS3ConfigKey),
-        "gs" => open!(GoogleCloudStorageBuilder, GoogleConfigKey),
-        "az" => open!(MicrosoftAzureBuilder, AzureConfigKey),
-        _ => Err("write a folder's path, or s3://, gs:// or az:// and BUCKET/PREFIX".into()),
+fn error(action: &'static str, object: String, failure: Failure) -> ArchiveError {
+    match failure {
+        Failure::NotFound(_) if action == "read" => ArchiveError::Gone { object },
+        Failure::Cold => ArchiveError::Cold { object },
+        Failure::NotFound(why) | Failure::Refusal(why) | Failure::Outage(why) => {
+            ArchiveError::Store { action, object, why }
+        }
     }
 }
 
-fn unusable(url: &str, error: &dyn Error) -> ArchiveError {
-    ArchiveError::Unusable { url: url.to_owned(), why: error.to_string() }
-}
-
-/// The library's message leaves out what the system has said, such as "connection refused".
-fn with_cause(error: &dyn Error) -> String {
-    let message = error.to_string();
-    let root = std::iter::successors(error.source(), |&error| error.source()).last();
-    match root.map(ToString::to_string) {
-        Some(root) if !message.contains(&root) => format!("{message}: {root}"),
-        _ => message,
-    }
+fn unusable(url: &str, error: &(dyn Error + 'static)) -> ArchiveError {
+    ArchiveError::Unusable { url: url.to_owned(), why: with_cause(error) }
 }

@@ -9,17 +9,20 @@ use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent, Scanned};
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::signals;
 use loglog_cli_common::table::{counted, facts};
 use loglog_proto::{Length, Offset};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep_until};
 
-use crate::notices::Notices;
+use crate::notices::{Notices, RETRY_WAIT};
 use crate::progress::progress;
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);
+/// To restore an object from cold storage takes minutes at least.
+const COLD_PAUSE: Duration = Duration::from_secs(60);
 /// An idle archiver must not keep the node and the store busy.
 const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(50);
 
@@ -27,9 +30,14 @@ const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(50);
 #[command(
     subcommand_negates_reqs = true,
     after_help = "\
-Credentials come from the environment: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION (for
-other servers also AWS_ENDPOINT, and AWS_ALLOW_HTTP=true), GOOGLE_SERVICE_ACCOUNT, or
-AZURE_STORAGE_ACCOUNT_NAME and AZURE_STORAGE_ACCOUNT_KEY. More: docs/years.md."
+Credentials and servers come from these variables. Without credentials, those of the cloud machine,
+container or pod are used.
+  s3://  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION
+         for other servers AWS_ENDPOINT_URL, AWS_CA_BUNDLE and AWS_ALLOW_HTTP=true
+  gs://  GOOGLE_APPLICATION_CREDENTIALS or GOOGLE_SERVICE_ACCOUNT, with the path of a key file
+  az://  AZURE_STORAGE_ACCOUNT, and AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN
+AWS_PROFILE and ~/.aws are not read. A variable that is ignored gets a warning.
+More: docs/years.md."
 )]
 pub(crate) struct Args {
     /// A folder, or s3://, gs:// or az:// and BUCKET/PREFIX
@@ -65,6 +73,19 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     if let Some(Check::Check { url, json }) = &args.check {
         return check(url, None, *json).await;
     }
+    if args.every.is_some() {
+        signals::listen();
+    }
+    tokio::select! {
+        outcome = archive(args, at) => outcome,
+        () = signals::overdue() => {
+            let message = "stopped before the last entries were archived: the next run takes them";
+            Err(Stop::new(Exit::Unavailable, message))
+        }
+    }
+}
+
+async fn archive(args: Args, at: &Endpoints) -> Outcome {
     let url = args.url.unwrap_or_default();
     let bar = progress(Some(1), false);
     let (outages, others) = (Notices::new(&bar), Notices::new(&bar));
@@ -90,19 +111,41 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
             .trouble(format_args!("retention may not wait, since --cursor is not saved: {error}")),
         ArchiverEvent::NotDeleted(error) => others.trouble(error),
     };
+    let mut failing_since = None;
     let end = loop {
-        let began = Instant::now();
-        let end = outages.retry(limit, async || Ok(archiver.round(tell).await?)).await?;
-        tell(ArchiverEvent::Left(end..end));
-        outages.recovered(format_args!("the archive has caught up, to offset {end}"));
-        // A quarter of the time is left for the upload.
-        let Some(every) = args.every else { break end };
-        sleep_until(began + ROUND_INTERVAL_MIN.max(every * 3 / 4)).await;
+        // The last round begins after the signal, so that it takes all that came before it.
+        let (began, is_last) = (Instant::now(), args.every.is_none() || signals::is_asked());
+        let next = match archiver.round(tell).await {
+            Ok(end) if is_last => break end,
+            Ok(end) => {
+                failing_since = None;
+                tell(ArchiverEvent::Left(end..end));
+                outages.recovered(format_args!("the archive has caught up, to offset {end}"));
+                // A quarter of the time is left for the upload.
+                began + ROUND_INTERVAL_MIN.max(args.every.unwrap_or_default() * 3 / 4)
+            }
+            Err(error) => {
+                let failed_for = failing_since.get_or_insert_with(Instant::now).elapsed();
+                let pause = match &error {
+                    ArchiveError::Cold { .. } if !is_last => COLD_PAUSE,
+                    // The store has outlasted short outages itself, and spaces its next requests.
+                    ArchiveError::Store { .. } if is_last => return Err(error.into()),
+                    _ if error.is_retryable() && failed_for < limit => RETRY_WAIT,
+                    _ => return Err(error.into()),
+                };
+                outages.trouble(format_args!("{error}; trying again"));
+                Instant::now() + pause
+            }
+        };
+        tokio::select! {
+            () = sleep_until(next) => {}
+            () = signals::asked(), if !is_last => {}
+        }
     };
     bar.finish_and_clear();
     let mut output = Output::new();
     after_change(output.line(end).and_then(|()| output.flush()))?;
-    match has_hole.get() {
+    match has_hole.get() && args.every.is_none() {
         true => Err(Stop::new(
             Exit::NotFound,
             "the archive has a hole: raise keep.hold_max, or archive more often",
@@ -144,10 +187,27 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
             Err(error) => errors.push(error),
         }
     }
+    // A segment that is not sealed has its parts counted here.
+    errors.retain(|it| !matches!(it, ArchiveError::Cold { object } if object.ends_with(".part")));
     errors.extend(archive.check_parts().await);
     bar.finish_and_clear();
     if let Some(error) = errors.iter().find(|error| error.is_retryable()) {
         return Err(error.clone().into());
+    }
+    let cold: Vec<_> =
+        errors.extract_if(.., |it| matches!(it, ArchiveError::Cold { .. })).collect();
+    let unchecked = cold.first().map(|first| {
+        format!(
+            "{first}. Not checked for this reason: {}",
+            counted(cold.len() as u64, "object", "objects")
+        )
+    });
+    match unchecked {
+        Some(why) if errors.is_empty() => {
+            return Err(Stop::failed(format!("{why}. All others are sound")));
+        }
+        Some(why) => Notices::new(&bar).always(why),
+        None => {}
     }
     let mut findings: Vec<String> = errors.iter().map(ToString::to_string).collect();
     findings.dedup();

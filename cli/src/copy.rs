@@ -3,13 +3,14 @@
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::join_all;
 use indicatif::ProgressBar;
 use loglog_cli_common::connect::{Endpoints, builder, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
+use loglog_cli_common::signals;
 use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error};
 use loglog_proto::ClusterId;
 
@@ -17,6 +18,9 @@ use crate::moment;
 use crate::notices::Notices;
 use crate::progress::progress;
 use crate::read::From;
+
+/// The longest pause between two attempts to open an archive.
+const OPEN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -76,10 +80,22 @@ fn period(text: &str) -> Result<Period, String> {
 }
 
 pub(crate) async fn run(args: Args) -> Outcome {
+    if args.once || args.filter_time.is_some_and(|period| period.until.is_some()) {
+        return copy_all(&args).await;
+    }
+    signals::listen();
+    // The target knows how far it has got, so nothing is left to save.
+    tokio::select! {
+        outcome = copy_all(&args) => outcome,
+        () = signals::asked() => Ok(()),
+    }
+}
+
+async fn copy_all(args: &Args) -> Outcome {
     let bar = progress(None, false);
     let opened = Opened::default();
     if let [source] = &args.sources[..] {
-        return copy(source, &args, &opened, &bar).await;
+        return copy(source, args, &opened, &bar).await;
     }
     if matches!(args.from, From::At(_)) {
         return Err(Stop::new(
@@ -89,7 +105,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     }
     // The others go on if one source fails.
     let each =
-        args.sources.iter().map(async |source| match copy(source, &args, &opened, &bar).await {
+        args.sources.iter().map(async |source| match copy(source, args, &opened, &bar).await {
             Err(Stop::Failure(exit, why)) => {
                 Notices::new(&bar).always(format_args!("{source}: {why}"));
                 Err(Stop::new(exit, format!("{source} is not copied")))
@@ -102,7 +118,13 @@ pub(crate) async fn run(args: Args) -> Outcome {
 async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) -> Outcome {
     let notices = Notices::new(bar);
     let (from, to) = (Endpoints::of(address), Endpoints::of(&args.target));
+    let mut first_try = None::<Instant>;
     let open_source = async || {
+        if from.archive().is_some() {
+            // A store that is opened anew does not remember its failures.
+            let waited = first_try.get_or_insert_with(Instant::now).elapsed();
+            tokio::time::sleep(waited.min(OPEN_PAUSE_MAX)).await;
+        }
         let credentials = match &args.source_tls {
             None => builder()?,
             Some(dir) if dir.as_os_str() == "none" => Client::builder(),

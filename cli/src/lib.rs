@@ -124,6 +124,7 @@ enum Command {
 /// Runs the command that the process was started with.
 pub fn main() -> ExitCode {
     signals::prepare();
+    loglog_archive::on_notice(|notice| tell!("loglog: {notice}"));
     let outcome = match Cli::try_parse() {
         Ok(cli) => run(cli),
         // Clap exits with 2 if the command line is wrong.

@@ -11,7 +11,7 @@ use loglog_cli_common::tell;
 /// A trouble that lasts is told again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 /// Short, since a link may be up only for a moment.
-const RETRY_WAIT: Duration = Duration::from_millis(200);
+pub(crate) const RETRY_WAIT: Duration = Duration::from_millis(200);
 
 /// Reports one kind of trouble without flooding standard error.
 pub(crate) struct Notices {

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
@@ -23,14 +23,11 @@ use serde_json::json;
 use tokio::runtime::Handle;
 
 use crate::moment;
-use crate::notices::Notices;
 use crate::progress::progress;
 use crate::recover::{draw_identity, warn_of_missing_names};
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
 const PARALLEL: usize = 4;
-/// A restore of hours outlasts an outage of the store that is shorter than this.
-const OUTAGE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
 #[command(after_help = "The steps after it: docs/years.md, \"Restore\".")]
@@ -98,7 +95,8 @@ pub(crate) async fn run(args: Args) -> Outcome {
         output.line(format!(
             "{dir} holds the log from offset {start} to {end}, whole and checked: {} entries\n\
              it is a new cluster, {cluster}, whose only member is node 1\n\
-             start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id",
+             start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id\n\
+             set no limits in [keep] until it is archived to a new URL: see docs/years.md",
             grouped(entries)
         ))
     };
@@ -193,15 +191,11 @@ impl Job {
 
     /// Writes one segment file. It blocks its thread.
     async fn segment(&self, range: Range<Offset>) -> Outcome<Scanned> {
-        let outages = Notices::new(&self.bar);
-        let open = async || Ok(self.archive.scan(range.clone()).await?);
-        let mut scan = outages.retry(OUTAGE_MAX, open).await?;
+        let mut scan = self.archive.scan(range.clone()).await?;
         let mut scanned = scan.scanned();
         let header = SegmentHeader { cluster: self.cluster, ..scanned.header };
         let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
-        while let Some(mut bytes) =
-            outages.retry(OUTAGE_MAX, async || Ok(scan.next().await?)).await?
-        {
+        while let Some(mut bytes) = scan.next().await? {
             scanned = scan.scanned();
             if scanned.end == range.end
                 && let Some(closed) = close_batch(range.end, &bytes)

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use loglog_cli_common::signals;
+use loglog_cli_common::{signals, tell};
 use loglog_client::Client;
 use loglog_streams::{Options, Server};
 use tokio::runtime::Builder;
@@ -42,6 +42,7 @@ const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
 
 fn main() -> ExitCode {
     signals::prepare();
+    loglog_archive::on_notice(|notice| tell!("loglog-streams: {notice}"));
     let runtime =
         Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_KEEP_ALIVE).build();
     match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {

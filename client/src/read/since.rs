@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use loglog_proto::error::Code;
 use loglog_proto::manage::{Change, Manage, Managed};
 use loglog_proto::marks::{self, MARK_EVERY, WITHOUT_MARK_MAX};
 use loglog_proto::request::RequestBody;
@@ -47,7 +48,13 @@ impl Client {
         let unix_ms = marks::millis(time.duration_since(UNIX_EPOCH).unwrap_or_default());
         let what = Change::Since { unix_ms, end };
         let body = RequestBody::Manage(Box::new(Manage { what, dry_run: false }));
-        managed(self.ask(Route::Any, body, SEARCH_WAIT).await?)
+        loop {
+            match self.ask(Route::Any, body.clone(), SEARCH_WAIT).await {
+                // An archive is still searching, which takes minutes on a slow link.
+                Err(Error::Refused(refusal)) if refusal.code == Code::TimedOut => {}
+                answer => return managed(answer?),
+            }
+        }
     }
 
     /// When the log last told the time before `offset`: what begins there was appended within the

@@ -3,3 +3,5 @@
 mod archive;
 mod copy;
 mod readers;
+mod signals;
+mod stores;

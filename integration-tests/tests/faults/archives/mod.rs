@@ -6,3 +6,4 @@ mod readers;
 mod restore;
 mod retention;
 mod s3;
+mod signals;

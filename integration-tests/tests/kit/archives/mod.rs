@@ -1,15 +1,18 @@
 //! What the tests of retention, archives and copies share.
 
+pub(crate) mod bucket;
 pub(crate) mod copy;
 pub(crate) mod retention;
 pub(crate) mod s3;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use loglog::{Client, Entry, Length, Offset, PipelineOptions, block_on};
+use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::wait::within;
 use loglog_integration_tests::{Cluster, Daemon, DaemonOptions, Layout};
 use tempfile::TempDir;
 
@@ -87,6 +90,33 @@ impl Drop for Background {
         let _ = self.0.kill();
         self.0.wait().unwrap();
         assert!(ended.is_none() || std::thread::panicking(), "it has ended: {ended:?}");
+    }
+}
+
+/// A process that is to end on a signal. It is killed with this value.
+pub(crate) struct Running(pub(crate) Child);
+
+impl Running {
+    pub(crate) fn start(command: &mut Command) -> Self {
+        Self(command.spawn().unwrap())
+    }
+
+    pub(crate) fn ended(&mut self) -> ExitStatus {
+        within("it ends", DEADLINE, || self.0.try_wait().unwrap()).0
+    }
+
+    /// Sends SIGTERM, and expects this exit code.
+    #[track_caller]
+    pub(crate) fn stop(mut self, code: i32) {
+        signal(self.0.id(), "TERM");
+        assert_eq!(self.ended().code(), Some(code));
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
     }
 }
 

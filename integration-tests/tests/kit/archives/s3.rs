@@ -13,8 +13,8 @@ use crate::kit::archives::{
 };
 
 /// SeaweedFS, with the bucket `logs`. It checks signatures.
-struct Server {
-    endpoint: String,
+pub(crate) struct Server {
+    pub(crate) endpoint: String,
     _process: Background,
 }
 
@@ -22,7 +22,7 @@ const KEYS: [(&str, &str); 2] =
     [("AWS_ACCESS_KEY_ID", "tester"), ("AWS_SECRET_ACCESS_KEY", "secret")];
 
 impl Server {
-    fn start(dir: &Scratch) -> Option<Self> {
+    pub(crate) fn start(dir: &Scratch) -> Option<Self> {
         if !has("weed") || !has("curl") {
             println!("skipped: needs `curl` and SeaweedFS's `weed`");
             return None;
@@ -56,7 +56,7 @@ impl Server {
         output.status.success().then_some(output.stdout)
     }
 
-    fn command(&self, line: &str) -> Command {
+    pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = command(line);
         command.envs(KEYS).env("AWS_ENDPOINT", &self.endpoint).env("AWS_ALLOW_HTTP", "true");
         command

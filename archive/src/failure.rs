@@ -1,0 +1,81 @@
+//! Tells from the library's error whether a store is down, or has refused a request.
+
+use std::error::Error;
+use std::io::{self, ErrorKind};
+
+use object_store::client::HttpError;
+
+/// Codes that S3 and Azure send with a status below 500, though a repeat may succeed.
+const PASSING_CODES: [&str; 5] = [
+    "RequestTimeout",
+    "IncompleteBody",
+    "BadDigest",
+    "OperationAborted",
+    "ConditionalRequestConflict",
+];
+/// What S3 and Azure say of an object that must be restored before it can be read.
+const COLD_CODES: [&str; 3] = ["InvalidObjectState", "BlobArchived", "BlobBeingRehydrated"];
+/// Linux's EIO, which a network file system gives while its server is away.
+const EIO: i32 = 5;
+
+/// Why a request has failed.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    NotFound(String),
+    Cold,
+    /// A repeat fails in the same way until somebody changes something.
+    Refusal(String),
+    Outage(String),
+}
+
+impl Failure {
+    pub(crate) fn of(error: &object_store::Error) -> Self {
+        let text = with_cause(error);
+        // The library keeps the type with the status private.
+        let answer = text.split_once("status code: ").map(|(_, answer)| answer.trim());
+        let status = answer.and_then(|answer| answer.get(..3)?.parse::<u16>().ok());
+        let has = |codes: &[&str]| codes.iter().any(|code| text.contains(code));
+        let refusal = |advice| {
+            let answer = answer.unwrap_or(&text);
+            Self::Refusal(format!("the store refuses it: {answer}{advice}"))
+        };
+        match status {
+            _ if matches!(error, object_store::Error::NotFound { .. }) => Self::NotFound(text),
+            Some(_) if has(&COLD_CODES) => Self::Cold,
+            Some(408 | 429 | 500 | 502..) => Self::Outage(text),
+            Some(_) if has(&PASSING_CODES) => Self::Outage(text),
+            Some(401 | 403) => refusal(". Check the credentials, and what they may do"),
+            Some(_) => refusal(""),
+            None if has(&["URL scheme is not allowed"]) => Self::Refusal(
+                "the endpoint has no TLS: write https://, or set AWS_ALLOW_HTTP=true \
+                 (AZURE_ALLOW_HTTP for Azure)"
+                    .to_owned(),
+            ),
+            None if has(&["invalid peer certificate"]) => Self::Refusal(format!(
+                "{text}. Name a private authority's file in AWS_CA_BUNDLE or SSL_CERT_FILE"
+            )),
+            None if causes(error).any(is_passing) => Self::Outage(text),
+            None => Self::Refusal(text),
+        }
+    }
+}
+
+fn is_passing(error: &(dyn Error + 'static)) -> bool {
+    use ErrorKind::{HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut};
+    let kinds = [HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut];
+    let is_away = |it: &io::Error| kinds.contains(&it.kind()) || it.raw_os_error() == Some(EIO);
+    error.is::<HttpError>() || error.downcast_ref().is_some_and(is_away)
+}
+
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| error.source())
+}
+
+/// The library's message leaves out what the system has said, such as "connection refused".
+pub(crate) fn with_cause(error: &(dyn Error + 'static)) -> String {
+    let message = error.to_string();
+    match causes(error).last().map(ToString::to_string) {
+        Some(root) if !message.contains(&root) => format!("{message}: {root}"),
+        _ => message,
+    }
+}

@@ -1,0 +1,175 @@
+//! HTTP to an object store, which gives up on silence only: a transfer may take any time.
+//!
+//! A download has a limit for each wait. The library shows no progress of an upload, so the kernel
+//! watches that: reqwest sets `TCP_USER_TIMEOUT` to 30 s. The wait for the answer begins when the
+//! last byte has been handed over.
+
+use std::io;
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http_body_util::BodyExt as _;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+    ReqwestConnector,
+};
+use object_store::{Certificate, ClientConfigKey, ClientOptions, PutPayload};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+
+/// A request fails when nothing has arrived for so long.
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// Bytes of an upload that may still lie in the buffers of sockets when all are handed over.
+const BUFFERED_MAX: u32 = 4 << 20;
+/// Bytes a second at which these are expected to leave, at least.
+const RATE_MIN: u32 = 64 << 10;
+/// An upload is handed over in such pieces, so that no layer takes it all at once.
+const PIECE_BYTES: usize = 64 << 10;
+
+/// Makes the library's HTTP clients.
+#[derive(Debug)]
+pub(crate) struct Connector {
+    pub(crate) silence_max: Duration,
+    /// Trusted beside those of the system.
+    pub(crate) authorities: Vec<Certificate>,
+}
+
+impl HttpConnector for Connector {
+    fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
+        let plain = options.clone().with_timeout_disabled();
+        let options =
+            self.authorities.iter().cloned().fold(plain, ClientOptions::with_root_certificate);
+        let downloads = match options.get_config_value(&ClientConfigKey::ReadTimeout) {
+            Some(_) => options.clone(),
+            None => options.clone().with_read_timeout(self.silence_max),
+        };
+        let library = ReqwestConnector::default();
+        Ok(HttpClient::new(Transport {
+            silence_max: self.silence_max,
+            downloads: library.connect(&downloads)?,
+            // That limit would count the whole upload as silence.
+            uploads: library.connect(&options.with_read_timeout_disabled())?,
+        }))
+    }
+}
+
+#[derive(Debug)]
+struct Transport {
+    silence_max: Duration,
+    downloads: HttpClient,
+    uploads: HttpClient,
+}
+
+impl HttpService for Transport {
+    fn call<'own, 'call>(
+        &'own self,
+        request: HttpRequest,
+    ) -> BoxFuture<'call, Result<HttpResponse, HttpError>>
+    where
+        'own: 'call,
+        Self: 'call,
+    {
+        match request.body().content_length() {
+            ..=PIECE_BYTES => Box::pin(self.downloads.execute(request)),
+            _ => Box::pin(self.upload(request)),
+        }
+    }
+}
+
+/// The bytes of an upload. They are dropped when the connection has taken the last of them.
+struct Upload {
+    bytes: Bytes,
+    _is_under_way: oneshot::Sender<()>,
+}
+
+impl AsRef<[u8]> for Upload {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl Transport {
+    async fn upload(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (head, body) = request.into_parts();
+        let (under_way, handed_over) = oneshot::channel();
+        let bytes = body.collect().await?.to_bytes();
+        let buffered = u32::try_from(bytes.len()).unwrap_or(u32::MAX).min(BUFFERED_MAX);
+        let pieces = pieces(Bytes::from_owner(Upload { bytes, _is_under_way: under_way }));
+        let began = Instant::now();
+        let mut answering =
+            pin!(self.uploads.execute(HttpRequest::from_parts(head, pieces.into())));
+        let answer = tokio::select! {
+            answer = &mut answering => answer?,
+            _ = handed_over => {
+                // The slower the link has been, the longer its buffers take.
+                let draining = began.elapsed() + Duration::from_secs((buffered / RATE_MIN).into());
+                within(self.silence_max + draining, answering).await?
+            }
+        };
+        let (head, body) = answer.into_parts();
+        Ok(HttpResponse::from_parts(head, within(self.silence_max, body.bytes()).await?.into()))
+    }
+}
+
+fn pieces(all: Bytes) -> PutPayload {
+    all.chunks(PIECE_BYTES).map(|piece| all.slice_ref(piece)).collect()
+}
+
+async fn within<T>(
+    limit: Duration,
+    waiting: impl Future<Output = Result<T, HttpError>>,
+) -> Result<T, HttpError> {
+    timeout(limit, waiting).await.unwrap_or_else(|_| {
+        let silence = io::Error::other(format!("no answer within {} s", limit.as_secs()));
+        Err(HttpError::new(HttpErrorKind::Timeout, silence))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read as _, Write as _};
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    const SILENCE: Duration = Duration::from_millis(100);
+
+    /// Sends so many bytes to a server that does what `serve` says.
+    async fn send(length: usize, serve: fn(TcpStream)) -> Result<Bytes, HttpError> {
+        crate::bucket::choose_cryptography();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        std::thread::spawn(move || serve(listener.accept().unwrap().0));
+        let options = ClientOptions::new().with_allow_http(true).with_timeout(SILENCE);
+        let connector = Connector { silence_max: SILENCE, authorities: Vec::new() };
+        let mut request = HttpRequest::new(vec![7; length].into());
+        (*request.uri_mut(), *request.method_mut()) =
+            (url.parse().unwrap(), "PUT".parse().unwrap());
+        request.headers_mut().insert("content-length", length.into());
+        connector.connect(&options).unwrap().execute(request).await?.into_body().bytes().await
+    }
+
+    #[tokio::test]
+    async fn a_server_that_never_answers_is_given_up() {
+        for length in [0, PIECE_BYTES + 1] {
+            let swallow = |mut socket| drop(io::copy(&mut socket, &mut io::sink()));
+            assert_eq!(send(length, swallow).await.unwrap_err().kind(), HttpErrorKind::Timeout);
+        }
+    }
+
+    #[tokio::test]
+    async fn an_upload_that_moves_has_no_deadline() {
+        let slowly = |mut socket: TcpStream| {
+            for _ in 0..16 {
+                // The pace of the link.
+                std::thread::sleep(SILENCE / 2);
+                socket.read_exact(&mut vec![0; 1 << 20]).unwrap();
+            }
+            socket.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").unwrap();
+            drop(io::copy(&mut socket, &mut io::sink()));
+        };
+        send(16 << 20, slowly).await.unwrap();
+    }
+}
