@@ -1,11 +1,16 @@
-//! Restores that end before the archive does.
+//! Restores: those that end before the archive does, and what comes back after one.
 
+use std::io::{self, Read, Write};
 use std::time::SystemTime;
 
-use loglog::block_on;
 use loglog::logging::rfc3339;
+use loglog::{ApplyError, Client, Entry, Replica, ReplicaOptions, StateMachine, block_on};
+use loglog_integration_tests::until;
 
-use crate::kit::archives::{Scratch, append, command, ends_with, entries, files, run};
+use crate::kit::archives::{
+    DEADLINE, Scratch, append, command, ends_with, entries, files, run, start,
+};
+use crate::kit::gateway::{Gateway, JSON};
 
 #[test]
 fn a_restore_ends_before_any_entry_or_time_and_keeps_the_names() {
@@ -47,4 +52,73 @@ fn a_restore_ends_before_any_entry_or_time_and_keeps_the_names() {
         std::fs::write(object, bytes).unwrap();
     }
     run!(7, "restore {url} {} --until {between}", dir.path("damaged"));
+}
+
+/// Counts entries.
+struct Count(u64);
+
+impl StateMachine for Count {
+    fn apply(&mut self, _: &Entry) -> Result<(), ApplyError> {
+        self.0 += 1;
+        Ok(())
+    }
+
+    fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
+        write!(to, "{}", self.0)
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.0 = io::read_to_string(from)?.parse().map_err(io::Error::other)?;
+        Ok(())
+    }
+}
+
+/// The steps of docs/years.md, "Restore".
+#[test]
+fn the_manuals_steps_bring_back_gateways_replicas_and_copiers() {
+    const KEEP: [&str; 2] = ["keep.bytes_max=128 KiB", "keep.hold_max=1 s"];
+    let dir = Scratch::new();
+    let (old, new) = (dir.path("old-archive"), dir.path("new-archive"));
+    let (target, copies) = dir.node("target", &[]);
+    let to = target.address();
+    let (node, log) = dir.node("data", &[]);
+    let gateway = Gateway::start(dir.0.path(), node.address(), "--data old-store").unwrap();
+    assert_eq!(gateway.ask("PUT", "s", JSON, "[1]").status, 201);
+    append(&log, 0..600);
+    run!(0, "copy --once {} {to}", node.address());
+    run!(0, "archive {old} --endpoints {}", node.address());
+    let archived = entries(&log).len();
+    // The archive lacks this, but the gateway and the target have it.
+    assert_eq!(gateway.ask("POST", "s", JSON, "2").status, 204);
+    run!(0, "copy --once {} {to}", node.address());
+    let writer = format!("copy/{}", block_on(log.cluster()).unwrap());
+    drop((gateway, node));
+
+    let said = run!(0, "restore {old} {}", dir.path("restored"));
+    assert!(said.contains("no limits in [keep] until it is archived"), "{said}");
+    let end = said.split_once(" to ").unwrap().1.split(',').next().unwrap();
+    let (node, _) = dir.node("restored", &[]);
+    run!(0, "archive {new} --endpoints {}", node.address());
+    let old_cursor = format!("archive/{}", old.trim_start_matches('/'));
+    run!(0, "names release {old_cursor} --endpoints {}", node.address());
+    node.stop();
+    let (node, log) = dir.node("restored", &KEEP);
+    append(&log, 600..601);
+    run!(0, "archive {new} --endpoints {}", node.address());
+    until("retention trims", DEADLINE, || start(&log) > 0);
+    let both = format!("{new},{}", node.address());
+
+    let gateway = Gateway::start(dir.0.path(), &both, "--data new-store").unwrap();
+    assert_eq!(gateway.ask("GET", "s", "", "").body, "[1]");
+    let counted = tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let log = loglog_archive::connect(Client::builder(), &both).await.unwrap();
+        let mut replica = Replica::open(log, Count(0), ReplicaOptions::default()).await.unwrap();
+        replica.catch_up().await.unwrap();
+        replica.state().0
+    });
+    assert_eq!(counted, archived as u64 + 1);
+    assert!(run!(1, "copy --once {both} {to}").contains(&format!("release {writer}")));
+    run!(0, "names release {writer} --endpoints {to}");
+    run!(0, "copy --once {both} {to} --from {end}");
+    assert_eq!(entries(&copies).len(), archived + 2);
 }
