@@ -7,6 +7,7 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::error::Detail;
+use crate::floats;
 use crate::ids::RequestId;
 use crate::versions::Versions;
 
@@ -239,15 +240,25 @@ fn read_uint(rest: &mut &[u8]) -> Result<u64, ()> {
         [0xcf, s, t, u, v, w, x, y, z, ref behind @ ..] => {
             (u64::from_be_bytes([s, t, u, v, w, x, y, z]), behind)
         }
-        _ => return read_signed(rest),
+        _ => return read_signed_or_float(rest),
     };
     *rest = behind;
     Ok(value)
 }
 
 #[cold]
-fn read_signed(rest: &mut &[u8]) -> Result<u64, ()> {
-    rmp::decode::read_int(rest).map_err(drop)
+fn read_signed_or_float(rest: &mut &[u8]) -> Result<u64, ()> {
+    floats::read_whole(rest).map_or_else(|| rmp::decode::read_int(rest).map_err(drop), Ok)
+}
+
+/// Reads a map, and tells whether bytes follow it.
+fn read_map<T: serde::de::DeserializeOwned>(
+    mut rest: &[u8],
+) -> Result<(T, bool), rmp_serde::decode::Error> {
+    let mut from = rmp_serde::Deserializer::new(&mut rest);
+    from.set_max_depth(MAP_DEPTH);
+    let value = T::deserialize(&mut from)?;
+    Ok((value, !rest.is_empty()))
 }
 
 pub(crate) struct Reader<'a> {
@@ -436,11 +447,15 @@ impl<'a> Reader<'a> {
         name: &str,
     ) -> Result<T, FrameError> {
         self.expect(1)?;
-        let mut from = rmp_serde::Deserializer::new(&mut self.rest);
-        from.set_max_depth(MAP_DEPTH);
-        let value = T::deserialize(&mut from);
-        let value = value.map_err(|error| self.malformed(format!("{name}: {error}")))?;
+        let read = read_map(self.rest).or_else(|error| match floats::as_integers(self.rest) {
+            Some(bytes) => read_map(&bytes),
+            None => Err(error),
+        });
+        let (value, has_more) = read.map_err(|error| self.malformed(format!("{name}: {error}")))?;
         self.left = 0;
+        if !has_more {
+            self.rest = &[];
+        }
         self.end()?;
         Ok(value)
     }

@@ -9,6 +9,7 @@ pub mod check;
 pub mod codec;
 pub mod entry;
 pub mod error;
+mod floats;
 pub mod frame;
 pub mod header;
 pub mod ids;
