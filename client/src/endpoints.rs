@@ -1,7 +1,8 @@
-//! Addresses of nodes: `host:port`, `host` or `unix:/path`, separated by commas.
+//! Addresses of nodes: `host:port`, `host` or `unix:/path`, separated by commas, semicolons or
+//! blanks.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::path::PathBuf;
 
 use crate::local::LocalEndpoint;
@@ -30,14 +31,28 @@ impl Endpoint {
     /// What is wrong with the address.
     pub(crate) fn parse(text: &str) -> Result<Self, &'static str> {
         if let Some(path) = text.strip_prefix("unix:") {
-            return if path.is_empty() {
-                Err("the path after unix: is missing")
-            } else {
-                Ok(Self::Unix(path.into()))
+            return match loglog_platform::path::meant(path.as_ref()) {
+                _ if path.is_empty() => Err("the path after unix: is missing"),
+                Ok(meant) => Ok(Self::Unix(meant.path)),
+                Err(_) => Err("that home directory is not known: write the whole path"),
             };
         }
         if text.contains("://") {
             return Err("write host:port, without a scheme");
+        }
+        let text = text.trim_end_matches('/');
+        if text.contains('/') {
+            return Err("write host:port, or unix:/path for a socket");
+        }
+        if text.parse::<u16>().is_ok_and(|port| port > 0) {
+            return Err("it is only a port: write host:port");
+        }
+        let is_ipv6 = |text: &str| text.parse::<Ipv6Addr>().is_ok();
+        // `::1:9999` is an address and a port.
+        let has_port = text.rsplit_once(':').is_some_and(|(host, _)| is_ipv6(host));
+        let bracketed = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
+        if let Some(ip) = bracketed.or((is_ipv6(text) && !has_port).then_some(text)) {
+            return Ok(Self::Tcp(format!("[{ip}]:{PORT}")));
         }
         let Some((host, port)) = text.rsplit_once(':') else {
             let is_missing = text.is_empty();
@@ -114,9 +129,21 @@ impl Endpoints {
     }
 
     fn collect<'a>(texts: impl IntoIterator<Item = &'a str>) -> Self {
-        let addresses = texts.into_iter().flat_map(|text| text.split(',')).map(str::trim);
-        Self(addresses.filter(|address| !address.is_empty()).map(str::to_owned).collect())
+        let pieces = texts.into_iter().flat_map(|text| text.split(',')).map(str::trim);
+        Self(pieces.flat_map(addresses_in).map(str::to_owned).collect())
     }
+}
+
+/// Splits at blanks and semicolons, unless these may belong to a path.
+fn addresses_in(piece: &str) -> Vec<&str> {
+    let parts = piece.split(|c: char| c.is_whitespace() || c == ';');
+    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+    let is_surely_address = |part: &&str| {
+        let port = part.trim_end_matches('/').rsplit_once(':').map(|(_, port)| port.parse::<u16>());
+        part.starts_with("unix:") || part.contains("://") || matches!(port, Some(Ok(_)))
+    };
+    let is_path = piece.contains('/') || piece.starts_with("unix:");
+    if is_path && !parts.iter().skip(1).all(is_surely_address) { vec![piece] } else { parts }
 }
 
 impl From<&str> for Endpoints {
@@ -206,5 +233,22 @@ mod tests {
         for bad in ["", "http://host:1", ":1", "host:", "host:0", "host:65536", "host:x", "unix:"] {
             assert!(Endpoint::parse(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn addresses_are_understood_as_people_type_them() {
+        for (text, expected) in [
+            ("a:1 b:2;c\r\n", &["a:1", "b:2", "c:19194"][..]),
+            ("a:1/; b:2/", &["a:1", "b:2"]),
+            ("[::1], ::1, ::1:9999", &["[::1]:19194", "[::1]:19194", "::1:9999"]),
+            ("unix:/a;unix:/b a:1", &["unix:/a", "unix:/b", "a:1"]),
+            ("unix:/my logs/a;b", &["unix:/my logs/a;b"]),
+        ] {
+            let endpoints = Endpoints::from(text);
+            let parsed = endpoints.iter().map(|it| Endpoint::parse(it).unwrap().to_string());
+            assert_eq!(parsed.collect::<Vec<_>>(), expected, "{text}");
+        }
+        assert_eq!(Endpoint::parse("19194"), Err("it is only a port: write host:port"));
+        assert!(Endpoint::parse("/run/log.sock").unwrap_err().contains("unix:/path"));
     }
 }

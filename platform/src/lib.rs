@@ -13,6 +13,7 @@ mod names;
 mod options;
 #[cfg(not(target_os = "linux"))]
 mod other_unix;
+pub mod path;
 mod simulated;
 mod socket;
 pub mod text;

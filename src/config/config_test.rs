@@ -169,7 +169,7 @@ fn a_bad_value_names_key_value_layer_and_what_is_expected() {
     );
     let said = message("raft.tick = 5", &[], &[]);
     assert!(said.starts_with("bad value 5 for 'raft.tick' in file "), "{said}");
-    assert!(said.ends_with("write \"5 s\" or \"5 ms\""), "{said}");
+    assert!(said.ends_with("a unit is missing, as in \"5 s\""), "{said}");
     for (set, expected) in [
         ("segment.bytes_max=1 KiB", "expected from 64 KiB to 1 GiB"),
         ("segment.bytes_max=2 GiB", "expected from 64 KiB to 1 GiB"),
@@ -280,7 +280,10 @@ fn a_file_that_is_missing_or_no_toml_is_named() {
 fn a_file_without_end_is_refused() {
     let sources = Sources { file: Some("/dev/zero".into()), ..Sources::default() };
     let message = sources.load().unwrap_err().to_string();
-    assert!(message.contains("/dev/zero") && message.contains("no configuration"), "{message}");
+    assert!(
+        message.contains("/dev/zero") && message.contains("more than 1048576 bytes"),
+        "{message}"
+    );
 }
 
 #[test]
@@ -289,4 +292,70 @@ fn the_flags_are_sound() {
     DaemonArgs::command().debug_assert();
     let args = DaemonArgs::parse_from(["loglogd", "--set", "node.id=3", "--set", "data.dir=/x"]);
     assert_eq!(args.set.len(), 2);
+}
+
+#[test]
+fn blanks_quotes_and_carriage_returns_are_no_part_of_a_value() {
+    let clean = ["data.dir=/x", "listen.unix=/s", "listen.client=[::1]:1", "keep.age_max=30 d"];
+    let clean = load("", &[], &clean).unwrap().config;
+    let typed = [
+        "data.dir = /x",
+        "listen.unix = \"/s\"",
+        "listen.client = [::1]:1",
+        "keep.age_max='30 days'",
+        "keep.bytes_max = \"\"",
+    ];
+    assert_eq!(load("", &[], &typed).unwrap().config, clean);
+    let saved = [
+        ("LOGLOGD_DATA__DIR", "/x\r"),
+        ("LOGLOGD_LISTEN__UNIX", "/s\r"),
+        ("LOGLOGD_LISTEN__CLIENT", "[::1]:1\r"),
+        ("LOGLOGD_KEEP__AGE_MAX", "30 d\r"),
+        ("LOGLOGD_TLS__DIR", "\r"),
+        ("LOGLOGD_ACCESS__FILE", "\r"),
+    ];
+    assert_eq!(load("", &saved, &[]).unwrap().config, clean);
+}
+
+#[test]
+fn a_file_may_be_saved_as_windows_does() {
+    let text = format!("\u{feff}{}", DEFAULT_TOML.replace('\n', " \r\n"));
+    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for bytes in [text.as_bytes(), &utf16] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, bytes).unwrap();
+        let sources =
+            Sources { file: Some(file.path().into()), environment: Some(Map::new()), set: vec![] };
+        assert_eq!(sources.load().unwrap().config, NodeConfig::default());
+    }
+}
+
+#[test]
+fn octal_and_hex_numbers_keep_their_digits() {
+    let quoted = load("", &[], &["cluster.id=1234", "listen.unix_mode=660"]).unwrap().config;
+    let file = "cluster.id = 0x1234\n[listen]\nunix_mode = 0o660";
+    assert_eq!(load(file, &[], &[]).unwrap().config, quoted);
+    let flags = ["cluster.id=0x1234", "listen.unix_mode=0o660"];
+    assert_eq!(load("", &[], &flags).unwrap().config, quoted);
+}
+
+#[test]
+fn the_advice_for_a_number_without_its_unit_works_and_removes_nothing_early() {
+    for (key, written, advice) in [
+        ("keep.age_max", "90", "90 d"),
+        ("keep.age_max", "86400", "86400 s"),
+        ("keep.age_max", "6m", "6 months"),
+        ("keep.age_max", "0", ""),
+        ("keep.never_before", "7", "7 d"),
+        ("keep.bytes_max", "0", ""),
+        ("keep.bytes_max", "0 GiB", ""),
+        ("keep.bytes_max", "100", ""),
+        ("raft.tick", "100", "100 ms"),
+        ("connection.busy_poll", "100", "100 us"),
+    ] {
+        let said = message("", &[], &[&format!("{key}={written}")]);
+        // The first text in quotes is what was written.
+        assert_eq!(said.split('"').nth(3), Some(advice), "{said}");
+        load("", &[], &[&format!("{key}=\"{advice}\"")]).unwrap();
+    }
 }

@@ -1,11 +1,14 @@
 //! Reads the layers of the configuration, checks each, and combines them.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::PathBuf;
 
 use config::{Environment, File, FileFormat, Map, Source};
 use loglog_actors::NodeOptions;
+use loglog_platform::path::{Meant, meant, unquoted};
+use loglog_platform::text;
+use toml::de::DeTable;
 use toml::{Table, Value};
 
 use super::NodeConfig;
@@ -19,7 +22,11 @@ const SEPARATOR: &str = "__";
 const LIST: &str = "expected a list such as \
     [{ id = 1, peer = \"host:19195\", client = \"host:19194\" }]";
 /// The default file has some thousand bytes.
-const FILE_BYTES_MAX: u64 = 1 << 20;
+const FILE_BYTES_MAX: usize = 1 << 20;
+/// The keys whose values are paths.
+const PATHS: [&str; 4] = ["data.dir", "listen.unix", "tls.dir", "access.file"];
+/// The keys whose values are not decimal, and the prefix of such numbers in TOML.
+const DIGITS: [(&str, &str); 2] = [("cluster.id", "0x"), ("listen.unix_mode", "0o")];
 
 /// Where to read the configuration.
 #[derive(Clone, Debug, Default)]
@@ -39,6 +46,8 @@ pub struct Effective {
     pub config: NodeConfig,
     /// Of the keys that were set.
     origins: BTreeMap<String, Layer>,
+    /// By the key or flag that each is about.
+    warnings: BTreeMap<String, String>,
 }
 
 impl Sources {
@@ -55,8 +64,11 @@ impl Sources {
     /// Reads every layer. `set` names the last one. Values are not yet checked against each other.
     pub(crate) fn lay(&self, set: &Layer) -> Result<Effective, ConfigError> {
         let mut effective = Effective::default();
-        if let Some(path) = &self.file {
-            let text = read_file(path)
+        if let Some(written) = &self.file {
+            let path = &effective.path("--config", written.clone()).map_err(|why| {
+                ConfigError::Read { path: written.clone(), source: io::Error::other(why) }
+            })?;
+            let text = text::read(path, FILE_BYTES_MAX)
                 .map_err(|source| ConfigError::Read { path: path.clone(), source })?;
             let sections = read(&File::from_str(&text, FileFormat::Toml)).map_err(|error| {
                 ConfigError::Syntax {
@@ -70,6 +82,7 @@ impl Sources {
                     Value::Table(keys) if !keys.is_empty() || is_section(&section) => keys
                         .into_iter()
                         .map(|(key, value)| (format!("{section}.{key}"), value))
+                        .map(|(key, value)| (key.clone(), with_digits(&text, &key, value)))
                         .collect(),
                     value => vec![(section, value)],
                 };
@@ -96,17 +109,16 @@ impl Sources {
     }
 }
 
-/// Reads at most [`FILE_BYTES_MAX`], since some files never end.
-fn read_file(path: &Path) -> io::Result<String> {
-    let mut text = String::new();
-    std::fs::File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text)?;
-    match text.len() as u64 > FILE_BYTES_MAX {
-        true => Err(io::Error::new(
-            io::ErrorKind::FileTooLarge,
-            "the file has over 1 MiB, which no configuration needs",
-        )),
-        false => Ok(text),
-    }
+/// Makes a text of a number that the file has in the digits of its key, such as `0o660`. As a
+/// number it has lost these digits.
+fn with_digits(file: &str, key: &str, value: Value) -> Value {
+    let text = || {
+        let (_, prefix) = DIGITS.iter().find(|(name, _)| *name == key)?;
+        let (section, name) = key.split_once('.')?;
+        let span = DeTable::parse(file).ok()?.get_ref().get(section)?.get_ref().get(name)?.span();
+        Some(file.get(span)?.strip_prefix(prefix)?.replace('_', ""))
+    };
+    text().map_or(value, Value::String)
 }
 
 /// What a source says, in order: maps of the library have none, and messages need one.
@@ -147,6 +159,11 @@ impl Effective {
         })
     }
 
+    /// What is taken as it was written, but may have been meant otherwise. For people.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.warnings.iter().map(|(key, warning)| format!("{key}: {warning}"))
+    }
+
     /// The values that were set, on one line.
     #[must_use]
     pub fn summary(&self) -> String {
@@ -180,6 +197,24 @@ impl Effective {
         out
     }
 
+    /// The path that is meant as the value of `key`.
+    pub(crate) fn path(&mut self, key: &str, written: PathBuf) -> Result<PathBuf, String> {
+        let Meant { path, warning } = meant(&written)?;
+        self.warnings.remove(key);
+        self.warnings.extend(warning.map(|warning| (key.to_owned(), warning)));
+        Ok(path)
+    }
+
+    /// A text without the blanks, carriage returns and quotes that env files and flags bring along.
+    fn cleaned(&mut self, key: &str, value: &Value) -> Result<Value, String> {
+        let Value::String(text) = value else { return Ok(value.clone()) };
+        if !PATHS.contains(&key) {
+            return Ok(String::from_utf8_lossy(unquoted(text.as_bytes())).trim().into());
+        }
+        let path = self.path(key, text.into())?.into_os_string().into_string();
+        path.map(Value::String).map_err(|path| format!("{path:?} is not UTF-8"))
+    }
+
     fn lay_over(
         &mut self,
         values: Vec<(String, Value)>,
@@ -193,7 +228,13 @@ impl Effective {
                 let hint = hint(&key, &layer);
                 return Err(ConfigError::UnknownKey { key, layer, hint });
             };
-            let written = written_as(place, &value);
+            let written = match self.cleaned(&key, &value) {
+                Ok(cleaned) => written_as(place, &cleaned),
+                Err(problem) => {
+                    let value = value.to_string();
+                    return Err(ConfigError::BadValue { key, value, layer, problem });
+                }
+            };
             let is_other_kind = !written.same_type(place);
             let before = std::mem::replace(place, written);
             let problem = match all.try_into() {

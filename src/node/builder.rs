@@ -4,10 +4,10 @@
 use std::path::PathBuf;
 
 use loglog_client::ClusterId;
-use slog::{Discard, Logger, o};
+use slog::{Discard, Logger, o, warn};
 
 use super::{Node, StartError, spawn};
-use crate::config::{Layer, Sources};
+use crate::config::{ConfigError, Layer, Sources};
 
 /// Options for a [`Node`].
 #[derive(Clone, Debug)]
@@ -117,13 +117,20 @@ impl NodeBuilder {
         }
         let sources = Sources { file: None, environment: Some(Default::default()), set };
         let mut effective = sources.lay(&Layer::Builder)?;
+        if let Some(dir) = data_dir {
+            let (key, value) = ("data.dir".to_owned(), format!("{dir:?}"));
+            effective.config.settings.data.dir = effective.path(&key, dir).map_err(|problem| {
+                ConfigError::BadValue { key, value, layer: Layer::Builder, problem }
+            })?;
+        }
         let config = &mut effective.config.settings;
-        config.data.dir = data_dir.unwrap_or(std::mem::take(&mut config.data.dir));
         if let Some(own) = config.cluster.nodes.iter().find(|member| member.id == config.node.id) {
             config.listen.peer = config.listen.peer.or(own.peer.parse().ok());
             config.listen.client = config.listen.client.or(own.client.parse().ok());
         }
         effective.check()?;
-        spawn(effective.options(None), logger.unwrap_or_else(|| Logger::root(Discard, o!()))).await
+        let logger = logger.unwrap_or_else(|| Logger::root(Discard, o!()));
+        effective.warnings().for_each(|warning| warn!(logger, "{warning}"));
+        spawn(effective.options(None), logger).await
     }
 }

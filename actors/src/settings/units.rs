@@ -1,5 +1,8 @@
 //! Parses and prints sizes (`64 MiB`) and durations (`250 ms`) without loss. A plain number is
 //! refused, with a suggestion.
+//!
+//! The words for units of time are those of `humantime`. Its arithmetic is not used: it rounds
+//! fractions, and its years and months are shorter than some in the calendar.
 
 use std::time::Duration;
 
@@ -16,20 +19,21 @@ const BYTES: &[(&str, u64)] = &[
     ("kB", 1_000),
 ];
 
-/// Units of time in microseconds. The preferred one for printing comes first.
+/// In microseconds, as all units of time.
+pub(super) const DAY: u64 = 86_400_000_000;
+/// The longest year and month, so that what must be kept for such a time is kept no shorter.
+const YEAR: u64 = 366 * DAY;
+const MONTH: u64 = 31 * DAY;
+
+/// The units in which durations are printed. The preferred one comes first.
 const TIMES: &[(&str, u64)] = &[
-    // A leap year, so that what must be kept for years is kept no shorter.
-    ("years", 366 * 86_400_000_000),
-    ("year", 366 * 86_400_000_000),
-    ("d", 86_400_000_000),
-    ("days", 86_400_000_000),
-    ("day", 86_400_000_000),
+    ("years", YEAR),
+    ("d", DAY),
     ("h", 3_600_000_000),
     ("min", 60_000_000),
     ("s", 1_000_000),
     ("ms", 1_000),
     ("us", 1),
-    ("µs", 1),
 ];
 
 const TOO_LARGE: &str = "too large";
@@ -97,11 +101,7 @@ impl Quantity {
             let count = whole.parse().map_err(|_| TOO_LARGE)?;
             return Err(format!("a unit is missing: write {}", self.suggestion(count)));
         }
-        let (_, factor) = self
-            .units()
-            .iter()
-            .find(|(name, _)| *name == unit)
-            .ok_or_else(|| self.unknown(unit))?;
+        let factor = self.factor(unit).ok_or_else(|| self.unknown(unit))?;
         let not_whole = || format!("not a whole number of {}", self.smallest());
         // No unit can use more than nine decimals, and with these the product fits into 128 bits.
         let fraction = fraction.trim_end_matches('0');
@@ -114,11 +114,29 @@ impl Quantity {
             scale *= 10;
             digits = digits * 10 + u128::from(digit - b'0');
         }
-        let product = digits * u128::from(*factor);
+        let product = digits * u128::from(factor);
         if product % scale != 0 {
             return Err(not_whole());
         }
         u64::try_from(product / scale).map_err(|_| TOO_LARGE.to_owned())
+    }
+
+    fn factor(self, unit: &str) -> Option<u64> {
+        match self {
+            Self::Bytes => BYTES.iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor),
+            // A month to some programs, and a minute to others.
+            Self::Duration if unit == "M" => None,
+            Self::Duration if !unit.chars().all(char::is_alphabetic) => None,
+            Self::Duration => {
+                let one = humantime::parse_duration(&format!("1{}", unit.to_lowercase())).ok()?;
+                match u64::try_from(one.as_micros()).ok()? {
+                    0 => None,
+                    micros if micros > MONTH => Some(YEAR),
+                    micros if micros > 7 * DAY => Some(MONTH),
+                    micros => Some(micros),
+                }
+            }
+        }
     }
 
     fn unknown(self, unit: &str) -> String {
@@ -145,12 +163,40 @@ pub fn parse_bytes_or_plain(text: &str) -> Result<u64, String> {
     text.trim().parse().or_else(|_| parse_bytes(text))
 }
 
-/// Parses a duration with its unit: `5 s`, `250 ms`, `1.5 min`.
+/// Parses a duration with its units: `250 ms`, `1.5 min`, `24 hours`, `1h30m`. A month has 31 days,
+/// and a year 366.
 ///
 /// # Errors
 /// Says what is wrong, and what to write.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    Quantity::Duration.parse(text).map(Duration::from_micros)
+    let (mut rest, mut sum) = (text.trim(), 0_u64);
+    loop {
+        let unit = rest.find(char::is_alphabetic).unwrap_or(rest.len());
+        let next = rest[unit..].find(|c: char| c.is_ascii_digit());
+        let (term, behind) = rest.split_at(next.map_or(rest.len(), |next| unit + next));
+        sum = sum.checked_add(Quantity::Duration.parse(term)?).ok_or(TOO_LARGE)?;
+        if behind.is_empty() {
+            return Ok(Duration::from_micros(sum));
+        }
+        rest = behind;
+    }
+}
+
+/// As [`parse_duration`], for an age beyond which entries are removed. Where a unit is missing or
+/// ambiguous, it neither guesses nor advises one that is too short.
+///
+/// # Errors
+/// Says what is wrong, and what to write.
+pub fn parse_age(text: &str) -> Result<Duration, String> {
+    let text = text.trim();
+    let is_number = |text: &str| text.trim().parse::<f64>().is_ok_and(f64::is_finite);
+    match text.strip_suffix(['m', 'M']).map(str::trim) {
+        Some(number) if is_number(number) => {
+            Err(format!("'m' has two meanings: write \"{number} months\" or \"{number} min\""))
+        }
+        _ if is_number(text) => Err(format!("a unit is missing: for days, write \"{text} d\"")),
+        _ => parse_duration(text),
+    }
 }
 
 /// The shortest exact text, which [`parse_bytes`] can read.
@@ -228,6 +274,13 @@ mod tests {
             ("1 µs", 1),
             ("1.5 min", 90_000_000),
             ("2h", 7_200_000_000),
+            ("24 hours", DAY),
+            ("1h30m", 5_400_000_000),
+            ("1 Hour 30 minutes", 5_400_000_000),
+            ("2 weeks", 14 * DAY),
+            ("6 months", 186 * DAY),
+            ("1 year", 366 * DAY),
+            ("7y", 7 * 366 * DAY),
         ] {
             assert_eq!(parse_duration(text), Ok(Duration::from_micros(micros)), "{text}");
         }
@@ -287,5 +340,15 @@ mod tests {
         ] {
             assert_eq!(about_bytes(bytes), text);
         }
+    }
+
+    #[test]
+    fn what_may_mean_two_durations_is_refused() {
+        for text in ["1 30m", "1h30", "5M", "1,5 h", "h", "1 ns"] {
+            assert!(parse_duration(text).is_err(), "{text}");
+        }
+        assert!(parse_age("6m").unwrap_err().contains("\"6 months\" or \"6 min\""));
+        assert!(parse_age("90").unwrap_err().ends_with("write \"90 d\""));
+        assert_eq!(parse_age("1h30m"), Ok(Duration::from_secs(5400)));
     }
 }

@@ -11,7 +11,7 @@ use loglog_proto::{ClusterId, Length};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize as _, Deserializer, Serialize, Serializer};
 
-use super::units::{format_bytes, format_duration, parse_bytes, parse_duration};
+use super::units::{DAY, format_bytes, format_duration, parse_age, parse_bytes, parse_duration};
 
 /// How values of one kind are written, for `#[serde(with)]`.
 pub trait Written {
@@ -83,10 +83,12 @@ impl<const MIN: u64, const MAX: u64> Written for Size<MIN, MAX> {
     }
 
     fn read(text: String) -> Result<Length, String> {
-        match parse_bytes(&text)? {
-            bytes if (MIN..=MAX).contains(&bytes) => Ok(Length::new(bytes)),
-            _ => Err(format!("expected from {} to {}", format_bytes(MIN), format_bytes(MAX))),
+        let expected = || format!("expected from {} to {}", format_bytes(MIN), format_bytes(MAX));
+        if text.parse().is_ok_and(|bytes| !(MIN..=MAX).contains(&bytes)) {
+            return Err(format!("a unit is missing: {}", expected()));
         }
+        let bytes = parse_bytes(&text)?;
+        (MIN..=MAX).contains(&bytes).then_some(Length::new(bytes)).ok_or_else(expected)
     }
 }
 
@@ -103,13 +105,19 @@ impl<const MIN: u64, const MAX: u64> Written for Span<MIN, MAX> {
 
     fn read(text: String) -> Result<Duration, String> {
         let range = Duration::from_micros(MIN)..=Duration::from_micros(MAX);
-        match parse_duration(&text)? {
-            span if range.contains(&span) => Ok(span),
-            _ => {
-                let (min, max) = (format_duration(*range.start()), format_duration(*range.end()));
-                Err(format!("expected from {min} to {max}"))
-            }
+        let (min, max) = (format_duration(*range.start()), format_duration(*range.end()));
+        if text.parse::<u64>().is_ok() {
+            // The longest that is allowed, since a limit that is too short removes entries.
+            let mut units = ["d", "s", "ms", "us"].iter().map(|unit| format!("{text} {unit}"));
+            let fits = |it: &String| parse_duration(it).is_ok_and(|span| range.contains(&span));
+            return Err(match units.find(fits) {
+                Some(example) => format!("a unit is missing, as in \"{example}\""),
+                None => format!("a unit is missing: expected from {min} to {max}"),
+            });
         }
+        // Only the ages of entries can be that long.
+        let span = if MAX > DAY { parse_age(&text) } else { parse_duration(&text) }?;
+        range.contains(&span).then_some(span).ok_or(format!("expected from {min} to {max}"))
     }
 }
 
@@ -125,6 +133,9 @@ impl<T: Written<Form = String>> Written for Maybe<T> {
     }
 
     fn read(text: String) -> Result<Self::Value, String> {
+        if text.starts_with('0') && !text.contains(|c| ('1'..='9').contains(&c)) {
+            return Err("0 would keep nothing: write \"\" for no limit".to_owned());
+        }
         let limit = (!text.is_empty()).then(|| T::read(text)).transpose();
         limit.map_err(|expected| format!("{expected}, or \"\" for no limit"))
     }
@@ -169,7 +180,7 @@ texts! {
     /// A cluster's id, or nothing for any.
     MaybeCluster: Option<ClusterId>, maybe, |text| match text.trim() {
         "" => Ok(None),
-        id => id.parse().map(Some)
+        id => id.strip_prefix("0x").unwrap_or(id).parse().map(Some)
             .map_err(|_| "expected 1 to 16 hex digits, or \"\" for any".to_owned()),
     };
     /// Where to listen, or nothing for nowhere.
@@ -196,9 +207,11 @@ texts! {
         _ => Address::read(text.to_owned()).map(Some),
     };
     /// Permissions in octal digits.
-    Permissions: u32, |mode| format!("{mode:o}"), |text| match u32::from_str_radix(text, 8) {
-        Ok(mode @ ..=0o777) => Ok(mode),
-        _ => Err("expected permissions as octal digits, such as \"660\"".to_owned()),
+    Permissions: u32, |mode| format!("{mode:o}"), |text| {
+        match u32::from_str_radix(text.strip_prefix("0o").unwrap_or(text), 8) {
+            Ok(mode @ ..=0o777) => Ok(mode),
+            _ => Err("expected permissions as octal digits, such as \"660\"".to_owned()),
+        }
     };
 }
 

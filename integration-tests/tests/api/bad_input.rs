@@ -196,7 +196,7 @@ fn a_bad_key_or_unit_is_named() {
     let dir = tempfile::tempdir().unwrap();
     for (setting, names) in [
         ("segment.bytes_mx=1 MiB", "segment.bytes_max"),
-        ("segment.bytes_max=64", "64 B"),
+        ("segment.bytes_max=65536", "\"64 KiB\""),
         ("raft.tick=100 parsecs", "raft.tick"),
     ] {
         let (status, said) = daemon(&dir).set(setting).start_refused();

@@ -40,6 +40,7 @@ fn main() -> ExitCode {
         }
     };
     if args.print_config {
+        effective.warnings().for_each(|warning| complain(&warning));
         return told(std::io::stdout().write_all(effective.to_toml().as_bytes()));
     }
     let listen = &effective.config.settings.listen;
@@ -54,6 +55,7 @@ fn main() -> ExitCode {
     }
     log_panics(log.clone());
     info!(log, "configured"; "values" => effective.summary());
+    effective.warnings().for_each(|warning| warn!(log, "{warning}"));
     raise_descriptor_limit(&log);
     let result = match loglog_actors::start_system() {
         Ok(system) => system.block_on(run(&args, &effective, &logging)),
