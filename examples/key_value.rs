@@ -18,8 +18,8 @@ use common::{Failure, Logs};
 use loglog::{ApplyError, Client, Entry, Offset, Replica, ReplicaOptions, StateMachine};
 
 /// The state. A `BTreeMap` has the same order everywhere, so all replicas write the same snapshot.
-#[derive(Default)]
-struct Pairs(BTreeMap<String, String>);
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Pairs(BTreeMap<String, String>);
 
 /// Commands are lines: `kv set KEY VALUE` and `kv delete KEY`. Keys have no spaces.
 impl StateMachine for Pairs {

@@ -30,8 +30,8 @@ const PATIENCE: Duration = Duration::from_millis(300);
 type Job = (String, Option<Offset>);
 
 /// The state: jobs by the offsets of their entries.
-#[derive(Default)]
-struct Queue {
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Queue {
     open: BTreeMap<Offset, Job>,
     /// How often each job was recorded as done.
     done: BTreeMap<Offset, u32>,
@@ -65,13 +65,14 @@ impl StateMachine for Queue {
         Ok(())
     }
 
-    // A queue that lives long needs snapshots: see `key_value`.
-    fn snapshot(&self, _: &mut dyn Write) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
+    // A queue that lives long takes snapshots, as `key_value` does.
+    fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
+        Ok(serde_json::to_writer(to, &(&self.open, &self.done))?)
     }
 
-    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        (self.open, self.done) = serde_json::from_reader(from)?;
+        Ok(())
     }
 }
 

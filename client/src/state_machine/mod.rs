@@ -21,7 +21,7 @@
 //!     fn apply(&mut self, entry: &Entry) -> Result<(), ApplyError> {
 //!         // An entry of somebody else must not stop all replicas.
 //!         let text = std::str::from_utf8(&entry.payload).unwrap_or_default();
-//!         self.0 += text.parse().unwrap_or(0);
+//!         self.0 = self.0.saturating_add(text.parse().unwrap_or(0));
 //!         Ok(())
 //!     }
 //!
