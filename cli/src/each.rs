@@ -8,37 +8,46 @@ use std::task::Poll;
 
 use futures_util::stream::LocalBoxStream;
 use futures_util::{StreamExt, poll};
-use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::signals;
-use loglog_client::{Entry, Error};
+use loglog_client::{Client, Entry, Error};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use crate::place::Place;
+use crate::read::explain;
 
-/// Runs `command` for each of the `entries`, one after the other, until one fails.
+/// Runs `command` for each of the `entries`, one after the other, until one fails. What is done is
+/// saved in `place`.
 pub(crate) async fn run(
+    client: &Client,
     command: &str,
     entries: LocalBoxStream<'_, Result<Entry, Error>>,
-    mut place: Place,
+    mut place: Option<Place>,
 ) -> Outcome {
-    let outcome = until_stopped(command, entries, &mut place).await;
-    place.save().await?;
+    let outcome = until_stopped(client, command, entries, &mut place).await;
+    save(&mut place).await?;
     outcome
+}
+
+async fn save(place: &mut Option<Place>) -> Outcome {
+    match place {
+        Some(place) => place.save().await,
+        None => Ok(()),
+    }
 }
 
 /// After a signal, the command that runs may end, and no other begins.
 async fn until_stopped(
+    client: &Client,
     command: &str,
     mut entries: LocalBoxStream<'_, Result<Entry, Error>>,
-    place: &mut Place,
+    place: &mut Option<Place>,
 ) -> Outcome {
-    signals::listen_without_limit();
     loop {
         let next = match poll!(entries.next()) {
             Poll::Ready(next) => next,
             Poll::Pending => {
-                place.save().await?;
+                save(place).await?;
                 tokio::select! {
                     next = entries.next() => next,
                     () = signals::asked() => return Ok(()),
@@ -46,14 +55,17 @@ async fn until_stopped(
             }
         };
         let Some(entry) = next else { return Ok(()) };
-        let entry = entry.map_err(|error| stop(&error))?;
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error) => return Err(explain(client, &error, place.as_ref()).await),
+        };
         let outcome = run_for(command, &entry).await;
         // The command may have got the signal as well.
         let is_stopped = signals::is_asked();
         match outcome {
             Ok(()) => {
-                if place.is_done(entry) {
-                    place.save().await?;
+                if place.as_mut().is_some_and(|place| place.is_done(entry)) {
+                    save(place).await?;
                 }
             }
             Err(failure) if !is_stopped => return Err(failure),

@@ -1,6 +1,7 @@
 //! Reads a file or standard input on a thread of its own, and cuts it into payloads. What was read
 //! is passed on at once, so that a slow source causes no delay.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use loglog_cli_common::stdio::Waiting;
 use loglog_cli_common::tell;
 use loglog_proto::limits::PAYLOAD_BYTES_MAX;
+use serde::de::IgnoredAny;
 use tokio::sync::mpsc;
 
 /// Bytes read at a time.
@@ -18,6 +20,11 @@ const AHEAD: usize = 4;
 
 /// JSON writes a byte of text as up to six, such as `\u0000`. The other fields are short.
 const JSON_LINE_MAX: usize = 6 * PAYLOAD_BYTES_MAX + 1024;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// The fields that `loglog read --json` prints beside a payload. They describe its old place.
+const PRINTED: [&str; 7] = ["offset", "end", "time", "term", "writer", "sequence", "event"];
+/// Enough to recognise a line's other fields in a warning.
+const FOREIGN_SHOWN_MAX: usize = 5;
 
 /// How to cut the input into entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,39 +174,56 @@ fn cut(bytes: Bytes) -> Chunk {
     Chunk { payloads, input_bytes }
 }
 
-/// Takes the payloads out of lines that `loglog read --json` printed.
+/// Takes the payloads out of lines that `loglog read --json` printed. Blank lines are skipped.
 fn read_json(source: impl Read, mut take: impl FnMut(Chunk) -> bool) -> Result<(), String> {
-    let (mut lines, mut wrong) = (0_u64, None);
+    let (mut number, mut wrong, mut has_warned) = (0_u64, None, false);
     read_lines(source, JSON_LINE_MAX, |mut chunk| {
-        let whole = chunk.payloads.iter_mut().position(|line| match payload_of(line) {
-            Ok(payload) => {
-                *line = payload;
-                false
+        for line in std::mem::take(&mut chunk.payloads) {
+            number += 1;
+            // On any line, since files may have been joined.
+            let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&line).trim_ascii();
+            if line.is_empty() {
+                continue;
             }
-            Err(why) => {
-                wrong = Some(why);
-                true
+            let (payload, foreign) = match payload_of(line) {
+                Ok(found) => found,
+                Err(why) => {
+                    wrong = Some(format!("line {number} {why}"));
+                    break;
+                }
+            };
+            if !foreign.is_empty() && !std::mem::replace(&mut has_warned, true) {
+                tell!(
+                    "loglog: only payloads are appended, and not fields such as {foreign:?} in \
+                     line {number}. To append whole lines, leave out --json"
+                );
             }
-        });
-        if let (Some(at), Some(why)) = (whole, &mut wrong) {
-            chunk.payloads.truncate(at);
-            *why = format!("line {} {why}", lines + at as u64 + 1);
+            chunk.payloads.push(payload);
         }
-        lines += chunk.payloads.len() as u64;
         (chunk.payloads.is_empty() || take(chunk)) && wrong.is_none()
     })?;
     wrong.map_or(Ok(()), Err)
 }
 
-fn payload_of(line: &[u8]) -> Result<Bytes, String> {
+/// The payload, and the names of some fields that `loglog read --json` never prints.
+fn payload_of(line: &[u8]) -> Result<(Bytes, Vec<String>), String> {
     #[derive(serde::Deserialize)]
     struct Entry {
         payload: Option<String>,
         payload_hex: Option<String>,
+        #[serde(flatten)]
+        others: BTreeMap<String, IgnoredAny>,
     }
-    let entry: Entry = serde_json::from_slice(line)
-        .map_err(|error| format!("is not what `loglog read --json` prints: {error}"))?;
-    match (entry.payload, entry.payload_hex) {
+    let entry: Entry = serde_json::from_slice(line).map_err(|error| match line {
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..] => {
+            "is in UTF-16: save the file in UTF-8, or use `iconv -f UTF-16 -t UTF-8`".to_owned()
+        }
+        _ if str::from_utf8(line).is_err() => "is not UTF-8: save the file in UTF-8".to_owned(),
+        _ => format!("is not one JSON object, as `loglog read --json` prints it: {error}"),
+    })?;
+    let foreign = entry.others.into_keys().filter(|name| !PRINTED.contains(&name.as_str()));
+    let foreign = foreign.take(FOREIGN_SHOWN_MAX).collect();
+    let payload = match (entry.payload, entry.payload_hex) {
         (Some(text), None) => Ok(text.into()),
         (None, Some(hex)) => {
             let (pairs, rest) = hex.as_bytes().as_chunks::<2>();
@@ -208,8 +232,10 @@ fn payload_of(line: &[u8]) -> Result<Bytes, String> {
             let bytes = bytes.filter(|_| rest.is_empty());
             bytes.map(Bytes::from).ok_or_else(|| "has a payload_hex that is not hex".to_owned())
         }
-        _ => Err("has not one of payload and payload_hex".to_owned()),
-    }
+        _ => Err("has not one of payload and payload_hex: to append whole lines, leave out --json"
+            .to_owned()),
+    };
+    Ok((payload?, foreign))
 }
 
 /// One payload with everything from `source`.
@@ -323,6 +349,11 @@ mod tests {
         };
         let lines = b"{\"offset\":40,\"payload\":\"a\\n\"}\n{\"payload_hex\":\"ff00\"}\n";
         assert_eq!(read(lines), (vec![Bytes::from("a\n"), Bytes::from(&b"\xff\0"[..])], Ok(())));
+        let saved = "\u{feff}{\"payload\":\"a\"} \r\n\r\n\u{feff}{\"payload\":\"b\"}\r\n\n";
+        assert_eq!(read(saved.as_bytes()), (vec![Bytes::from("a"), Bytes::from("b")], Ok(())));
+        let utf16: Vec<u8> = saved.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(read(&utf16).1.unwrap_err().starts_with("line 1 is in UTF-16"));
+        assert!(read(b"\n\nx").1.unwrap_err().starts_with("line 3 "));
         for wrong in
             ["x", "{}", "{\"payload_hex\":\"f\"}", "{\"payload\":\"\",\"payload_hex\":\"\"}"]
         {

@@ -35,6 +35,7 @@ mod status;
 mod tail;
 mod top;
 mod trim;
+mod unused;
 mod upgrade;
 mod verify;
 
@@ -45,7 +46,7 @@ use clap::{Parser, Subcommand};
 use loglog_cli_bench::Bench;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{EXIT_CODES, Outcome, Stop};
-use loglog_cli_common::{online, signals, tell};
+use loglog_cli_common::{arguments, online, signals, tell};
 
 /// Appends to a log, reads it, and manages its nodes
 #[derive(Parser)]
@@ -125,8 +126,11 @@ enum Command {
 pub fn main() -> ExitCode {
     signals::prepare();
     loglog_archive::on_notice(|notice| tell!("loglog: {notice}"));
-    let outcome = match Cli::try_parse() {
-        Ok(cli) => run(cli),
+    let outcome = match arguments::parse() {
+        Ok((cli, matches)) => {
+            unused::warnings(&matches).iter().for_each(|warning| tell!("loglog: {warning}"));
+            run(cli)
+        }
         // Clap exits with 2 if the command line is wrong.
         Err(error) if error.use_stderr() => error.exit(),
         // For --help and --version.

@@ -2,10 +2,14 @@
 
 use clap::Subcommand;
 use loglog_cli_common::connect::{Endpoints, stop, stop_change};
-use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::table;
-use loglog_client::{Name, Offset};
+use loglog_cli_common::tell;
+use loglog_client::{Client, Error, Name, Offset};
+
+use crate::moment;
+use crate::read::{From, explain};
 
 #[derive(Subcommand)]
 pub(crate) enum Names {
@@ -16,10 +20,13 @@ pub(crate) enum Names {
         json: bool,
     },
     /// Set a cursor, from which `loglog tail --cursor` goes on
+    #[command(after_help = moment::HELP)]
     Set {
         name: String,
-        /// Where its reader is to go on
-        offset: u64,
+        /// Where its reader is to go on: the offset of an entry, `start`, `end`, -N for the last N
+        /// entries, or a time, which may begin up to a minute early
+        #[arg(allow_hyphen_values = true)]
+        offset: From,
     },
     /// Forget a name. What is appended under it from then on may double what is there
     Release { name: String },
@@ -38,12 +45,55 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
             }
             output.flush()
         }
-        Names::Set { name, offset } => {
-            let set = client.set_cursor(&name, Offset::new(offset)).await;
-            set.map_err(|error| stop_change(&error))
+        Names::Set { name, offset } => set(&client, &name, offset).await,
+        Names::Release { name } => {
+            let existed = exists(&client, &name).await;
+            client.release(&name).await.map_err(|error| stop_change(&error))?;
+            if matches!(existed, Ok(false)) {
+                tell!("loglog: there is no name {name:?}: `loglog names list` shows all");
+            }
+            Ok(())
         }
-        Names::Release { name } => client.release(&name).await.map_err(|error| stop_change(&error)),
     }
+}
+
+pub(crate) async fn exists(client: &Client, name: &str) -> Outcome<bool> {
+    Ok(client.names().await.map_err(|error| stop(&error))?.iter().any(|it| it.name == name))
+}
+
+/// Sets a cursor.
+pub(crate) async fn set(client: &Client, name: &str, to: From) -> Outcome {
+    let offset = match to {
+        From::At(offset) => check_entry_begins(client, offset).await.map(|()| offset)?,
+        _ => to.find(client, client.ends().await.map_err(|error| stop(&error))?).await?,
+    };
+    client.set_cursor(name, offset).await.map_err(|error| stop_change(&error))
+}
+
+/// Refuses only an offset that surely lies inside an entry. The leader judges all others.
+async fn check_entry_begins(client: &Client, offset: Offset) -> Outcome {
+    let behind = Offset::new(offset.get().saturating_add(1));
+    match client.entries(offset..behind).next().await {
+        Some(Err(error @ Error::NotAnEntry { .. })) => {
+            if let inside @ Stop::Failure(Exit::NotFound, _) = explain(client, &error, None).await {
+                return Err(inside);
+            }
+        }
+        Some(Err(Error::Trimmed { start, .. })) => {
+            tell!(
+                "loglog: the log before offset {start} was trimmed: this reader needs an archive"
+            );
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// In quotes and with escapes, if it has blanks or characters that cannot be seen.
+fn shown(name: &str) -> String {
+    let quoted = format!("{name:?}");
+    let is_plain = quoted.len() == name.len() + 2 && !name.contains(' ') && !name.is_empty();
+    if is_plain { name.to_owned() } else { quoted }
 }
 
 fn for_people(names: &[Name]) -> String {
@@ -53,7 +103,7 @@ fn for_people(names: &[Name]) -> String {
         let kind = if it.offset.is_some() { "cursor" } else { "writer" };
         let position = it.offset.or(it.last).map_or("none".to_owned(), |it| it.to_string());
         let writer = it.writer.map_or("-".to_owned(), |writer| writer.to_string());
-        rows.push(vec![it.name.clone(), kind.to_owned(), position, writer]);
+        rows.push(vec![shown(&it.name), kind.to_owned(), position, writer]);
     }
     table(&rows)
 }
@@ -71,5 +121,19 @@ mod tests {
             "name    kind    position  writer\norders  writer         7  -\n\
              mailer  cursor        40  -\n"
         );
+    }
+
+    #[test]
+    fn different_names_look_different() {
+        for (name, expected) in [
+            ("café/1", "café/1"),
+            ("mailer\r", r#""mailer\r""#),
+            ("mailer ", r#""mailer ""#),
+            ("mail\u{200b}er", r#""mail\u{200b}er""#),
+            ("\"mailer\"", r#""\"mailer\"""#),
+        ] {
+            let table = for_people(&[Name { name: name.into(), ..Name::default() }]);
+            assert!(table.contains(&format!("\n{expected}  ")), "{table}");
+        }
     }
 }

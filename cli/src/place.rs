@@ -18,6 +18,7 @@ const SAVE_EVERY: Duration = Duration::from_secs(1);
 const LAST_SAVE_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Place {
+    name: String,
     cursor: Cursor,
     outage_max: Duration,
     /// The last entry that is done, if that is not saved yet.
@@ -31,12 +32,23 @@ impl Place {
     pub(crate) async fn find(client: &Client, name: &str, follows: bool) -> Outcome<Self> {
         let cursor = client.cursor(name).await.map_err(|error| stop(&error))?;
         let outage_max = if follows { Duration::MAX } else { Duration::ZERO };
-        Ok(Self { cursor, outage_max, done: None, saved: Instant::now() })
+        Ok(Self { name: name.to_owned(), cursor, outage_max, done: None, saved: Instant::now() })
     }
 
     /// Where to go on.
     pub(crate) const fn at(&self) -> Offset {
         self.cursor.at()
+    }
+
+    /// The outcome if the entries from `offset` to `start` were trimmed before they were done.
+    pub(crate) fn trimmed(&self, offset: Offset, start: Offset) -> Stop {
+        let name = format!("'{}'", self.name.replace('\'', r"'\''"));
+        let message = format!(
+            "the entries from offset {offset} to {start} were trimmed before cursor {name} got \
+             them. If an archive has them, add it to --endpoints. To go on without them: loglog \
+             names set {name} {start}"
+        );
+        Stop::new(Exit::NotFound, message)
     }
 
     /// Notes that `entry` is done. Returns whether it is time to save that.

@@ -4,12 +4,14 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::task::Poll;
+use std::time::SystemTime;
 
 use futures_util::{StreamExt, poll};
 use loglog_client::{Client, Entry, Error};
 use loglog_proto::limits::{ENTRY_BYTES_MAX, READ_BYTES_MAX};
 use loglog_proto::{Length, Offset};
 
+use crate::moment;
 use crate::place::Place;
 use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
@@ -23,6 +25,7 @@ mod files;
 mod range;
 
 #[derive(clap::Args)]
+#[command(after_help = moment::HELP)]
 pub(crate) struct Args {
     /// A data directory or segment file to read instead of asking a node. Damaged entries are left
     /// out. The last ones may not be committed
@@ -38,6 +41,12 @@ pub(crate) struct Args {
     /// Print only entries that begin before this offset
     #[arg(long, value_name = "OFFSET")]
     to: Option<u64>,
+
+    /// Print only entries that were appended before this time, or up to a minute after it. Entries
+    /// whose time is not known are printed
+    #[arg(long, value_name = "TIME", value_parser = moment::parse, allow_hyphen_values = true)]
+    #[arg(conflicts_with_all = ["raw", "follow"])]
+    until: Option<SystemTime>,
 
     /// Print at most this many entries
     #[arg(short = 'n', long, value_name = "N", conflicts_with = "raw")]
@@ -61,7 +70,7 @@ pub(crate) struct Args {
 
     /// Print raw log bytes, as they are in the segment files without their headers. It may begin at
     /// any byte
-    #[arg(long, group = "form")]
+    #[arg(long, group = "form", conflicts_with = "events")]
     raw: bool,
 }
 
@@ -84,6 +93,11 @@ pub(crate) struct FormArgs {
     /// minute early
     #[arg(long)]
     time: bool,
+
+    /// Print each event of a pack in place of the pack, in JSON with its number as `event`. Other
+    /// entries are printed as they are. -n counts entries
+    #[arg(long)]
+    events: bool,
 }
 
 impl FormArgs {
@@ -93,7 +107,7 @@ impl FormArgs {
             (_, true) => Shape::Json,
             _ => Shape::Payload,
         };
-        Form { shape, has_time: self.time }
+        Form { shape, has_time: self.time, is_unpacked: self.events }
     }
 }
 
@@ -101,6 +115,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let wanted = Wanted {
         form: args.form.form(),
         to: Offset::new(args.to.unwrap_or(u64::MAX)),
+        until: args.until,
         number: args.number.unwrap_or(u64::MAX),
         max: args.max.unwrap_or(u64::MAX),
     };
@@ -142,7 +157,7 @@ pub(crate) async fn follow(
 ) -> Outcome {
     let (mut stream, mut unread) = (pin!(client.follow(from)), pin!(unread()));
     let (mut output, mut left, mut at) = (Output::new(), wanted.number, from);
-    tell_time(client, from, wanted.form, &mut output).await?;
+    tell_time(client, from, wanted, &mut output).await?;
     // A read that has an end is not done when a signal comes.
     if (wanted.number, wanted.to.get()) == (u64::MAX, u64::MAX) {
         signals::listen();
@@ -165,7 +180,7 @@ pub(crate) async fn follow(
             Ok(entry) => entry,
             Err(error) => {
                 save(&mut output, &mut place).await?;
-                return Err(stop(&error));
+                return Err(explain(client, &error, place.as_ref()).await);
             }
         };
         if entry.offset >= wanted.to {
@@ -197,10 +212,14 @@ async fn save(output: &mut Output, place: &mut Option<Place>) -> Outcome {
     }
 }
 
-/// Looks up when the first entry was appended, if that is to be printed.
-async fn tell_time(client: &Client, from: Offset, form: Form, output: &mut Output) -> Outcome {
-    if form.has_time {
-        output.begins_at(client.time_before(from).await.map_err(|error| stop(&error))?);
+/// Looks up when the first entry was appended, if that is needed.
+async fn tell_time(client: &Client, from: Offset, wanted: Wanted, output: &mut Output) -> Outcome {
+    if wanted.form.has_time || wanted.until.is_some() {
+        output.begins_at(match client.time_before(from).await {
+            // The entries before it are gone, and with them their times.
+            Err(Error::Trimmed { .. }) => None,
+            time => time.map_err(|error| stop(&error))?,
+        });
     }
     Ok(())
 }
@@ -228,7 +247,7 @@ pub(crate) async fn entries(
     mut place: Option<Place>,
 ) -> Outcome {
     let (from, mut output) = (range.start, Output::new());
-    tell_time(client, from, wanted.form, &mut output).await?;
+    tell_time(client, from, wanted, &mut output).await?;
     let mut stream = pin!(client.entries(from..range.end.min(wanted.to).max(from)));
     let (mut left, mut first) = (wanted.number, None);
     while left > 0
@@ -237,13 +256,14 @@ pub(crate) async fn entries(
         match entry {
             // The first one is always printed, so that whoever reads on from there gets past it.
             Ok(entry) if first.is_some_and(|first| (entry.end - first).get() > wanted.max) => break,
+            Ok(entry) if wanted.is_late(output.time_of(&entry)) => break,
             Ok(entry) => {
                 first.get_or_insert(from);
                 print(entry, wanted.form, &mut output, &mut place).await?;
             }
             Err(error) => {
                 save(&mut output, &mut place).await?;
-                return Err(explain(client, &error).await);
+                return Err(explain(client, &error, place.as_ref()).await);
             }
         }
         left -= 1;
@@ -252,7 +272,10 @@ pub(crate) async fn entries(
 }
 
 /// The outcome for `error`. If no entry begins at the given offset, it names the nearest ones.
-async fn explain(client: &Client, error: &Error) -> Stop {
+pub(crate) async fn explain(client: &Client, error: &Error, place: Option<&Place>) -> Stop {
+    if let (Error::Trimmed { offset, start }, Some(place)) = (error, place) {
+        return place.trimmed(*offset, *start);
+    }
     let Error::NotAnEntry { offset, .. } = error else { return stop(error) };
     match around(client, *offset).await {
         Some(Surroundings { before, after }) => Stop::new(

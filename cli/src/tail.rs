@@ -3,12 +3,14 @@
 use futures_util::StreamExt;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::signals;
 
-use crate::each;
 use crate::place::Place;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
+use crate::{each, moment, names};
 
 #[derive(clap::Args)]
+#[command(after_help = moment::HELP)]
 pub(crate) struct Args {
     /// How many entries to print
     #[arg(short = 'n', long, value_name = "N", default_value_t = 10, conflicts_with = "from")]
@@ -18,21 +20,22 @@ pub(crate) struct Args {
     #[arg(value_name = "-N", value_parser = last, allow_hyphen_values = true, hide = true)]
     last: Option<u64>,
 
-    /// Begin there instead: where the last run ended (an offset), or at a time, as '10 min ago'
+    /// Begin there instead: where the last run ended (an offset), at `start` or `end`, or at a
+    /// time, as '10 min ago'. With --cursor, this applies only while the name is new
     #[arg(long, visible_alias = "since", value_name = "WHERE")]
     from: Option<From>,
 
     /// Begin where the last run with this name ended, and save in the log how far this one gets.
     /// What is written to standard output counts as done: a program behind a pipe loses what it has
     /// not read when it dies, so run it with --each
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["number", "last", "from"])]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["number", "last"])]
     cursor: Option<String>,
 
     /// Run this command of the shell for each entry instead of printing it. It gets the payload as
-    /// its input, and LOGLOG_OFFSET and LOGLOG_END. If it fails, this program ends, and its next
-    /// run begins with the same entry. After a crash, entries of the last second may come again.
-    /// None is left out
-    #[arg(long, value_name = "COMMAND", requires = "cursor", conflicts_with_all = ["form", "time"])]
+    /// its input, and LOGLOG_OFFSET and LOGLOG_END. If it fails, this program ends. With --cursor
+    /// its next run begins with the same entry: after a crash, entries of the last second may come
+    /// again, and none is left out
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events"])]
     each: Option<String>,
 
     /// Also print new entries as they come, until interrupted
@@ -51,6 +54,11 @@ fn last(text: &str) -> Result<u64, &'static str> {
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
+    if let (Some(name), Some(from)) = (&args.cursor, args.from)
+        && !names::exists(&client, name).await?
+    {
+        names::set(&client, name, from).await?;
+    }
     let place = match &args.cursor {
         Some(name) => Some(Place::find(&client, name, args.follow).await?),
         None => None,
@@ -63,15 +71,19 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let from = from.find(&client, ends).await?;
     let wanted = Wanted::all(args.form.form());
     match (args.each, place) {
-        (Some(command), Some(place)) => {
+        (Some(command), place) => {
             let entries = match args.follow {
                 true => client.follow(from).boxed_local(),
                 false => client.entries(from..ends.end).boxed_local(),
             };
-            each::run(&command, entries, place).await
+            // Otherwise no later run does the rest, so a signal must not look like success.
+            if args.follow || place.is_some() {
+                signals::listen_without_limit();
+            }
+            each::run(&client, &command, entries, place).await
         }
-        (_, place) if args.follow => read::follow(&client, from, wanted, place).await,
-        (_, place) => read::entries(&client, from..ends.end, wanted, place).await,
+        (None, place) if args.follow => read::follow(&client, from, wanted, place).await,
+        (None, place) => read::entries(&client, from..ends.end, wanted, place).await,
     }
 }
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use loglog::logging::rfc3339;
-use loglog::units::parse_duration;
+use loglog_actors::settings::units::parse_age;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
@@ -25,7 +25,7 @@ pub(crate) struct Args {
     before: Option<Before>,
 
     /// Remove the segments whose entries are all older than this, such as '7 d'
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "before")]
+    #[arg(long, value_name = "TIME", value_parser = parse_age, conflicts_with = "before")]
     older_than: Option<Duration>,
 
     #[command(flatten)]

@@ -33,7 +33,11 @@ pub struct AdminAt {
 impl AdminAt {
     /// The endpoint of one node.
     pub async fn one(&self, at: &Endpoints) -> Outcome<String> {
-        Ok(self.find(at, false).await?.swap_remove(0))
+        let mut found = self.find(at, false).await?;
+        if found.len() > 1 {
+            crate::tell!("loglog: this command asks one node, the first of --admin: {}", found[0]);
+        }
+        Ok(found.swap_remove(0))
     }
 
     /// The endpoints of all members.
@@ -42,8 +46,10 @@ impl AdminAt {
     }
 
     async fn find(&self, at: &Endpoints, all: bool) -> Outcome<Vec<String>> {
-        if !self.admin.is_empty() {
-            return Ok(self.admin.clone());
+        let given = loglog_client::Endpoints::from(&self.admin[..]);
+        let given: Vec<String> = given.iter().map(str::to_owned).collect();
+        if !given.is_empty() {
+            return Ok(given);
         }
         match ask_nodes(at, all).await {
             Ok(told) if !told.is_empty() => Ok(told),

@@ -2,19 +2,21 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::path::PathBuf;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use loglog_archive::{ArchiveError, is_archive_url};
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
+use loglog_platform::path::unquoted;
 use loglog_platform::read_token;
 use loglog_platform::tls::CredentialsDir;
 use loglog_proto::certificates::{NODE_NAME, Token};
 
 use crate::exit::{Exit, Outcome, Stop};
-use crate::tell;
+use crate::{arguments, tell};
 
 /// How long the nodes of a cluster may take to start.
 const STARTING: Duration = Duration::from_secs(10);
@@ -59,7 +61,8 @@ pub fn protect(socket: TcpStream, protocol: &[u8]) -> io::Result<Box<dyn Stream>
 
 /// The error does not quote the variable, since somebody may have put the token itself there.
 fn token_file() -> Outcome<Option<PathBuf>> {
-    match std::env::var_os(TOKEN_FILE).map(PathBuf::from) {
+    let file = arguments::variable(TOKEN_FILE).map(|file| arguments::path(&file).unwrap_or(file));
+    match file {
         Some(file) if !file.exists() => {
             let message = format!("{TOKEN_FILE} names no file: set it to the token's path");
             Err(Stop::new(Exit::Usage, message))
@@ -75,6 +78,34 @@ pub fn token() -> Outcome<Option<Token>> {
     Ok(text.map(|text| Token::new(&text)))
 }
 
+/// Endpoints as people write them, separated by commas and with the paths that are meant.
+pub fn with_commas(written: &str) -> Result<String, String> {
+    let meant = |address: &str| {
+        let node = address.trim_end_matches('/');
+        let has_port = node.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        if has_port && !node.contains('/') && !Path::new(address).exists() {
+            Ok(node.to_owned())
+        } else if is_archive_url(address) {
+            arguments::path_as_text(address)
+        } else {
+            Ok(address.to_owned())
+        }
+    };
+    let mut all = Vec::new();
+    let written = String::from_utf8_lossy(unquoted(written.as_bytes()));
+    for piece in written.split(',').map(str::trim) {
+        // The name of a folder may have blanks, and end as an address does.
+        if is_archive_url(piece) && Path::new(piece).exists() {
+            all.push(meant(piece)?);
+        } else {
+            for address in loglog_client::Endpoints::from(piece).iter() {
+                all.push(meant(address)?);
+            }
+        }
+    }
+    Ok(all.join(","))
+}
+
 #[derive(Args, Clone, Debug)]
 pub struct Endpoints {
     /// Addresses of the nodes, separated by commas: host:port, or unix:/path. The URL or path of an
@@ -84,7 +115,8 @@ pub struct Endpoints {
         global = true,
         value_name = "HOST:PORT,…",
         env = "LOGLOG_ENDPOINTS",
-        default_value = DEFAULT
+        default_value = DEFAULT,
+        value_parser = with_commas
     )]
     endpoints: String,
 
@@ -97,7 +129,9 @@ pub struct Endpoints {
 impl Endpoints {
     /// These addresses, separated by commas, in place of those on the command line.
     pub fn of(endpoints: &str) -> Self {
-        Self { endpoints: endpoints.to_owned(), tls: None }
+        // What is not understood fails when it is used.
+        let endpoints = with_commas(endpoints).unwrap_or_else(|_| endpoints.to_owned());
+        Self { endpoints, tls: None }
     }
 
     /// Encrypts all connections of this process, if that was asked for.
@@ -113,7 +147,7 @@ impl Endpoints {
         self.endpoints == DEFAULT
     }
 
-    /// As they were given.
+    /// All of them, separated by commas.
     pub fn text(&self) -> &str {
         &self.endpoints
     }
@@ -142,7 +176,8 @@ impl Endpoints {
         let endpoint = self.list().find(|endpoint| !endpoint.starts_with("unix:"));
         match (told.parse::<SocketAddr>(), endpoint) {
             (Ok(every), Some(endpoint)) if every.ip().is_unspecified() => {
-                let host = endpoint.rsplit_once(':').map_or(endpoint, |(host, _)| host);
+                let with_port = endpoint.rsplit_once(':').filter(|_| !endpoint.ends_with(']'));
+                let host = with_port.map_or(endpoint, |(host, _)| host);
                 format!("{host}:{}", every.port())
             }
             _ => told,
@@ -191,8 +226,19 @@ impl Endpoints {
                      to its address)"
                 ),
             ),
+            Stop::Failure(exit, message) => Stop::new(exit, message + &self.files_for_hosts()),
             other => other,
         })
+    }
+
+    /// Advice for names of files that were taken for hosts.
+    fn files_for_hosts(&self) -> String {
+        let advice = |name: &str| {
+            let kind = Path::new(name).metadata().ok()?.file_type();
+            let right = if kind.is_dir() { "./" } else { kind.is_socket().then_some("unix:")? };
+            Some(format!(". '{name}' was taken for a host: for the path, write {right}{name}"))
+        };
+        self.list().filter_map(advice).collect()
     }
 }
 
@@ -208,7 +254,7 @@ pub fn stop(error: &Error) -> Stop {
         Error::NoEndpoint | Error::Endpoint { .. } | Error::Credentials(_) => Exit::Usage,
         _ if error.is_retryable() => Exit::Unavailable,
         Error::Refused(refusal)
-            if refusal.code == Code::Unknown && std::env::var_os(TOKEN_FILE).is_none() =>
+            if refusal.code == Code::Unknown && arguments::variable(TOKEN_FILE).is_none() =>
         {
             let dir = TLS.get().filter(|dir| !dir.join("tls.crt").exists());
             let hint = dir.map(|dir| format!("; {} has no tls.crt", dir.display()));
@@ -290,6 +336,7 @@ mod tests {
         for (endpoints, told, reached) in [
             ("unix:/s, 10.0.0.1:19194", "0.0.0.0:9", "10.0.0.1:9"),
             ("[2001:db8::1]:19194", "[::]:9", "[2001:db8::1]:9"),
+            ("[::1]", "[::]:9", "[::1]:9"),
             ("unix:/s", "0.0.0.0:9", "0.0.0.0:9"),
             ("10.0.0.1:19194", "10.0.0.2:9", "10.0.0.2:9"),
         ] {
@@ -328,5 +375,15 @@ mod tests {
         let late = Error::TimedOut { after: Duration::from_secs(1), last: None };
         assert_eq!(exit(stop(&late)), Exit::Unavailable);
         assert_eq!(exit(stop(&Error::Refused(Refusal::new(Code::Forbidden, "no")))), Exit::Failed);
+    }
+
+    #[test]
+    fn a_slash_makes_an_archive_of_a_path_and_not_of_a_node() {
+        let at = Endpoints::of("a:1/ b:2;s3://bucket/a:1/, /my archive");
+        assert_eq!(at.text(), "a:1,b:2,s3://bucket/a:1/,/my archive");
+        assert_eq!(at.list().collect::<Vec<_>>(), ["a:1", "b:2"]);
+        // Tests run in the folder of their package.
+        assert!(Endpoints::of("src").files_for_hosts().ends_with("write ./src"));
+        assert_eq!(at.files_for_hosts(), "");
     }
 }

@@ -14,7 +14,7 @@ Exit codes:
   5  unavailable: no node can be reached, or none can serve now; try again later
   6  not found: the offset was trimmed, lies beyond the end, or no entry begins there
   7  damaged: some data is not what was written
-  8  the command of --each failed, and will run for this entry again";
+  8  the command of --each failed; with --cursor it will run for this entry again";
 
 /// An exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

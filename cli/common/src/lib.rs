@@ -5,6 +5,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
 
 pub mod admin;
+pub mod arguments;
 pub mod connect;
 pub mod exit;
 pub mod output;

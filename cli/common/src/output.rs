@@ -5,12 +5,12 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::SystemTime;
 
 use loglog::logging::rfc3339;
-use loglog_client::Entry;
+use loglog_client::{Entry, PackError};
 use serde::Serialize;
 use tokio::io::Interest;
 use tokio::net::unix::pipe;
 
-use crate::exit::{Outcome, Stop};
+use crate::exit::{Exit, Outcome, Stop};
 use crate::stdio::Waiting;
 use crate::tell;
 
@@ -23,6 +23,8 @@ pub struct Form {
     pub shape: Shape,
     /// Whether to say when it was appended.
     pub has_time: bool,
+    /// Whether to print each event of a pack in place of the pack.
+    pub is_unpacked: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,8 +61,28 @@ impl Output {
     }
 
     pub fn entry(&mut self, entry: &Entry, form: Form) -> Outcome {
-        write_entry(&mut self.to, entry, entry.time.or(self.time), form)
-            .map_err(|error| Stop::output(&error))
+        let time = self.time_of(entry);
+        let mut write = |event, payload: &[u8]| {
+            write_entry(&mut self.to, entry, event, payload, time, form)
+                .map_err(|error| Stop::output(&error))
+        };
+        match form.is_unpacked.then(|| entry.events()) {
+            None | Some(Err(PackError::NotAPack)) => write(None, &entry.payload),
+            Some(Ok(mut events)) => events.try_for_each(|(at, it)| write(Some(at.number), &it)),
+            Some(Err(error)) => {
+                let message = format!(
+                    "the entry at offset {} cannot be unpacked: {error}. Print it without \
+                     --events, or read on with --from {}",
+                    entry.offset, entry.end
+                );
+                Err(Stop::new(Exit::Damaged, message))
+            }
+        }
+    }
+
+    /// The last time in the log before `entry`, if it is known.
+    pub fn time_of(&self, entry: &Entry) -> Option<SystemTime> {
+        entry.time.or(self.time)
     }
 
     pub fn bytes(&mut self, bytes: &[u8]) -> Outcome {
@@ -120,6 +142,9 @@ struct JsonEntry<'a> {
     /// A string, since many programs read JSON numbers with only 53 bits.
     writer: String,
     sequence: u64,
+    /// The number of an event in its pack.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    event: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     payload: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -129,6 +154,8 @@ struct JsonEntry<'a> {
 fn write_entry(
     to: &mut impl Write,
     entry: &Entry,
+    event: Option<u32>,
+    payload: &[u8],
     time: Option<SystemTime>,
     form: Form,
 ) -> io::Result<()> {
@@ -137,14 +164,14 @@ fn write_entry(
         write!(to, "{}  ", time.as_deref().unwrap_or("?"))?;
     }
     match form.shape {
-        Shape::Payload => to.write_all(&entry.payload)?,
-        Shape::Hex => write_hex(to, &entry.payload)?,
+        Shape::Payload => to.write_all(payload)?,
+        Shape::Hex => write_hex(to, payload)?,
         Shape::Json => {
             // Payloads that are not valid text are shown in hex, under another name.
-            let text = std::str::from_utf8(&entry.payload).ok();
+            let text = std::str::from_utf8(payload).ok();
             let mut hex = Vec::new();
             if text.is_none() {
-                write_hex(&mut hex, &entry.payload)?;
+                write_hex(&mut hex, payload)?;
             }
             let fields = JsonEntry {
                 offset: entry.offset.get(),
@@ -153,6 +180,7 @@ fn write_entry(
                 term: entry.term.get(),
                 writer: entry.writer.to_string(),
                 sequence: entry.sequence.get(),
+                event,
                 payload: text,
                 payload_hex: if text.is_none() { std::str::from_utf8(&hex).ok() } else { None },
             };
@@ -184,7 +212,7 @@ mod tests {
     use std::time::{Duration, UNIX_EPOCH};
 
     fn written(payload: &'static [u8], shape: Shape) -> String {
-        written_with(payload, Form { shape, has_time: false })
+        written_with(payload, Form { shape, has_time: false, is_unpacked: false })
     }
 
     fn written_with(payload: &'static [u8], form: Form) -> String {
@@ -198,7 +226,7 @@ mod tests {
             payload: Bytes::from_static(payload),
         };
         let mut out = Vec::new();
-        write_entry(&mut out, &entry, entry.time, form).unwrap();
+        write_entry(&mut out, &entry, None, payload, entry.time, form).unwrap();
         String::from_utf8_lossy(&out).into_owned()
     }
 
@@ -210,7 +238,7 @@ mod tests {
         assert_eq!(written(b"a\n", Shape::Json), format!("{head}\"payload\":\"a\\n\"}}\n"));
         assert_eq!(written(b"\xff\0", Shape::Json), format!("{head}\"payload_hex\":\"ff00\"}}\n"));
         assert_eq!(written(b"", Shape::Json), format!("{head}\"payload\":\"\"}}\n"));
-        let timed = |shape| written_with(b"a", Form { shape, has_time: true });
+        let timed = |shape| written_with(b"a", Form { shape, has_time: true, is_unpacked: false });
         assert_eq!(timed(Shape::Payload), "2001-09-09T01:46:40.000Z  a\n");
         assert!(timed(Shape::Json).contains(r#""time":"2001-09-09T01:46:40.000Z""#));
     }

@@ -21,7 +21,8 @@ struct Cli {
         long,
         value_name = "HOST:PORT,…",
         env = "LOGLOG_ENDPOINTS",
-        default_value = "127.0.0.1:19194"
+        default_value = "127.0.0.1:19194",
+        value_parser = loglog_cli_common::connect::with_commas
     )]
     endpoints: String,
 
@@ -43,9 +44,10 @@ const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
 fn main() -> ExitCode {
     signals::prepare();
     loglog_archive::on_notice(|notice| tell!("loglog-streams: {notice}"));
+    let (cli, _) = loglog_cli_common::arguments::parse().unwrap_or_else(|error| error.exit());
     let runtime =
         Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_KEEP_ALIVE).build();
-    match runtime.map_err(Box::from).and_then(|it| it.block_on(run(Cli::parse()))) {
+    match runtime.map_err(Box::from).and_then(|it| it.block_on(run(cli))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let _ = writeln!(stderr(), "loglog-streams: {error}");

@@ -117,7 +117,8 @@ impl Found {
         };
         let first = *self.first.get_or_insert(entry.offset);
         let is_too_much = entry.offset > first && (entry.end - first).get() > self.wanted.max;
-        self.is_over = is_too_much || self.wanted.number == 0 || entry.offset >= self.wanted.to;
+        let is_behind = entry.offset >= self.wanted.to || self.wanted.is_late(entry.time);
+        self.is_over = is_too_much || is_behind || self.wanted.number == 0;
         if self.is_over {
             return Ok(());
         }

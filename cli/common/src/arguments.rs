@@ -1,0 +1,64 @@
+//! Parses a command line so that every path in it is taken as people mean it, in one place for all
+//! commands.
+
+use std::any::TypeId;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PathBufValueParser, TypedValueParser as _};
+use clap::{Arg, ArgMatches, Command, Parser};
+use loglog_platform::path::{meant, unquoted};
+
+use crate::tell;
+
+/// The id of arguments that name an archive, which may be a folder.
+const ARCHIVE: &str = "url";
+
+/// The arguments of this process, and how each was given.
+pub fn parse<P: Parser>() -> Result<(P, ArgMatches), clap::Error> {
+    let matches = with_paths(P::command()).try_get_matches()?;
+    Ok((P::from_arg_matches(&matches)?, matches))
+}
+
+fn with_paths(command: Command) -> Command {
+    command.mut_args(with_path).mut_subcommands(with_paths)
+}
+
+fn with_path(argument: Arg) -> Arg {
+    let kind = argument.get_value_parser().type_id();
+    if kind == TypeId::of::<String>() && argument.get_id() == ARCHIVE {
+        return argument.value_parser(path_as_text);
+    }
+    if kind != TypeId::of::<PathBuf>() {
+        return argument;
+    }
+    let is_empty = argument.get_env().and_then(std::env::var_os).is_some_and(|it| is_blank(&it));
+    let argument = if is_empty { argument.env(None) } else { argument };
+    argument.value_parser(PathBufValueParser::new().try_map(|written| path(&written)))
+}
+
+/// The path in a variable, as it was written. An empty variable counts as unset.
+pub(crate) fn variable(name: &str) -> Option<PathBuf> {
+    std::env::var_os(name).filter(|value| !is_blank(value)).map(PathBuf::from)
+}
+
+fn is_blank(value: &OsStr) -> bool {
+    unquoted(value.as_encoded_bytes()).is_empty()
+}
+
+/// The path that is meant. A warning goes to standard error.
+pub(crate) fn path(written: &Path) -> Result<PathBuf, String> {
+    let meant = meant(written)?;
+    if let Some(warning) = meant.warning {
+        tell!("loglog: {warning}");
+    }
+    match meant.path.as_os_str().is_empty() {
+        true => Err("the path is empty".to_owned()),
+        false => Ok(meant.path),
+    }
+}
+
+pub(crate) fn path_as_text(written: &str) -> Result<String, String> {
+    let text = path(written.as_ref())?.into_os_string().into_string();
+    text.map_err(|path| format!("{path:?} is not UTF-8: name another folder"))
+}
