@@ -53,6 +53,10 @@ pub(crate) struct Args {
     #[arg(long)]
     streams: bool,
 
+    /// Let pages of this origin use the streams (CORS), or those of all with '*'. May be repeated
+    #[arg(long, value_name = "ORIGIN", requires = "streams")]
+    allow_origin: Vec<String>,
+
     /// Encrypt all connections, and make certificates for three clients with different rights
     // It takes the place of the global --tls DIR, so clap needs the same type.
     #[arg(long, num_args = 0, default_missing_value = "on")]
@@ -63,6 +67,17 @@ impl Args {
     /// Where certificates and rights lie, if there are any.
     fn certs(&self) -> Option<PathBuf> {
         self.tls.as_ref().map(|_| self.data.join("certs"))
+    }
+
+    fn streams_options(&self) -> Options {
+        let certs = |name| self.certs().map(|dir| dir.join(name));
+        Options {
+            data: self.data.join("streams"),
+            serve_tls: certs("node-1"),
+            access: certs(ACCESS_FILE),
+            allow_origin: self.allow_origin.clone(),
+            ..Options::default()
+        }
     }
 }
 
@@ -137,17 +152,12 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
 }
 
 async fn streams(args: &Args) -> Outcome<Server> {
-    let certs = |name| args.certs().map(|dir| dir.join(name));
     let builder = Client::builder().endpoints(address(0, 0).to_string());
-    let builder = certs("admin").iter().try_fold(builder, |builder, dir| builder.tls(dir));
+    let builder = args.certs().iter().try_fold(builder, |it, dir| it.tls(dir.join("admin")));
     let log = async { builder?.connect().await }.await.map_err(|error| stop(&error))?;
-    let options = Options {
-        data: args.data.join("streams"),
-        serve_tls: certs("node-1"),
-        access: certs(ACCESS_FILE),
-        ..Options::default()
-    };
-    Server::start(log, options).await.map_err(|error| Stop::failed(error.to_string()))
+    Server::start(log, args.streams_options())
+        .await
+        .map_err(|error| Stop::failed(error.to_string()))
 }
 
 fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
@@ -230,4 +240,22 @@ fn configured(args: &Args, at: u16) -> Outcome<Effective> {
         effective.config.settings.access.file = Some(dir.join(ACCESS_FILE));
     }
     Ok(effective)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn the_gateway_gets_the_allowed_origins() {
+        let parse = |line: &str| {
+            let command = Args::augment_args(clap::Command::new("dev"));
+            Args::from_arg_matches(&command.try_get_matches_from(line.split(' '))?)
+        };
+        let args = parse("dev --streams --allow-origin http://a --allow-origin http://b").unwrap();
+        assert_eq!(args.streams_options().allow_origin, ["http://a", "http://b"]);
+        assert!(parse("dev --allow-origin http://a").is_err());
+    }
 }
