@@ -2,43 +2,37 @@
 //!
 //! Keeps:  outcomes depend on the log alone. No entry makes it fail, whoever has written it.
 
-use redb::{Error, ReadableTable as _, Table, TableDefinition, WriteTransaction};
+use redb::WriteTransaction;
 
-use crate::command::{Action, Append, Command, Create, Progress};
-use crate::pages::{CHUNKS, ChunkKey, ChunkValue, DATA, PATHS, Pages, STREAMS};
+use crate::command::{Action, Append, Command, Create, Progress, RequestKey};
+use crate::error::StoreError;
+use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
+use crate::rows::{Rows, Schema, Writable};
 use crate::rules::{Outcome, Rejection, Stream};
 
-/// A request's id, and the offset of one of its pieces.
-type PieceKey = (u64, u64, u64);
+/// A request, and the offset of one of its pieces.
+type PieceKey = (RequestKey, u64);
 
 /// Epoch and sequence, by stream and producer.
-const PRODUCERS: TableDefinition<(u64, &str), (u64, u64)> = TableDefinition::new("producers");
+pub(crate) const PRODUCERS: Schema<(u64, String), (u64, u64)> = Schema::new("producers");
 /// The lengths of the pieces of unfinished requests.
-const PIECES: TableDefinition<PieceKey, u64> = TableDefinition::new("pieces");
+pub(crate) const PIECES: Schema<PieceKey, u64> = Schema::new("pieces");
 /// When to look at a stream that may have expired, and its id.
-pub(crate) const DEADLINES: TableDefinition<(u64, u64), ()> = TableDefinition::new("deadlines");
+pub(crate) const DEADLINES: Schema<(u64, u64), ()> = Schema::new("deadlines");
 /// Removed streams that still have rows.
-const GARBAGE: TableDefinition<u64, ()> = TableDefinition::new("garbage");
+pub(crate) const GARBAGE: Schema<u64, ()> = Schema::new("garbage");
 
 /// The pieces of a request are dropped after this time, since its gateway may have died.
 const PIECES_KEPT_MS: u64 = 24 * 3_600_000;
 /// Rows that one step of cleaning up takes, so that appends wait little for it.
 const STEP_ROWS: usize = 256;
-/// Each read of a fork may look at all its ancestors.
-const FORK_DEPTH_MAX: u32 = 256;
-
-type WritablePages<'a> = Pages<
-    Table<'a, &'static str, u64>,
-    Table<'a, u64, &'static [u8]>,
-    Table<'a, ChunkKey, ChunkValue>,
->;
 
 pub(crate) struct Machine<'a> {
-    pages: WritablePages<'a>,
-    producers: Table<'a, (u64, &'static str), (u64, u64)>,
-    pieces: Table<'a, PieceKey, u64>,
-    deadlines: Table<'a, (u64, u64), ()>,
-    garbage: Table<'a, u64, ()>,
+    pages: Pages<Writable<'a>>,
+    producers: Rows<Writable<'a>, (u64, String), (u64, u64)>,
+    pieces: Rows<Writable<'a>, PieceKey, u64>,
+    deadlines: Rows<Writable<'a>, (u64, u64), ()>,
+    garbage: Rows<Writable<'a>, u64, ()>,
     /// The streams whose readers must look again.
     pub(crate) changed: Vec<u64>,
 }
@@ -54,30 +48,32 @@ enum NotDone {
     #[error(transparent)]
     Refused(#[from] Rejection),
     #[error(transparent)]
-    Store(#[from] Error),
-}
-
-impl From<redb::StorageError> for NotDone {
-    fn from(error: redb::StorageError) -> Self {
-        Self::Store(error.into())
-    }
+    Store(#[from] StoreError),
 }
 
 impl<'a> Machine<'a> {
-    pub(crate) fn open(transaction: &'a WriteTransaction) -> Result<Self, Error> {
+    pub(crate) fn open(transaction: &'a WriteTransaction) -> Result<Self, StoreError> {
         Ok(Self {
             pages: Pages {
-                paths: transaction.open_table(PATHS)?,
-                streams: transaction.open_table(STREAMS)?,
-                data: transaction.open_table(DATA)?,
-                chunks: transaction.open_table(CHUNKS)?,
+                paths: PATHS.write(transaction)?,
+                streams: STREAMS.write(transaction)?,
+                data: DATA.write(transaction)?,
+                chunks: CHUNKS.write(transaction)?,
             },
-            producers: transaction.open_table(PRODUCERS)?,
-            pieces: transaction.open_table(PIECES)?,
-            deadlines: transaction.open_table(DEADLINES)?,
-            garbage: transaction.open_table(GARBAGE)?,
+            producers: PRODUCERS.write(transaction)?,
+            pieces: PIECES.write(transaction)?,
+            deadlines: DEADLINES.write(transaction)?,
+            garbage: GARBAGE.write(transaction)?,
             changed: Vec::new(),
         })
+    }
+
+    /// The bytes that the tables have gained.
+    pub(crate) const fn growth(&self) -> i64 {
+        let Pages { paths, streams, data, chunks } = &self.pages;
+        let of_pages = paths.growth() + streams.growth() + data.growth() + chunks.growth();
+        let of_requests = self.producers.growth() + self.pieces.growth();
+        of_pages + of_requests + self.deadlines.growth() + self.garbage.growth()
     }
 
     /// Carries out the command of the entry at `offset`.
@@ -86,25 +82,22 @@ impl<'a> Machine<'a> {
         offset: u64,
         command: &Command,
         data: &[u8],
-    ) -> Result<Outcome, Error> {
-        let (began, number) = command.request;
+    ) -> Result<Outcome, StoreError> {
+        let request = command.request;
         let own = (!data.is_empty()).then_some(Piece { offset, length: data.len() as u64 });
         if let Some(own) = &own {
-            self.pages.data.insert(offset, data)?;
+            self.pages.data.insert(&offset, &data.to_vec())?;
             if matches!(command.action, Action::Piece) {
-                self.pieces.insert((began, number, offset), own.length)?;
+                self.pieces.insert(&(request, offset), &own.length)?;
                 self.drop_pieces(command.now_ms.saturating_sub(PIECES_KEPT_MS))?;
                 return Ok(Outcome::Done);
             }
         }
         let mut body = Vec::new();
         if command.pieces > 0 {
-            for row in
-                self.pieces.extract_if((began, number, 0)..(began, number, offset), |_, _| true)?
-            {
-                let (key, length) = row?;
-                body.push(Piece { offset: key.value().2, length: length.value() });
-            }
+            let rows =
+                self.pieces.extract(&(request, 0), |key| *key < (request, offset), usize::MAX)?;
+            body.extend(rows.into_iter().map(|((_, offset), length)| Piece { offset, length }));
         }
         let is_whole = body.len() == command.pieces;
         body.extend(own);
@@ -116,8 +109,8 @@ impl<'a> Machine<'a> {
         };
         for unused in body {
             // They become garbage, like a stream that this entry has made and deleted.
-            self.pages.chunks.insert((offset, unused.offset), (unused.offset, false))?;
-            self.garbage.insert(offset, ())?;
+            self.pages.chunks.insert(&(offset, unused.offset), &(unused.offset, false))?;
+            self.garbage.insert(&offset, &())?;
         }
         Ok(outcome)
     }
@@ -161,7 +154,7 @@ impl<'a> Machine<'a> {
     }
 
     /// The stream at `path`, after it was deleted if it has expired.
-    fn find(&mut self, path: &str, now_ms: u64) -> Result<Option<Stream>, Error> {
+    fn find(&mut self, path: &str, now_ms: u64) -> Result<Option<Stream>, StoreError> {
         match self.pages.at_path(path)? {
             Some(stream) if stream.is_expired(now_ms) => {
                 self.delete(stream)?;
@@ -194,13 +187,7 @@ impl<'a> Machine<'a> {
         };
         if let Some(fork) = &mut stream.config.fork {
             let mut source = self.find(&fork.source, command.now_ms)?.ok_or(Rejection::Missing)?;
-            if source.is_deleted {
-                return Err(Rejection::HasForks.into());
-            }
-            if source.depth >= FORK_DEPTH_MAX {
-                return Err(Rejection::TooDeep.into());
-            }
-            source.check_type(&create.content_type)?;
+            source.admits_fork(create)?;
             let offset = *fork.position.get_or_insert((source.family, source.tail));
             let position = source.position(offset).ok_or(Rejection::Position)?;
             stream.base =
@@ -214,9 +201,9 @@ impl<'a> Machine<'a> {
             self.save(&source)?;
         }
         self.extend(&mut stream, command.now_ms, body)?;
-        self.pages.paths.insert(&*stream.path, id)?;
+        self.pages.paths.insert(&stream.path, &id)?;
         if let Some(at) = stream.expires_ms {
-            self.deadlines.insert((at, id), ())?;
+            self.deadlines.insert(&(at, id), &())?;
         }
         Ok(stream)
     }
@@ -228,16 +215,15 @@ impl<'a> Machine<'a> {
         now_ms: u64,
         body: &mut Vec<Piece>,
     ) -> Result<Outcome, NotDone> {
-        let key = append.producer.as_ref().map(|producer| (stream.id, &*producer.id));
-        let known =
-            key.map(|key| self.producers.get(key)).transpose()?.flatten().map(|it| it.value());
+        let key = append.producer.as_ref().map(|producer| (stream.id, producer.id.clone()));
+        let known = key.as_ref().map(|key| self.producers.get(key)).transpose()?.flatten();
         let known = known.map(|(epoch, sequence)| Progress { epoch, sequence });
         if !stream.admits(append, !body.is_empty(), known)? {
             return Ok(Outcome::Repeated(stream, known));
         }
         let progress = append.producer.as_ref().map(|producer| producer.progress);
         if let Some((key, progress)) = key.zip(progress) {
-            self.producers.insert(key, (progress.epoch, progress.sequence))?;
+            self.producers.insert(&key, &(progress.epoch, progress.sequence))?;
         }
         stream.last_order = append.order.clone().or(stream.last_order);
         stream.config.is_closed = append.closes;
@@ -250,31 +236,29 @@ impl<'a> Machine<'a> {
         stream: &mut Stream,
         now_ms: u64,
         body: &mut Vec<Piece>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), StoreError> {
         let last = body.last().map(|piece| piece.offset);
         for Piece { offset, length } in body.drain(..) {
             stream.tail += length;
-            self.pages.chunks.insert((stream.id, stream.tail), (offset, Some(offset) == last))?;
+            self.pages.chunks.insert(&(stream.id, stream.tail), &(offset, Some(offset) == last))?;
         }
         stream.renew(now_ms);
         self.changed.push(stream.id);
         self.save(stream)
     }
 
-    fn save(&mut self, stream: &Stream) -> Result<(), Error> {
-        let row = rmp_serde::to_vec(stream).expect("a vector takes every stream");
-        self.pages.streams.insert(stream.id, &*row)?;
-        Ok(())
+    fn save(&mut self, stream: &Stream) -> Result<(), StoreError> {
+        self.pages.streams.insert(&stream.id, stream)
     }
 
     /// A stream with forks stays until the last of them is gone.
-    fn delete(&mut self, mut stream: Stream) -> Result<(), Error> {
+    fn delete(&mut self, mut stream: Stream) -> Result<(), StoreError> {
         stream.is_deleted = true;
         self.changed.push(stream.id);
         while stream.is_deleted && stream.forks == 0 {
-            self.pages.paths.remove(&*stream.path)?;
-            self.pages.streams.remove(stream.id)?;
-            self.garbage.insert(stream.id, ())?;
+            self.pages.paths.remove(&stream.path)?;
+            self.pages.streams.remove(&stream.id)?;
+            self.garbage.insert(&stream.id, &())?;
             let parent = stream.parent.map_or(Ok(None), |id| self.pages.stream(id))?;
             let Some(parent) = parent else { return Ok(()) };
             stream = Stream { forks: parent.forks - 1, ..parent };
@@ -283,15 +267,12 @@ impl<'a> Machine<'a> {
     }
 
     /// Deletes some of the expired streams that nobody has asked for.
-    fn expire(&mut self, now_ms: u64) -> Result<(), Error> {
-        let due = self.deadlines.extract_if(..=(now_ms, u64::MAX), |_, ()| true)?.take(STEP_ROWS);
-        let due: Vec<u64> =
-            due.map(|row| row.map(|(key, _)| key.value().1)).collect::<Result<_, _>>()?;
-        for id in due {
+    fn expire(&mut self, now_ms: u64) -> Result<(), StoreError> {
+        for ((_, id), ()) in self.deadlines.extract(&(0, 0), |(at, _)| *at <= now_ms, STEP_ROWS)? {
             match self.pages.stream(id)? {
                 Some(stream) if stream.is_expired(now_ms) => self.delete(stream)?,
                 Some(Stream { expires_ms: Some(at), is_deleted: false, .. }) => {
-                    self.deadlines.insert((at, id), ())?;
+                    self.deadlines.insert(&(at, id), &())?;
                 }
                 _ => {}
             }
@@ -300,29 +281,27 @@ impl<'a> Machine<'a> {
     }
 
     /// Drops some pieces of requests that began before this time.
-    fn drop_pieces(&mut self, before_ms: u64) -> Result<(), Error> {
-        for row in self.pieces.extract_if(..(before_ms, 0, 0), |_, _| true)?.take(STEP_ROWS) {
-            self.pages.data.remove(row?.0.value().2)?;
+    fn drop_pieces(&mut self, before_ms: u64) -> Result<(), StoreError> {
+        let is_old = |((began, _), _): &PieceKey| *began < before_ms;
+        for ((_, offset), _) in self.pieces.extract(&((0, 0), 0), is_old, STEP_ROWS)? {
+            self.pages.data.remove(&offset)?;
         }
         Ok(())
     }
 
     /// Frees some rows of removed streams, and returns whether more may be left. No outcome depends
     /// on these rows, so each gateway does this at its own pace.
-    pub(crate) fn collect_garbage(&mut self) -> Result<bool, Error> {
+    pub(crate) fn collect_garbage(&mut self) -> Result<bool, StoreError> {
         let mut left = STEP_ROWS;
         while left > 0 {
-            let Some(id) = self.garbage.first()?.map(|(id, _)| id.value()) else { break };
-            for row in self.pages.chunks.extract_if((id, 0)..(id + 1, 0), |_, _| true)?.take(left) {
-                self.pages.data.remove(row?.1.value().0)?;
+            let Some((id, ())) = self.garbage.starting_at(&0)?.next().transpose()? else { break };
+            for (_, (offset, _)) in self.pages.chunks.extract(&(id, 0), |key| key.0 == id, left)? {
+                self.pages.data.remove(&offset)?;
                 left -= 1;
             }
-            for row in self.producers.extract_if((id, "")..(id + 1, ""), |_, _| true)?.take(left) {
-                row?;
-                left -= 1;
-            }
+            left -= self.producers.extract(&(id, String::new()), |key| key.0 == id, left)?.len();
             if left > 0 {
-                self.garbage.remove(id)?;
+                self.garbage.remove(&id)?;
                 left -= 1;
             }
         }

@@ -15,14 +15,15 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::command::{Action, Command, RequestKey};
 use crate::connections::{Direction, Place};
-use crate::error::GatewayError;
+use crate::error::{GatewayError, StoreError};
 use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::{LastEntry, Store};
+use crate::upkeep;
 
 /// A gateway that was killed applies the entries of this time again.
-const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 /// Bytes of the log in one transaction: its first request waits for its last.
 const TRANSACTION_BYTES: Length = Length::new(256 << 10);
 /// How long a request waits for the store, as long as the client tries an append.
@@ -37,8 +38,12 @@ const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 const WAIT_LISTS: u16 = u16::MAX;
 
 pub(crate) struct Gateway {
-    log: Client,
+    pub(crate) log: Client,
     pub(crate) store: Store,
+    /// The end of the last entry in the store. No entry is applied while this is locked.
+    pub(crate) position: tokio::sync::Mutex<Offset>,
+    /// Locked while damage is mended.
+    pub(crate) mending: tokio::sync::Mutex<()>,
     /// The store has all commands before this offset.
     applied: watch::Sender<Offset>,
     /// The same for its last checkpoint.
@@ -68,7 +73,8 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
 impl Gateway {
     pub(crate) async fn open(log: Client, options: &Options) -> Result<Arc<Self>, GatewayError> {
         let store = Store::open(&options.data)?;
-        let last = store.last_entry()?;
+        let state = store.state()?;
+        let last = state.last_entry();
         // Terms are random, so no other log has this one at this offset.
         if let Some(LastEntry { offset, end, term }) = last {
             match log.entries(offset..end).next().await {
@@ -92,6 +98,8 @@ impl Gateway {
         Ok(Arc::new(Self {
             log,
             store,
+            position: state.end().into(),
+            mending: ().into(),
             applied: watch::Sender::new(applied),
             saved: watch::Sender::new(applied),
             waiting: Mutex::default(),
@@ -117,8 +125,8 @@ impl Gateway {
     /// Runs `work` on a thread that may wait for the disk.
     pub(crate) async fn with_store<T: Send + 'static>(
         self: &Arc<Self>,
-        work: impl FnOnce(&Store) -> Result<T, redb::Error> + Send + 'static,
-    ) -> Result<T, redb::Error> {
+        work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
         let gateway = Arc::clone(self);
         let done = tokio::task::spawn_blocking(move || work(&gateway.store)).await;
         done.map_err(std::io::Error::other)?
@@ -154,8 +162,25 @@ impl Gateway {
     }
 
     /// Returns whether the store has garbage left.
-    async fn apply(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, redb::Error> {
-        let applied = self.with_store(move |store| store.apply(&entries)).await?;
+    async fn apply(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, StoreError> {
+        let (entries, mut mended) = (Arc::new(entries), None);
+        let applied = loop {
+            let (mut position, batch) = (self.position.lock().await, Arc::clone(&entries));
+            match self.with_store(move |store| store.apply(&batch)).await {
+                Ok(applied) => {
+                    *position = entries.last().map_or(*position, |last| last.end);
+                    break applied;
+                }
+                // To pass over a command would make this gateway disagree with the others.
+                Err(StoreError::Damaged(damage)) if mended != Some(damage) => {
+                    drop(position);
+                    // If this fails, the next attempt meets the same damage.
+                    let _ = upkeep::mend(self).await;
+                    mended = Some(damage);
+                }
+                Err(error) => return Err(error),
+            }
+        };
         applied.changed.iter().for_each(|id| self.readers(*id).notify_waiters());
         let mut waiting = lock(&self.waiting);
         for (request, outcome) in applied.outcomes {
@@ -174,8 +199,13 @@ impl Gateway {
     /// Has expired streams deleted, for ever.
     pub(crate) async fn expire(&self) -> Result<Infallible, GatewayError> {
         loop {
+            let has_due = match self.store.has_due(now_ms()) {
+                // It is mended, or shown in health.
+                Err(StoreError::Damaged(_)) => false,
+                has_due => has_due?,
+            };
             // Only a store that is up to date knows what is due.
-            let has_ticked = self.store.has_due(now_ms())?
+            let has_ticked = has_due
                 && self.catch_up().await.is_ok()
                 && self.submit(&command("", Action::Tick), &[]).await.is_ok();
             if !has_ticked {
@@ -235,7 +265,7 @@ impl Gateway {
     /// Renews a stream's time to live, unless that is under way or done. It is the gateway's own
     /// work, since other readers rely on it: no client's credit, turns or hanging up delays it.
     pub(crate) async fn touch(self: &Arc<Self>, id: u64) {
-        let Ok(Some(stream)) = self.store.view().and_then(|view| view.stream(id)) else { return };
+        let Ok(Some(stream)) = self.store.read(|view| view.stream(id)) else { return };
         if stream.deadline(now_ms()) > stream.expires_ms && lock(&self.touched).insert(id) {
             let gateway = Arc::clone(self);
             let touching = tokio::spawn(async move {
@@ -291,6 +321,6 @@ impl Gateway {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

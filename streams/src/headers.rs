@@ -1,7 +1,8 @@
 //! Reads the protocol's request headers.
 
 use chrono::DateTime;
-use hyper::HeaderMap;
+use hyper::http::request::Parts;
+use hyper::{HeaderMap, StatusCode, Version};
 
 use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress, TEXT_BYTES_MAX};
 use crate::reply::Failure;
@@ -9,6 +10,16 @@ use crate::rules::Rejection;
 
 /// The protocol's numbers are exact in JavaScript.
 const NUMBER_MAX: u64 = (1 << 53) - 1;
+/// Headers that proxies add to a request.
+const PROXY_MARKS: [&str; 7] = [
+    "forwarded",
+    "via",
+    "x-forwarded-for",
+    "x-forwarded-host",
+    "x-forwarded-prefix",
+    "x-forwarded-proto",
+    "x-real-ip",
+];
 
 pub(crate) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Failure> {
     let mut all = headers.get_all(name).iter();
@@ -33,6 +44,36 @@ pub(crate) fn parse_offset(offset: &str) -> Result<(u64, u64), Rejection> {
     halves
         .and_then(|(family, position)| number(family).zip(number(position)))
         .ok_or(Rejection::Position)
+}
+
+/// The `Location` of the stream that this request makes. A proxy may have changed scheme, host and
+/// the beginning of the path, so there it is relative. Otherwise the protocol's test suite wants a
+/// whole URL.
+pub(crate) fn location(head: &Parts, scheme: &str) -> Result<String, Failure> {
+    // The only mark of an nginx with default settings is that it asks in HTTP/1.0.
+    let is_direct = head.version != Version::HTTP_10
+        && !PROXY_MARKS.iter().any(|name| head.headers.contains_key(*name));
+    let path = head.uri.path();
+    Ok(match text(&head.headers, "host")?.filter(|_| is_direct) {
+        Some(host) => format!("{scheme}://{host}{path}"),
+        None => format!("./{}", path.rsplit('/').next().unwrap_or_default()),
+    })
+}
+
+/// Refuses a body that would be stored in another form than its sender means.
+pub(crate) fn check_unencoded(headers: &HeaderMap) -> Result<(), Failure> {
+    for (name, decoded) in [("content-encoding", "identity"), ("transfer-encoding", "chunked")] {
+        for value in headers.get_all(name) {
+            let value = String::from_utf8_lossy(value.as_bytes());
+            let is_plain = |it: &str| it.is_empty() || it.eq_ignore_ascii_case(decoded);
+            if let Some(other) = value.split(',').map(str::trim).find(|it| !is_plain(it)) {
+                let message =
+                    format!("{name} '{other}' is not decoded here: send the body without it");
+                return Err(Failure::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn closes(headers: &HeaderMap) -> Result<bool, Failure> {

@@ -16,21 +16,27 @@
 mod access;
 mod apply;
 mod body;
+mod check;
 mod command;
 mod connections;
 mod error;
 mod gateway;
 mod headers;
+mod legacy;
 mod metrics;
 mod options;
 mod pages;
+mod paths;
 mod read;
 mod reply;
+mod rows;
 mod rules;
 mod server;
 mod store;
+mod upkeep;
 mod write;
 
-pub use error::GatewayError;
+pub use check::check;
+pub use error::{Damage, GatewayError, StoreError};
 pub use options::Options;
 pub use server::Server;

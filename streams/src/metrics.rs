@@ -18,6 +18,7 @@ pub(crate) struct Metrics {
     pub(crate) append_seconds: Histogram,
     pub(crate) connections: Gauge,
     pub(crate) streams: Gauge<u64, AtomicU64>,
+    pub(crate) damaged_rows: Gauge<u64, AtomicU64>,
     pub(crate) applied_offset: Gauge<u64, AtomicU64>,
     files_trouble: Gauge,
     certificate_expires: Gauge<u64, AtomicU64>,
@@ -30,6 +31,7 @@ impl Metrics {
             append_seconds: Histogram::new(exponential_buckets(0.000_25, 2.0, 16)),
             connections: Gauge::default(),
             streams: Gauge::default(),
+            damaged_rows: Gauge::default(),
             applied_offset: Gauge::default(),
             files_trouble: Gauge::default(),
             certificate_expires: Gauge::default(),
@@ -54,6 +56,8 @@ impl Metrics {
         );
         all.register("connections", "Open connections of clients", self.connections.clone());
         all.register("stored", "Streams in the store", self.streams.clone());
+        let damaged = "Damaged rows that reads have found in the store, and that are not mended";
+        all.register("damaged_rows", damaged, self.damaged_rows.clone());
         let applied = "How far the store has the log. Compare it with loglog_committed_offset";
         all.register("applied_offset", applied, self.applied_offset.clone());
         let trouble = "1 if certificates or the access file need attention. /health/ready says why";

@@ -2,22 +2,24 @@
 
 use std::ops::Range;
 
-use redb::{Error, ReadableTable, TableDefinition};
+use redb::{ReadTransaction, ReadableTable};
 
 use crate::command::Format;
+use crate::error::{Damage, StoreError};
+use crate::rows::{Checked, Field, Readable, Rows, Schema};
 use crate::rules::Stream;
 
 /// A stream's id, and the position at which a chunk of it ends.
-pub(crate) type ChunkKey = (u64, u64);
+type ChunkKey = (u64, u64);
 /// The chunk's key in [`DATA`], and whether an append ends with it.
-pub(crate) type ChunkValue = (u64, bool);
+type ChunkValue = (u64, bool);
 
-pub(crate) const PATHS: TableDefinition<&str, u64> = TableDefinition::new("paths");
+pub(crate) const PATHS: Schema<String, u64> = Schema::new("paths");
 /// A [`Stream`] in MessagePack, by its id.
-pub(crate) const STREAMS: TableDefinition<u64, &[u8]> = TableDefinition::new("streams");
-pub(crate) const CHUNKS: TableDefinition<ChunkKey, ChunkValue> = TableDefinition::new("chunks");
+pub(crate) const STREAMS: Schema<u64, Stream> = Schema::new("streams");
+pub(crate) const CHUNKS: Schema<ChunkKey, ChunkValue> = Schema::new("chunks");
 /// The data of an entry, by its offset in the log.
-pub(crate) const DATA: TableDefinition<u64, &[u8]> = TableDefinition::new("data");
+pub(crate) const DATA: Schema<u64, Vec<u8>> = Schema::new("data");
 
 /// A page ends with the chunk that reaches this size. It is what a slow reader holds in memory.
 pub(crate) const PAGE_BYTES: u64 = 64 << 10;
@@ -25,55 +27,72 @@ pub(crate) const PAGE_BYTES: u64 = 64 << 10;
 const ADVANCE_BYTES_MAX: u64 = 2 << 20;
 
 /// The tables of a transaction that reads or writes.
-pub(crate) struct Pages<P, B, C> {
-    pub(crate) paths: P,
-    pub(crate) streams: B,
-    pub(crate) data: B,
-    pub(crate) chunks: C,
+pub(crate) struct Pages<T> {
+    pub(crate) paths: Rows<T, String, u64>,
+    pub(crate) streams: Rows<T, u64, Stream>,
+    pub(crate) data: Rows<T, u64, Vec<u8>>,
+    pub(crate) chunks: Rows<T, ChunkKey, ChunkValue>,
 }
 
-impl<P, B, C> Pages<P, B, C>
-where
-    P: ReadableTable<&'static str, u64>,
-    B: ReadableTable<u64, &'static [u8]>,
-    C: ReadableTable<ChunkKey, ChunkValue>,
-{
-    pub(crate) fn at_path(&self, path: &str) -> Result<Option<Stream>, Error> {
-        self.paths.get(path)?.map_or(Ok(None), |id| self.stream(id.value()))
+pub(crate) type View = Pages<Readable>;
+
+impl Field for Stream {
+    fn put(&self, bytes: &mut Vec<u8>) {
+        rmp_serde::encode::write(bytes, self).expect("a vector takes every stream");
+    }
+    fn take(bytes: &mut &[u8]) -> Option<Self> {
+        rmp_serde::from_slice(std::mem::take(bytes)).ok()
+    }
+}
+
+impl View {
+    pub(crate) fn open(transaction: &ReadTransaction) -> Result<Self, StoreError> {
+        Ok(Self {
+            paths: PATHS.read(transaction)?,
+            streams: STREAMS.read(transaction)?,
+            data: DATA.read(transaction)?,
+            chunks: CHUNKS.read(transaction)?,
+        })
+    }
+}
+
+impl<T: ReadableTable<&'static [u8], Checked>> Pages<T> {
+    pub(crate) fn at_path(&self, path: &str) -> Result<Option<Stream>, StoreError> {
+        let Some(id) = self.paths.get(&path.to_owned())? else { return Ok(None) };
+        Ok(Some(self.stream(id)?.ok_or(Damage::Index)?))
     }
 
-    pub(crate) fn stream(&self, id: u64) -> Result<Option<Stream>, Error> {
-        let decoded = self.streams.get(id)?.map(|row| rmp_serde::from_slice(row.value()));
-        decoded.transpose().map_err(|_| damaged(id))
+    pub(crate) fn stream(&self, id: u64) -> Result<Option<Stream>, StoreError> {
+        self.streams.get(&id)
     }
 
     /// Shows `visit` the bytes in `range` chunk by chunk, and whether an append ends there, for as
     /// long as it returns true.
-    fn walk(
+    pub(crate) fn walk(
         &self,
         stream: &Stream,
         range: Range<u64>,
         mut visit: impl FnMut(&[u8], bool) -> bool,
-    ) -> Result<(), Error> {
+    ) -> Result<(), StoreError> {
         // Each stream that has some of the bytes, with the end of these. The oldest comes last.
         let mut owners = vec![(stream.id, range.end)];
         let (mut parent, mut inherited) = (stream.parent, stream.base.min(range.end));
         while let Some(id) = parent.filter(|_| range.start < inherited) {
-            let older = self.stream(id)?.ok_or_else(|| damaged(id))?;
+            let older = self.stream(id)?.ok_or(Damage::Index)?;
             owners.push((id, inherited));
             (parent, inherited) = (older.parent, older.base.min(inherited));
         }
         let mut at = range.start;
         for (id, end) in owners.into_iter().rev() {
-            let mut chunks = self.chunks.range((id, at + 1)..=(id, u64::MAX))?;
+            let mut chunks = self.chunks.starting_at(&(id, at + 1))?;
             while at < end {
-                let (key, value) = chunks.next().ok_or_else(|| damaged(id))??;
-                let ((_, chunk_end), (offset, is_last)) = (key.value(), value.value());
-                let data = self.data.get(offset)?.ok_or_else(|| damaged(id))?;
-                let (bytes, to) = (data.value(), chunk_end.min(end));
+                let chunk = chunks.next().transpose()?.filter(|((owner, _), _)| *owner == id);
+                let ((_, chunk_end), (offset, is_last)) = chunk.ok_or(Damage::Index)?;
+                let bytes = self.data.get(&offset)?.ok_or(Damage::Index)?;
+                let to = chunk_end.min(end);
                 let index =
                     |position| bytes.len().checked_sub(usize::try_from(chunk_end - position).ok()?);
-                let (first, last) = index(at).zip(index(to)).ok_or_else(|| damaged(id))?;
+                let (first, last) = index(at).zip(index(to)).ok_or(Damage::Index)?;
                 at = to;
                 if !visit(&bytes[first..last], is_last || at == end) {
                     return Ok(());
@@ -84,7 +103,7 @@ where
     }
 
     /// The first page of `range`. Of JSON it has whole messages.
-    pub(crate) fn page(&self, stream: &Stream, range: Range<u64>) -> Result<Vec<u8>, Error> {
+    pub(crate) fn page(&self, stream: &Stream, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
         let mut page = Vec::new();
         self.walk(stream, range, |bytes, _| {
             page.extend_from_slice(bytes);
@@ -94,7 +113,7 @@ where
     }
 
     /// Whether a read or a fork may begin at `position`.
-    pub(crate) fn is_boundary(&self, stream: &Stream, position: u64) -> Result<bool, Error> {
+    pub(crate) fn is_boundary(&self, stream: &Stream, position: u64) -> Result<bool, StoreError> {
         if stream.format() != Format::Json || position == 0 || position >= stream.tail {
             return Ok(position <= stream.tail);
         }
@@ -107,7 +126,7 @@ where
         stream: &Stream,
         position: u64,
         count: u64,
-    ) -> Result<Option<u64>, Error> {
+    ) -> Result<Option<u64>, StoreError> {
         if !self.is_boundary(stream, position)? {
             return Ok(None);
         }
@@ -133,8 +152,4 @@ where
         )?;
         Ok((left == 0).then_some(at))
     }
-}
-
-fn damaged(id: u64) -> Error {
-    Error::Corrupted(format!("stream {id} is incomplete: start with an empty folder"))
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use chrono::{DateTime, SecondsFormat};
-use futures_util::stream::{try_unfold, unfold};
+use futures_util::StreamExt as _;
+use futures_util::stream::{iter, try_unfold, unfold};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
 use serde_json::json;
@@ -15,16 +16,18 @@ use crate::access::Permit;
 use crate::command::{Action, Format, Lifetime};
 use crate::connections::Direction;
 use crate::gateway::{Gateway, command, now_ms};
-use crate::headers;
 use crate::pages::PAGE_BYTES;
 use crate::reply::{Failure, Reply};
 use crate::rules::{Rejection, Stream};
 use crate::store::Store;
+use crate::{headers, paths};
 
 /// How long a live read stays silent: less than proxies allow.
 const LIVE_WAIT: Duration = Duration::from_secs(15);
 /// About the most that one response has, since clients hold it in memory.
 const RESPONSE_BYTES: u64 = 16 << 20;
+/// A character of UTF-8 has up to four bytes.
+const UNFINISHED_BYTES_MAX: usize = 3;
 /// The protocol's cursors count intervals of 20 s since 2024-10-09. Caches use them as keys.
 const CACHE_CURSOR_EPOCH_MS: u64 = 1_728_432_000_000;
 const CACHE_CURSOR_INTERVAL_MS: u64 = 20_000;
@@ -82,15 +85,15 @@ pub(crate) async fn get(
     let stream = find(gateway, head.uri.path(), &permit).await?;
     let at =
         position.map_or(Some(stream.tail), |it| stream.position(it)).ok_or(Rejection::Recreated)?;
-    if !gateway.store.view()?.is_boundary(&stream, at)? {
+    if !gateway.store.read(|view| view.is_boundary(&stream, at))? {
         return Err(Rejection::Position.into());
     }
-    let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, permit };
+    let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, held: 0, permit };
     reader.touch().await;
     let cached = position.map(|_| headers::text(&head.headers, "if-none-match")).transpose()?;
     match live.as_deref() {
         None => reader.respond(cached).await,
-        Some("sse") => Ok(reader.events(cursor)),
+        Some("sse") => reader.events(cursor).await,
         Some("long-poll") => {
             reader.wait().await?;
             let reply = match reader.at < reader.stream.tail {
@@ -105,10 +108,11 @@ pub(crate) async fn get(
 
 /// The stream at `path`. Whether it has expired is decided in the log, for all gateways.
 async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Stream, Failure> {
-    let mut found = gateway.store.view()?.at_path(path)?;
+    let path = &paths::stored(gateway, path)?;
+    let mut found = gateway.store.read(|view| view.at_path(path))?;
     if found.as_ref().is_some_and(|stream| stream.is_expired(now_ms())) {
         gateway.submit_for(&permit.place, &command(path, Action::Tick), Vec::new()).await?;
-        found = gateway.store.view()?.at_path(path)?;
+        found = gateway.store.read(|view| view.at_path(path))?;
     }
     Ok(alive(found)?)
 }
@@ -125,11 +129,20 @@ fn next_cursor(sent: Option<u64>) -> u64 {
         .map_or(now, |sent| sent.saturating_add(rand::random_range(1..=180)))
 }
 
+/// The end of `text`, if that begins a character and does not finish it.
+fn unfinished(text: &[u8]) -> &[u8] {
+    let ends = (1..=UNFINISHED_BYTES_MAX.min(text.len())).map(|it| &text[text.len() - it..]);
+    let is_cut = |end: &&[u8]| str::from_utf8(end).is_err_and(|it| it.error_len().is_none());
+    ends.into_iter().find(is_cut).unwrap_or_default()
+}
+
 /// One client's place in a stream.
 struct Reader {
     gateway: Arc<Gateway>,
     stream: Stream,
     at: u64,
+    /// Bytes after `at` that begin a character, and wait for its rest.
+    held: u64,
     permit: Permit,
 }
 
@@ -153,8 +166,8 @@ impl Reader {
             };
         loop {
             let changed = self.gateway.readers(self.stream.id).notified();
-            self.stream = alive(self.gateway.store.view()?.stream(self.stream.id)?)?;
-            if self.at < self.stream.tail || self.stream.config.is_closed {
+            self.stream = alive(self.gateway.store.read(|view| view.stream(self.stream.id))?)?;
+            if self.at + self.held < self.stream.tail || self.stream.config.is_closed {
                 return Ok(());
             }
             if timeout_at(until, changed).await.is_err() {
@@ -171,8 +184,7 @@ impl Reader {
         self.permit.check()?;
         let id = self.stream.id;
         let read = move |store: &Store| {
-            let view = store.view()?;
-            view.stream(id)?.map(|stream| view.page(&stream, from..to)).transpose()
+            store.read(|view| view.stream(id)?.map(|it| view.page(&it, from..to)).transpose())
         };
         // What live readers wait for was just written, so it is in memory.
         let is_new = self.stream.tail - from < PAGE_BYTES / 16;
@@ -227,31 +239,56 @@ impl Reader {
         if end - from <= PAGE_BYTES {
             return Ok(reply.body(self.next(end, true, true).await?));
         }
-        Ok(reply.streamed(try_unfold(self, move |mut reader| async move {
-            if reader.at == end {
-                return Ok(None);
-            }
-            Ok(Some((reader.next(end, reader.at == from, false).await?, reader)))
-        })))
+        // A proxy that asks in HTTP/1.0 gets no chunks, and would take a cut body for the whole. In
+        // JSON each line end becomes a comma or the closing bracket, and the opening one is added.
+        let length = end - from + u64::from(self.stream.format() == Format::Json);
+        Ok(reply.with("content-length", length).streamed(try_unfold(
+            self,
+            move |mut reader| async move {
+                if reader.at == end {
+                    return Ok(None);
+                }
+                Ok(Some((reader.next(end, reader.at == from, false).await?, reader)))
+            },
+        )))
     }
 
     /// The events end at any failure: the client connects again, and gets its status.
-    fn events(self, cursor: Option<u64>) -> Reply {
+    async fn events(mut self, cursor: Option<u64>) -> Result<Reply, Failure> {
         let encoding = (self.stream.format() == Format::Binary).then_some("base64");
         let cursor = next_cursor(cursor);
-        let events = unfold((self, true), move |(mut reader, is_first)| async move {
-            if !is_first {
-                (!reader.is_done()).then_some(())?;
-                reader.wait().await.ok()?;
-            }
-            Some((Ok(reader.event(cursor).await.ok()?.into_bytes()), (reader, false)))
+        let first = self.event(cursor).await?;
+        let later = unfold(self, move |mut reader| async move {
+            (!reader.is_done()).then_some(())?;
+            reader.wait().await.ok()?;
+            Some((reader.event(cursor).await.ok()?, reader))
         });
-        Reply::new(StatusCode::OK)
+        Ok(Reply::new(StatusCode::OK)
             .with("content-type", "text/event-stream")
             .with("cache-control", "no-cache")
             .with("x-accel-buffering", "no")
             .with_some("stream-sse-data-encoding", encoding)
-            .streamed(events)
+            .streamed(iter([first]).chain(later).map(|event| Ok(event.into_bytes()))))
+    }
+
+    /// The next page of a text stream. A character or a line end may lie in two appends.
+    async fn text(&mut self) -> Result<String, Failure> {
+        let from = self.at;
+        let mut page = self.next(self.stream.tail, true, true).await?;
+        let length = page.len();
+        if from > 0 && matches!(page.first(), Some(0x80..0xc0 | b'\n')) {
+            let before = self.page(from.saturating_sub(UNFINISHED_BYTES_MAX as u64), from).await?;
+            if before.ends_with(b"\r") && page.starts_with(b"\n") {
+                page.remove(0);
+            } else if !page.starts_with(b"\n") {
+                page = [unfinished(&before), &page].concat();
+            }
+        }
+        let held = if self.is_done() { 0 } else { unfinished(&page).len() };
+        page.truncate(page.len() - held);
+        self.held = held.min(length) as u64;
+        self.at -= self.held;
+        Ok(String::from_utf8_lossy(&page).replace("\r\n", "\n"))
     }
 
     const fn is_done(&self) -> bool {
@@ -262,12 +299,18 @@ impl Reader {
     async fn event(&mut self, cursor: u64) -> Result<String, Failure> {
         self.permit.check()?;
         let mut events = String::new();
-        if self.at < self.stream.tail {
-            let page = self.next(self.stream.tail, true, true).await?;
-            let text = match self.stream.format() {
-                Format::Binary => BASE64_STANDARD.encode(page),
-                _ => String::from_utf8_lossy(&page).replace("\r\n", "\n"),
-            };
+        let text = match self.stream.format() {
+            _ if self.at == self.stream.tail => String::new(),
+            Format::Text => self.text().await?,
+            Format::Binary => {
+                BASE64_STANDARD.encode(self.next(self.stream.tail, true, true).await?)
+            }
+            Format::Json => {
+                let page = self.next(self.stream.tail, true, true).await?;
+                String::from_utf8_lossy(&page).into_owned()
+            }
+        };
+        if !text.is_empty() {
             events += "event: data\n";
             for line in text.split(['\r', '\n']) {
                 // Parsers drop one space after the colon.
@@ -277,7 +320,7 @@ impl Reader {
         }
         let next = self.stream.offset(self.at);
         let mut control = json!({ "streamNextOffset": next });
-        if self.at == self.stream.tail {
+        if self.at + self.held == self.stream.tail {
             control["upToDate"] = true.into();
         }
         match self.is_done() {

@@ -12,6 +12,7 @@ use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode};
 use loglog_client::AppendError;
 
+use crate::error::StoreError;
 use crate::rules::Rejection;
 
 #[must_use]
@@ -94,6 +95,7 @@ impl Failure {
                 .with("producer-expected-seq", expected)
                 .with("producer-received-seq", received),
             (_, StatusCode::UNAUTHORIZED) => reply.with("www-authenticate", "Bearer"),
+            (_, StatusCode::UNSUPPORTED_MEDIA_TYPE) => reply.with("accept-encoding", "identity"),
             (_, StatusCode::SERVICE_UNAVAILABLE) => reply.with("retry-after", 1),
             _ => reply,
         }
@@ -136,8 +138,15 @@ impl From<loglog_client::Error> for Failure {
     }
 }
 
-impl From<redb::Error> for Failure {
-    fn from(error: redb::Error) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error)
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Self {
+        let message = match error {
+            StoreError::Damaged(_) => {
+                "this gateway's copy of the stream is damaged: try again, or ask another gateway"
+                    .to_owned()
+            }
+            error => format!("this gateway's store fails: {error}"),
+        };
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, message)
     }
 }

@@ -6,6 +6,8 @@ use crate::command::{Append, Create, Format, Lifetime, Progress, media_type};
 
 /// A read adds this fraction of the time to live, so that not every read needs an entry.
 const TOUCHES_PER_LIFETIME: u64 = 16;
+/// Each read of a fork may look at all its ancestors.
+const FORK_DEPTH_MAX: u32 = 256;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Stream {
@@ -127,6 +129,17 @@ impl Stream {
         let lifetime = asked.lifetime.or(own.lifetime.filter(|_| fork.is_some()));
         self.check_type(&asked.content_type).is_ok()
             && (lifetime, asked.is_closed, &fork) == (own.lifetime, own.is_closed, &own.fork)
+    }
+
+    /// Whether it may be the source of the fork that `create` asks for.
+    pub(crate) fn admits_fork(&self, create: &Create) -> Result<(), Rejection> {
+        if self.is_deleted {
+            return Err(Rejection::HasForks);
+        }
+        if self.depth >= FORK_DEPTH_MAX {
+            return Err(Rejection::TooDeep);
+        }
+        self.check_type(&create.content_type)
     }
 
     /// Whether an append is new, and not a repeat. `known` is how far its producer has got.

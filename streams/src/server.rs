@@ -19,7 +19,6 @@ use loglog_client::Client;
 use loglog_platform::tls::{Certificate, ClientAuth};
 use loglog_platform::{Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
-use redb::ReadableTableMetadata as _;
 use tokio::io::{AsyncWriteExt as _, copy, join, sink};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -34,7 +33,7 @@ use crate::headers;
 use crate::metrics::{self, Metrics};
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
-use crate::{read, write};
+use crate::{read, upkeep, write};
 
 /// Connections that wait to be accepted: after a restart all readers come at once.
 const ARRIVING_MAX: i32 = 4096;
@@ -141,6 +140,7 @@ impl Server {
         helpers.spawn(Arc::clone(&self.routes.access).watch());
         helpers.spawn(Arc::clone(gateway).ask_for_ends());
         helpers.spawn(Arc::clone(gateway).skip_own_entries());
+        helpers.spawn(upkeep::run(Arc::clone(gateway)));
         // In a task of its own, so that no flood of connections delays it.
         let (mut following, follower) = (JoinSet::new(), Arc::clone(gateway));
         following.spawn(async move { follower.follow().await });
@@ -269,6 +269,12 @@ impl Routes {
                 )
                 .body(include_str!("example.html"))),
             ("GET" | "HEAD", "/health/live") => Ok(ok.text("live")),
+            ("GET" | "HEAD", "/health/ready") if !gateway.store.damage().is_empty() => {
+                Err(Failure::unavailable(
+                    "the store is damaged. The gateway mends it if the log, or an archive in \
+                     --endpoints, has the entries. Otherwise copy the folder of another gateway",
+                ))
+            }
             ("GET" | "HEAD", "/health/ready") => match timeout(GRACE, gateway.catch_up()).await {
                 Ok(Ok(())) => Ok(match self.access.trouble() {
                     Some(why) => ok.text(format!("ready, but {why}")),
@@ -280,9 +286,11 @@ impl Routes {
             },
             ("GET" | "HEAD", "/metrics") => {
                 permit(None)?;
-                self.metrics
-                    .streams
-                    .set(gateway.store.view()?.paths.len().map_err(redb::Error::from)?);
+                // Damage must not hide the metric that shows it.
+                if let Ok(count) = gateway.store.read(|view| view.paths.count()) {
+                    self.metrics.streams.set(count);
+                }
+                self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
                 self.metrics.connections.set(place.count().try_into().unwrap_or_default());
                 self.metrics.applied_offset.set(gateway.applied().get());
                 self.metrics.note_files(&self.access);
@@ -299,13 +307,10 @@ impl Routes {
                 if head.headers.contains_key("stream-forked-from") {
                     permit(Some(Word::Read))?;
                 }
-                let host = headers::text(&head.headers, "host")?;
+                let location = headers::location(head, self.access.scheme())?;
                 let reply = write::create(gateway, head, permit(Some(Word::Append))?, body).await?;
-                let host = host.filter(|_| reply.0.status() == StatusCode::CREATED);
-                Ok(reply.with_some(
-                    "location",
-                    host.map(|it| format!("{}://{it}{path}", self.access.scheme())),
-                ))
+                let is_new = reply.0.status() == StatusCode::CREATED;
+                Ok(reply.with_some("location", is_new.then_some(location)))
             }
             ("POST", _) => {
                 let began = Instant::now();

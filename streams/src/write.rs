@@ -12,10 +12,10 @@ use tokio::time::timeout;
 use crate::access::Permit;
 use crate::body::Cutter;
 use crate::command::{Action, Command, Format, Progress};
-use crate::gateway::{Gateway, command};
-use crate::headers;
+use crate::gateway::{Gateway, command, now_ms};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
+use crate::{headers, paths};
 
 /// All pieces of a body join their stream in one transaction, for which others wait.
 const BODY_BYTES_MAX: u64 = 256 << 20;
@@ -28,26 +28,26 @@ pub(crate) async fn create(
     permit: Permit,
     body: Incoming,
 ) -> Result<Reply, Failure> {
+    paths::check_unreserved(head.uri.path())?;
     let mut create = headers::create(&head.headers)?;
+    if let Some(fork) = &mut create.fork {
+        fork.source = paths::resolve(gateway, &fork.source).await?;
+    }
     if create.content_type.is_empty() {
         create.content_type = match &create.fork {
             // The body cannot be read without it.
             Some(fork) => {
                 gateway.catch_up().await?;
-                gateway
-                    .store
-                    .view()?
-                    .at_path(&fork.source)?
-                    .ok_or(Rejection::Missing)?
-                    .config
-                    .content_type
+                let source = gateway.store.read(|view| view.at_path(&fork.source))?;
+                source.ok_or(Rejection::Missing)?.config.content_type
             }
             None => "application/octet-stream".to_owned(),
         };
     }
-    let mut upload = Upload::new(gateway, head, permit);
-    let rest = upload.receive(body, Format::of(&create.content_type)).await;
-    upload.finish(Action::Create(create), rest.map(Option::unwrap_or_default)).await
+    let format = Format::of(&create.content_type);
+    let mut upload = Upload::new(gateway, head, permit, Action::Create(create)).await?;
+    let rest = upload.receive(head, body, format).await;
+    upload.finish(rest.map(Option::unwrap_or_default)).await
 }
 
 pub(crate) async fn append(
@@ -57,17 +57,14 @@ pub(crate) async fn append(
     body: Incoming,
 ) -> Result<Reply, Failure> {
     let append = headers::append(&head.headers)?;
-    let mut upload = Upload::new(gateway, head, permit);
-    let rest = upload.receive(body, Format::of(&append.content_type)).await;
-    let rest = rest.and_then(|rest| match rest {
-        None if append.closes => Ok(Vec::new()),
-        Some(_) if append.content_type.is_empty() => {
-            Err(Failure::bad("send the stream's Content-Type"))
-        }
+    let (format, closes) = (Format::of(&append.content_type), append.closes);
+    let mut upload = Upload::new(gateway, head, permit, Action::Append(append)).await?;
+    let rest = upload.receive(head, body, format).await.and_then(|rest| match rest {
+        None if closes => Ok(Vec::new()),
         Some(rest) if !rest.is_empty() || upload.command.pieces > 0 => Ok(rest),
         _ => Err(Failure::bad("the body has nothing to append")),
     });
-    upload.finish(Action::Append(append), rest).await
+    upload.finish(rest).await
 }
 
 pub(crate) async fn delete(
@@ -75,7 +72,7 @@ pub(crate) async fn delete(
     head: &Parts,
     permit: Permit,
 ) -> Result<Reply, Failure> {
-    Upload::new(gateway, head, permit).finish(Action::Delete, Ok(Vec::new())).await
+    Upload::new(gateway, head, permit, Action::Delete).await?.finish(Ok(Vec::new())).await
 }
 
 /// A request on its way into the log.
@@ -83,11 +80,33 @@ struct Upload<'a> {
     gateway: &'a Arc<Gateway>,
     permit: Permit,
     command: Command,
+    /// What the last command will ask for.
+    action: Action,
 }
 
 impl<'a> Upload<'a> {
-    fn new(gateway: &'a Arc<Gateway>, head: &Parts, permit: Permit) -> Self {
-        Self { gateway, permit, command: command(head.uri.path(), Action::Piece) }
+    async fn new(
+        gateway: &'a Arc<Gateway>,
+        head: &Parts,
+        permit: Permit,
+        action: Action,
+    ) -> Result<Self, Failure> {
+        let path = paths::resolve(gateway, head.uri.path()).await?;
+        Ok(Self { gateway, permit, command: command(&path, Action::Piece), action })
+    }
+
+    /// Refuses the request before its data is in the log, if the store already tells the outcome.
+    async fn foresee(&self) -> Result<(), Failure> {
+        if matches!(&self.action, Action::Append(append) if append.content_type.is_empty()) {
+            return Err(Failure::bad("send the stream's Content-Type"));
+        }
+        let refusal = || self.gateway.store.foresee(&self.command.path, &self.action, now_ms());
+        if refusal()?.is_none() {
+            return Ok(());
+        }
+        // Another gateway may just have made the stream.
+        self.gateway.catch_up().await?;
+        refusal()?.map_or(Ok(()), |refusal| Err(refusal.into()))
     }
 
     async fn submit(&self, data: Vec<u8>) -> Result<Outcome, Failure> {
@@ -97,21 +116,44 @@ impl<'a> Upload<'a> {
     /// Appends the body's pieces to the log, and returns the rest. `None` if there is no body.
     async fn receive(
         &mut self,
+        head: &Parts,
         mut body: Incoming,
         format: Format,
     ) -> Result<Option<Vec<u8>>, Failure> {
         let (mut cutter, mut received) = (Cutter::new(format), 0);
+        let mut verdict = match body.is_end_stream() {
+            true => Ok(()),
+            false => headers::check_unencoded(&head.headers),
+        };
+        // A client that waits for permission to send gets the refusal at once. Any other would get
+        // a broken connection instead, so its body is read and dropped.
+        if head.headers.contains_key("expect") {
+            std::mem::replace(&mut verdict, Ok(()))?;
+            if (1..=BODY_BYTES_MAX).contains(&body.size_hint().lower()) {
+                self.foresee().await?;
+            }
+        }
         let silent =
             |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "the body has stalled: send it again");
         while body.size_hint().lower().saturating_add(received) <= BODY_BYTES_MAX {
             let Some(frame) = timeout(BODY_SILENCE_MAX, body.frame()).await.map_err(silent)? else {
+                verdict?;
                 return (received > 0).then(|| cutter.finish()).transpose();
             };
             let bytes = frame.map_err(Failure::bad)?.into_data().unwrap_or_default();
             received += bytes.len() as u64;
             self.permit.check()?;
+            if verdict.is_err() {
+                continue;
+            }
             cutter.feed(&bytes)?;
             while let Some(piece) = cutter.piece() {
+                if self.command.pieces == 0 {
+                    verdict = self.foresee().await;
+                    if verdict.is_err() {
+                        break;
+                    }
+                }
                 self.submit(piece).await?;
                 self.command.pieces += 1;
             }
@@ -120,12 +162,7 @@ impl<'a> Upload<'a> {
         Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, message))
     }
 
-    async fn finish(
-        mut self,
-        action: Action,
-        rest: Result<Vec<u8>, Failure>,
-    ) -> Result<Reply, Failure> {
-        self.command.action = action;
+    async fn finish(mut self, rest: Result<Vec<u8>, Failure>) -> Result<Reply, Failure> {
         let rest = self.permit.check().and(rest);
         if rest.is_err() && self.command.pieces > 0 {
             self.command.action = Action::Tick;
@@ -145,6 +182,13 @@ impl<'a> Upload<'a> {
         };
         let rest = rest?;
         let has_data = !rest.is_empty() || self.command.pieces > 0;
+        if has_data && self.command.pieces == 0 {
+            self.foresee().await?;
+        } else {
+            // A command for a damaged stream would stop this gateway, unless the log can mend it.
+            self.gateway.store.read(|view| view.at_path(&self.command.path))?;
+        }
+        self.command.action = self.action.clone();
         Ok(match self.submit(rest).await? {
             Outcome::Done => Reply::new(StatusCode::NO_CONTENT),
             Outcome::Created(stream) => created(StatusCode::CREATED, stream),

@@ -14,6 +14,7 @@ use tokio::runtime::Builder;
 
 #[derive(Parser)]
 #[command(name = "loglog-streams", version, max_term_width = 110)]
+#[command(args_conflicts_with_subcommands = true)]
 #[command(about = "Serves named streams over HTTP from a log (docs/streams.md)")]
 struct Cli {
     /// Addresses of the nodes, and perhaps of the log's archive, separated by commas
@@ -36,6 +37,19 @@ struct Cli {
 
     #[command(flatten)]
     options: Options,
+
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Compare the whole store of a stopped gateway with its checksums. Exits with 1 on damage
+    Check {
+        /// The gateway's folder
+        #[arg(long, value_name = "DIR", default_value_os_t = Options::default().data)]
+        data: PathBuf,
+    },
 }
 
 /// The store's threads never end: tokio panics if it has none left and cannot make one.
@@ -57,6 +71,10 @@ fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
+    if let Some(Command::Check { data }) = &cli.command {
+        loglog_streams::check(data)?;
+        return Ok(writeln!(stdout(), "the store in {} is sound", data.display())?);
+    }
     let builder = cli.tls.iter().try_fold(Client::builder(), |builder, dir| builder.tls(dir))?;
     let builder =
         cli.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;

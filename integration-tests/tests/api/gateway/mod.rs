@@ -1,5 +1,7 @@
 //! Gateways as real processes.
 
 mod access;
+mod bodies;
 mod crowds;
+mod paths;
 mod sharing;

@@ -4,3 +4,4 @@ mod access;
 mod crowds;
 mod others;
 mod restarts;
+mod stores;

@@ -1,0 +1,146 @@
+//! Mends a damaged store, and gives the space of deleted streams back.
+//!
+//! Damaged data is read from the log again. For all else a new store is built beside the one that
+//! serves, and takes its place when it has caught up.
+
+use std::io::{Write as _, stderr};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use loglog_client::{Entry, Length, Offset};
+use tokio::time::{Instant, sleep};
+
+use crate::command::Command;
+use crate::error::{Damage, GatewayError, StoreError};
+use crate::gateway::{CHECKPOINT_INTERVAL, Gateway};
+use crate::store::{Draft, Store};
+
+/// The wait after a failure, which may have cost a read of the whole log.
+const RETRY_WAIT: Duration = Duration::from_secs(10);
+/// Requests wait while a new store applies the last of the log, which is about this much.
+const CATCH_UP_BYTES: Length = Length::new(1 << 20);
+/// Entries in one transaction of a new store.
+const TRANSACTION_ENTRIES: usize = 256;
+
+/// Looks after the store, for ever.
+pub(crate) async fn run(gateway: Arc<Gateway>) {
+    let mut said = String::new();
+    loop {
+        sleep(CHECKPOINT_INTERVAL).await;
+        let failure = match mend(&gateway).await {
+            Ok(()) => shrink(&gateway).await.err().map(|it| format!("it cannot shrink: {it}")),
+            Err(error) => Some(format!("its damage cannot be mended: {error}")),
+        };
+        let Some(failure) = failure else {
+            said.clear();
+            continue;
+        };
+        if failure != said {
+            let _ = writeln!(stderr(), "loglog-streams: the store serves on, but {failure}");
+            said = failure;
+        }
+        let began = Instant::now();
+        let known = gateway.store.damage();
+        while began.elapsed() < RETRY_WAIT && gateway.store.damage() == known {
+            sleep(CHECKPOINT_INTERVAL).await;
+        }
+    }
+}
+
+/// Mends all damage that reads have found.
+pub(crate) async fn mend(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
+    if gateway.store.damage().is_empty() {
+        return Ok(());
+    }
+    let _mending = gateway.mending.lock().await;
+    let mut is_mended = true;
+    for damage in gateway.store.damage() {
+        is_mended &= match damage {
+            Damage::Data(offset) => mend_data(gateway, offset).await.is_ok(),
+            Damage::Index => false,
+        };
+    }
+    if is_mended {
+        return Ok(());
+    }
+    gateway.log.read(Offset::ZERO, Length::new(1)).await?;
+    let draft = gateway.with_store(Store::empty_draft).await?;
+    take_over(gateway, draft).await
+}
+
+async fn mend_data(gateway: &Arc<Gateway>, offset: u64) -> Result<(), GatewayError> {
+    // Its stream may have been deleted.
+    if gateway.with_store(move |store| store.mend(offset, None)).await.is_ok() {
+        return Ok(());
+    }
+    let at = Offset::new(offset);
+    let entry = gateway.log.entries(at..Offset::new(offset.saturating_add(1))).next().await;
+    let payload = entry.transpose()?.map(|entry| entry.payload).unwrap_or_default();
+    let mend = move |store: &Store| store.mend(offset, Command::decode(&payload).map(|it| it.1));
+    Ok(gateway.with_store(mend).await?)
+}
+
+async fn shrink(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
+    if !gateway.store.state()?.is_wasteful() {
+        return Ok(());
+    }
+    // It goes with this task, so that a gateway that stops need not wait for the copy.
+    let task = Arc::new(());
+    let watched = Arc::downgrade(&task);
+    let copy = move |store: &Store| store.copied_draft(&|| watched.strong_count() > 0);
+    let draft = gateway.with_store(copy).await?;
+    take_over(gateway, draft).await
+}
+
+/// Brings `draft` as far as the store, and puts it in its place.
+async fn take_over(gateway: &Arc<Gateway>, draft: Draft) -> Result<(), GatewayError> {
+    let draft = Arc::new(draft);
+    let mut at = draft.store().state()?.end();
+    let position = loop {
+        let position = gateway.position.lock().await;
+        let to = *position;
+        if to <= at + CATCH_UP_BYTES {
+            break position;
+        }
+        drop(position);
+        replay(gateway, &draft, at..to).await?;
+        at = to;
+    };
+    replay(gateway, &draft, at..*position).await?;
+    if draft.store().state()?.end() != *position {
+        return Err(GatewayError::OtherLog);
+    }
+    Ok(gateway.with_store(move |store| store.adopt(&draft)).await?)
+}
+
+/// Applies a part of the log to `draft`, which then is on the disk and has no garbage.
+async fn replay(
+    gateway: &Arc<Gateway>,
+    draft: &Arc<Draft>,
+    range: Range<Offset>,
+) -> Result<(), GatewayError> {
+    let apply = |entries: Vec<Entry>, is_checkpoint: bool| {
+        let draft = Arc::clone(draft);
+        gateway.with_store(move |_| -> Result<(), StoreError> {
+            let mut applied = draft.store().apply(&entries)?;
+            while applied.has_garbage {
+                applied = draft.store().apply(&[])?;
+            }
+            if is_checkpoint { draft.store().checkpoint() } else { Ok(()) }
+        })
+    };
+    if !range.is_empty() {
+        let mut batches = gateway.log.entries(range).ready_chunks(TRANSACTION_ENTRIES);
+        let mut saved_at = Instant::now();
+        while let Some(batch) = batches.next().await {
+            let is_checkpoint = saved_at.elapsed() >= CHECKPOINT_INTERVAL;
+            apply(batch.into_iter().collect::<Result<_, _>>()?, is_checkpoint).await?;
+            if is_checkpoint {
+                saved_at = Instant::now();
+            }
+        }
+    }
+    Ok(apply(Vec::new(), true).await?)
+}
