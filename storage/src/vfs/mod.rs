@@ -109,8 +109,9 @@ pub trait VfsFile: Send + Sync + fmt::Debug {
         self.write_all_at(blocks, pos)
     }
 
-    /// [`VfsFile::write_blocks_at`] and [`VfsFile::sync_data`] in one call, if the system has one.
-    fn write_blocks_synced(&self, blocks: &[u8], pos: u64) -> io::Result<()> {
+    /// Writes blocks and makes them durable in one call, if the system has one. They must have been
+    /// written and synced before. Other writes to the file do not become durable.
+    fn overwrite_blocks_synced(&self, blocks: &[u8], pos: u64) -> io::Result<()> {
         self.write_blocks_at(blocks, pos)?;
         self.sync_data()
     }

@@ -259,9 +259,8 @@ impl VfsFile for OsFile {
         self.direct.as_ref().unwrap_or(&self.file).write_all_at(blocks, pos)
     }
 
-    /// This also syncs earlier writes past the page cache, since it empties the disk's cache. It
-    /// does not sync writes through the page cache.
-    fn write_blocks_synced(&self, blocks: &[u8], pos: u64) -> io::Result<()> {
+    /// A disk with FUA writes just these blocks through its cache.
+    fn overwrite_blocks_synced(&self, blocks: &[u8], pos: u64) -> io::Result<()> {
         let written = match &self.direct {
             Some(direct) => system::write_synced(direct, blocks, pos)?,
             None => 0,
@@ -438,7 +437,7 @@ mod tests {
                 buffer.empty_for(expected.len() - from);
                 buffer.memory().extend_from_slice(&expected[from..]);
                 buffer.fill_block();
-                file.write_blocks_synced(buffer.bytes(), from as u64).unwrap();
+                file.overwrite_blocks_synced(buffer.bytes(), from as u64).unwrap();
                 if round % 3 == 0 {
                     file.write_all_at(b"another way", 5).unwrap();
                     expected[5..16].copy_from_slice(b"another way");

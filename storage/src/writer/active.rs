@@ -1,6 +1,7 @@
 //! The file of the last segment. Entries are written in whole blocks, so the used part of the last
 //! block is written again, unchanged.
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -22,6 +23,8 @@ pub(crate) struct Active {
     pub(crate) reserved: u64,
     /// Blocks up to here have been written, if only with zeros.
     pub(crate) written: u64,
+    /// Where the newest zeros begin, until a synced write has filled the blocks before them.
+    pub(crate) zeros_from: Option<u64>,
     /// The used part of the file's last block.
     pub(crate) head: Vec<u8>,
 }
@@ -37,8 +40,8 @@ impl Active {
         let file = vfs.open(&path, OpenMode::ReadWrite).meant("open", &path)?;
         let reserved = file.len().meant("ask the length of", &path)?;
         let at = position(header.base_offset, end);
-        let mut active =
-            Self { file, path, header, reserved, written: blocks_to(at), head: Vec::new() };
+        let (written, head) = (blocks_to(at), Vec::new());
+        let mut active = Self { file, path, header, reserved, written, zeros_from: None, head };
         active.read_head(at)?;
         Ok(active)
     }
@@ -58,7 +61,7 @@ impl Active {
     }
 
     /// Writes zeros after `needed` into reserved blocks that were never written, at most `count`.
-    /// The next sync covers them.
+    /// The next write syncs them.
     pub(crate) fn write_zeros(&mut self, needed: u64, count: u64) -> Result<(), IoFailure> {
         if needed <= self.written {
             return Ok(());
@@ -67,7 +70,7 @@ impl Active {
         if until > needed {
             let zeros = zeros(to_usize(until - needed));
             self.file.write_blocks_at(zeros, needed).meant("write zeros to", &self.path)?;
-            self.written = until;
+            (self.written, self.zeros_from) = (until, Some(needed));
         }
         Ok(())
     }
@@ -77,12 +80,22 @@ impl Active {
     pub(crate) fn write(&mut self, buffer: &mut BlockBuffer, at: u64) -> Result<(), IoFailure> {
         let (from, len) = (block_of(at), buffer.bytes().len());
         buffer.fill_block();
-        self.file
-            .write_blocks_synced(buffer.bytes(), from)
-            .meant("write to, or sync,", &self.path)?;
+        self.write_and_sync(buffer.bytes(), from).meant("write to, or sync,", &self.path)?;
         self.head.clear();
         self.head.extend_from_slice(&buffer.bytes()[len - len % BLOCK..len]);
         self.written = self.written.max(from + buffer.bytes().len() as u64);
         Ok(())
+    }
+
+    /// Blocks that are written for the first time also change the file's map of extents. Some
+    /// kernels have not synced that in a synced write, so it gets a sync of its own (S1).
+    fn write_and_sync(&mut self, blocks: &[u8], pos: u64) -> io::Result<()> {
+        let end = pos + blocks.len() as u64;
+        if end <= self.written && self.zeros_from.is_none() {
+            return self.file.overwrite_blocks_synced(blocks, pos);
+        }
+        self.file.write_blocks_at(blocks, pos)?;
+        self.zeros_from.take_if(|from| *from <= end);
+        self.file.sync_data()
     }
 }

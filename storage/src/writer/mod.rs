@@ -310,8 +310,9 @@ impl LogWriter {
         let segment = Segment { id, header, end: header.base_offset, path: path.clone() };
         self.shared.table_mut().segments.push_back(segment);
         let (file, reserved, written) = (spare.file, spare.reserved, spare.written);
+        let head = header.encode().to_vec();
         self.active =
-            Some(Active { file, path, header, reserved, written, head: header.encode().to_vec() });
+            Some(Active { file, path, header, reserved, written, zeros_from: None, head });
         self.settle_limits();
         self.prepare_for(header.base_offset);
         Ok(())

@@ -124,6 +124,19 @@ impl Inode {
         self.ops = vec![(0, FileOp::SetLen(new_len))];
     }
 
+    /// Makes the last write durable and nothing else, and only if its pages were on the disk before.
+    pub(super) fn sync_overwrite(&mut self) {
+        let is_overwrite = |(_, op): &mut (u64, FileOp)| match op {
+            FileOp::Write { pos, bytes } => {
+                touched(*pos, bytes.len()).all(|page| self.durable.share(page).is_some())
+            }
+            FileOp::SetLen(_) => false,
+        };
+        if let Some((_, op)) = self.ops.pop_if(is_overwrite) {
+            op.apply(&mut self.durable);
+        }
+    }
+
     /// The pages that differ from the disk.
     fn dirty(&self) -> BTreeSet<u64> {
         let mut numbers = BTreeSet::new();

@@ -362,6 +362,11 @@ impl VfsFile for SimFile {
         state.change(self.inode, FileOp::Write { pos, bytes: bytes.to_vec() })
     }
 
+    fn overwrite_blocks_synced(&self, blocks: &[u8], pos: u64) -> io::Result<()> {
+        self.write_all_at(blocks, pos)?;
+        self.sync(inode::Inode::sync_overwrite, "sync")
+    }
+
     fn sync_data(&self) -> io::Result<()> {
         self.sync(inode::Inode::sync_data, "sync")
     }
