@@ -7,6 +7,7 @@ use loglog_proto::response::MemberAddress;
 use loglog_proto::{Length, NodeId, Offset};
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::hub::Route;
 use crate::testing::cluster::FakeCluster;
 use crate::testing::node::{Behaviour, FakeNode, numbered};
 use crate::{Client, Entry, Error, PipelineOptions};
@@ -230,6 +231,26 @@ async fn a_follower_that_lags_gets_no_uploads_until_its_welcome_allows_them() {
     behind.set(|behaviour| behaviour.refuses_uploads = false);
     append_until(&client, "the lane", || counts(&client, 3).connections == 2).await;
     upload_to(&client, &cluster, behind).await;
+}
+
+#[tokio::test]
+async fn a_reader_leaves_a_node_that_lags_though_it_sends_entries() {
+    let cluster = FakeCluster::start().await;
+    let writer = client(&cluster, 0).await;
+    let builder = Client::builder().endpoints(cluster.nodes[2].address.as_str());
+    let reader = builder.refresh(Duration::from_millis(20)).connect().await.unwrap();
+    let mut follow = reader.follow(writer.end().await.unwrap());
+    let mut reads_from = async || {
+        writer.append("x").await.unwrap();
+        timeout(LONG, follow.next()).await.unwrap().unwrap().unwrap();
+        reader.hub().connection(Route::Any).await.unwrap().welcome().node.get()
+    };
+    assert_eq!(reads_from().await, 3);
+    cluster.nodes[2].set(|behaviour| behaviour.refuses_uploads = true);
+    let deadline = Instant::now() + LONG;
+    while reads_from().await == 3 {
+        assert!(Instant::now() < deadline, "it stays");
+    }
 }
 
 #[tokio::test]

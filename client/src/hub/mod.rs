@@ -74,6 +74,8 @@ pub(crate) struct Hub {
     members: Mutex<Members>,
     /// When the client last asked for the members.
     refreshed: Mutex<Instant>,
+    /// When the node for reads was last asked whether it lags.
+    asked_for_lag: Mutex<Instant>,
     /// Shared with the task that asks for the members while the client is idle.
     watched: Arc<()>,
     leader: Slot,
@@ -116,6 +118,7 @@ impl Hub {
             members: Mutex::new(Members::new(endpoints.clone(), options.cluster)),
             options,
             refreshed: Mutex::new(Instant::now()),
+            asked_for_lag: Mutex::new(Instant::now()),
             watched: Arc::default(),
             leader: Slot::default(),
             reader: Slot::default(),
@@ -166,17 +169,31 @@ impl Hub {
 
     /// Asks for the members in the background if it is time, since no node announces changes.
     pub(crate) fn refresh(self: &Arc<Self>, connection: &Connection) {
-        {
-            let mut refreshed = self.refreshed.lock().unwrap_or_else(PoisonError::into_inner);
-            if refreshed.elapsed() < self.options.refresh {
-                return;
-            }
-            *refreshed = Instant::now();
+        if !is_due(&self.refreshed, self.options.refresh) {
+            return;
         }
         let (hub, connection) = (self.clone(), connection.clone());
         machine::spawn(async move {
             // If there is no answer, the next request will ask again.
             let _ = timeout(hub.options.request_timeout, hub.greet_again(&connection)).await;
+        });
+    }
+
+    /// Asks the node for reads now and then whether it lags, and leaves it if so. The bytes that it
+    /// sends do not show that.
+    pub(crate) fn leave_if_lagging(self: &Arc<Self>) {
+        if !is_due(&self.asked_for_lag, self.options.refresh / 2) {
+            return;
+        }
+        let Some(reader) = self.open(Route::Any).filter(|it| self.has_other_than(it)) else {
+            return;
+        };
+        let hub = self.clone();
+        machine::spawn(async move {
+            let welcome = timeout(hub.options.request_timeout, hub.greet_again(&reader)).await;
+            if welcome.is_ok_and(|welcome| welcome.is_some_and(|it| it.refuses_uploads)) {
+                hub.pass_over(&reader);
+            }
         });
     }
 
@@ -298,6 +315,16 @@ impl Hub {
             Route::Any => &self.reader,
         }
     }
+}
+
+/// Whether `last` lies at least `every` back. If so, it becomes now.
+fn is_due(last: &Mutex<Instant>, every: Duration) -> bool {
+    let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_due = last.elapsed() >= every;
+    if is_due {
+        *last = Instant::now();
+    }
+    is_due
 }
 
 impl Greeter for Hub {

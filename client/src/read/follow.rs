@@ -126,6 +126,7 @@ impl Following {
                         self.splitter.restart();
                     }
                     if !data.bytes.is_empty() {
+                        self.client.hub().leave_if_lagging();
                         self.failed = self
                             .sources
                             .feed(&mut self.splitter, (data, connection), &mut ready)
