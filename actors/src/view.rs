@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use loglog_core::names::NamedWriters;
+use loglog_core::names::{Cursor, NamedWriters};
 use loglog_core::{Committed, ConsensusStatus, PeerProgress};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
@@ -58,7 +58,8 @@ pub struct LogView {
     peers: Mutex<Vec<PeerStatus>>,
     waits_for: Mutex<Option<String>>,
     hold: Mutex<Option<Hold>>,
-    named_writers: Mutex<NamedWriters>,
+    /// With the cursor that is furthest behind.
+    names: Mutex<(NamedWriters, Option<Cursor>)>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
     awaited: AtomicU64,
     grown: Notify,
@@ -188,11 +189,18 @@ impl LogView {
     }
 
     pub(crate) fn name_of(&self, writer: WriterId) -> Option<Arc<str>> {
-        lock(&self.named_writers).get(&writer).cloned()
+        lock(&self.names).0.get(&writer).cloned()
     }
 
-    pub(crate) fn publish_named_writers(&self, writers: &NamedWriters) {
-        *lock(&self.named_writers) = Arc::clone(writers);
+    /// The cursor that has lost the most bytes to trims, and how many.
+    pub(crate) fn lost_cursor(&self) -> Option<(Arc<str>, u64)> {
+        let (offset, name) = lock(&self.names).1.clone()?;
+        let start = self.start();
+        (offset < start).then(|| (name, (start - offset).get()))
+    }
+
+    pub(crate) fn publish_names(&self, writers: &NamedWriters, slowest: Option<&Cursor>) {
+        *lock(&self.names) = (Arc::clone(writers), slowest.cloned());
     }
 
     /// Shows how consensus stands. It does so again after `interval` at the latest.

@@ -199,7 +199,7 @@ fn for_people(status: &Status) -> String {
         Some(leader) => format!("node {leader}"),
         None => "none known".to_owned(),
     };
-    let disk = if status.disk_full { ": full, appends are refused" } else { "" };
+    let disk = if status.disk_full { ": full here or on a majority" } else { "" };
     let mut rows = vec![
         ("cluster", status.cluster.clone()),
         ("node", format!("{} ({}, term {})", status.node, status.role, status.term)),

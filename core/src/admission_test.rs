@@ -37,6 +37,7 @@ fn hello(from: u32, membership: u64, secret: u64) -> PeerHello {
         address: format!("claimed:{from}"),
         admin_address: String::new(),
         receipts: Vec::new(),
+        free_min: None,
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Source: docs/format.md, "Control entries".
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -50,11 +50,46 @@ pub struct Statement {
 /// The name of each named writer. A change makes a new map, so other threads may keep this one.
 pub type NamedWriters = Arc<BTreeMap<WriterId, Arc<str>>>;
 
+/// A cursor's offset and name.
+pub type Cursor = (Offset, Arc<str>);
+
+/// Changes of names that are not committed yet. They lie over the committed names, which are too
+/// many to be copied for each change.
+#[derive(Debug, Default)]
+pub(crate) struct Uncommitted {
+    changed: BTreeMap<String, Option<Named>>,
+    /// By how many the names grow.
+    added: isize,
+}
+
+impl Uncommitted {
+    /// A full statement releases no name here, since it only repeats those that there are.
+    pub(crate) fn note(&mut self, committed: &Names, statement: Statement) {
+        for (name, named) in statement.names {
+            let was_there = self.get(committed, &name).is_some();
+            self.added += isize::from(named.is_some()) - isize::from(was_there);
+            self.changed.insert(name, named);
+        }
+    }
+
+    fn get(&self, committed: &Names, name: &str) -> Option<Named> {
+        self.changed.get(name).copied().unwrap_or_else(|| committed.names.get(name).copied())
+    }
+
+    fn has_writer(&self, writer: WriterId) -> bool {
+        self.changed
+            .values()
+            .any(|it| matches!(it, Some(Named::Writer { id, .. }) if *id == writer))
+    }
+}
+
 /// The names, as far as the log is committed.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     names: BTreeMap<String, Named>,
     pub(crate) writers: NamedWriters,
+    /// The cursors among them, by their offsets.
+    cursors: BTreeSet<Cursor>,
     /// Where all names stood last. The leader's own may not be committed yet.
     stated_at: Offset,
 }
@@ -71,6 +106,7 @@ impl Names {
         if statement.is_full {
             self.stated_at = self.stated_at.max(offset);
             self.writers = NamedWriters::default();
+            self.cursors.clear();
             before = std::mem::take(&mut self.names);
         }
         for (name, named) in statement.names {
@@ -85,16 +121,26 @@ impl Names {
                 }
                 Arc::make_mut(&mut self.writers).insert(*id, name.as_str().into());
             }
+            if let Named::Cursor(offset) = named {
+                self.cursors.insert((offset, name.as_str().into()));
+            }
             self.names.insert(name, named);
         }
     }
 
     fn release(&mut self, name: &str) -> Option<Named> {
         let released = self.names.remove(name);
-        if let Some(Named::Writer { id, .. }) = released {
-            Arc::make_mut(&mut self.writers).remove(&id);
+        match released {
+            Some(Named::Writer { id, .. }) => drop(Arc::make_mut(&mut self.writers).remove(&id)),
+            Some(Named::Cursor(offset)) => drop(self.cursors.remove(&(offset, name.into()))),
+            None => {}
         }
         released
+    }
+
+    /// The cursor that is furthest behind.
+    pub(crate) fn slowest_cursor(&self) -> Option<&Cursor> {
+        self.cursors.first()
     }
 
     /// An entry of a writer is committed.
@@ -164,14 +210,18 @@ impl Names {
         statements
     }
 
-    /// The statement that makes a change.
+    /// The statement that makes a change, after those that are `uncommitted`.
     ///
     /// # Errors
     /// Why the name cannot be changed so, for the client that asked.
-    pub(crate) fn plan(&self, change: &NameChange) -> Result<Statement, Refusal> {
+    pub(crate) fn plan(
+        &self,
+        uncommitted: &Uncommitted,
+        change: &NameChange,
+    ) -> Result<Statement, Refusal> {
         let bad = |message| Err(Refusal::new(Code::BadRequest, message));
         let name = change.name();
-        let known = self.names.get(name).copied();
+        let known = uncommitted.get(self, name);
         if name.is_empty() || name.len() > NAME_BYTES_MAX {
             return bad(format!("a name has 1 to {NAME_BYTES_MAX} bytes, not {}", name.len()));
         }
@@ -185,14 +235,16 @@ impl Names {
                 return bad(format!("'{name}' is the name of a writer: choose another"));
             }
             (NameChange::Writer { id, .. }, None) => {
-                if *id == WriterId::NONE || self.writers.contains_key(id) {
+                let is_taken = self.writers.contains_key(id) || uncommitted.has_writer(*id);
+                if *id == WriterId::NONE || is_taken {
                     return bad("the writer id that was drawn is taken: ask again".to_owned());
                 }
                 Some(Named::Writer { id: *id, last: None })
             }
             (NameChange::Cursor { offset, .. }, _) => Some(Named::Cursor(*offset)),
         };
-        if known.is_none() && named.is_some() && self.names.len() >= NAMES_MAX {
+        let count = self.names.len().saturating_add_signed(uncommitted.added);
+        if known.is_none() && named.is_some() && count >= NAMES_MAX {
             return bad(format!(
                 "there are {NAMES_MAX} names already, the most there can be: `loglog names \
                  release` those that nobody needs"
@@ -227,7 +279,7 @@ mod tests {
 
     fn writer(names: &mut Names, name: &str, id: u64) -> Result<(), Refusal> {
         let change = NameChange::Writer { name: name.to_owned(), id: WriterId::new(id) };
-        let statement = names.plan(&change)?;
+        let statement = names.plan(&Uncommitted::default(), &change)?;
         names.apply(Offset::new(10), statement);
         Ok(())
     }
@@ -246,6 +298,39 @@ mod tests {
     }
 
     #[test]
+    fn s41_uncommitted_changes_count_for_the_next_one() {
+        let cursor =
+            |name: usize| NameChange::Cursor { name: name.to_string(), offset: Offset::ZERO };
+        let (mut names, mut uncommitted) = (Names::default(), Uncommitted::default());
+        for name in 1..NAMES_MAX {
+            names.apply(Offset::ZERO, names.plan(&uncommitted, &cursor(name)).unwrap());
+        }
+        let mut is_taken = |change| {
+            names.plan(&uncommitted, &change).map(|it| uncommitted.note(&names, it)).is_ok()
+        };
+        let writer = |name: &str| NameChange::Writer { name: name.into(), id: WriterId::new(7) };
+        assert!(is_taken(writer("0")) && !is_taken(cursor(0)));
+        assert!(!is_taken(cursor(NAMES_MAX)) && is_taken(cursor(1)));
+        assert!(is_taken(NameChange::Release("1".into())));
+        assert!(!is_taken(writer("1")) && is_taken(cursor(NAMES_MAX)));
+    }
+
+    #[test]
+    fn the_slowest_cursor_is_known_until_it_moves_or_is_released() {
+        let mut names = Names::default();
+        let mut slowest = |is_full, name: &str, offset: Option<u64>| {
+            let named = offset.map(|offset| Named::Cursor(Offset::new(offset)));
+            names.apply(Offset::ZERO, Statement { is_full, names: vec![(name.into(), named)] });
+            names.slowest_cursor().map(|(offset, name)| format!("{name} {offset}"))
+        };
+        assert_eq!(slowest(false, "a", Some(5)).unwrap(), "a 5");
+        assert_eq!(slowest(false, "b", Some(7)).unwrap(), "a 5");
+        assert_eq!(slowest(false, "a", Some(9)).unwrap(), "b 7");
+        assert_eq!(slowest(true, "c", Some(11)).unwrap(), "c 11");
+        assert_eq!(slowest(false, "c", None), None);
+    }
+
+    #[test]
     fn s41_a_name_keeps_its_writer_and_how_far_that_got() {
         let mut names = Names::default();
         writer(&mut names, "orders", 7).unwrap();
@@ -254,8 +339,12 @@ mod tests {
         assert_eq!(names.last_of(WriterId::new(7)), Some(Some(Sequence::new(3))));
         assert_eq!(names.last_of(WriterId::new(8)), None, "the first one keeps the name");
         let cursor = NameChange::Cursor { name: "orders".to_owned(), offset: Offset::ZERO };
-        assert_eq!(names.plan(&cursor).unwrap_err().code, Code::BadRequest);
-        let released = names.plan(&NameChange::Release("orders".to_owned())).unwrap();
+        assert_eq!(
+            names.plan(&Uncommitted::default(), &cursor).unwrap_err().code,
+            Code::BadRequest
+        );
+        let released =
+            names.plan(&Uncommitted::default(), &NameChange::Release("orders".to_owned())).unwrap();
         names.apply(Offset::new(20), released);
         assert_eq!(names.last_of(WriterId::new(7)), None);
         assert!(writer(&mut names, &"x".repeat(129), 9).is_err());

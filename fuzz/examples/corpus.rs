@@ -200,6 +200,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         address: member.peer_address,
         admin_address: "127.0.0.1:19196".to_owned(),
         receipts: Vec::new(),
+        free_min: None,
     };
     let confirm = Confirm {
         levels: LEVELS,
@@ -271,6 +272,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         (
             "standing",
             PeerMessage::Standing(PeerStanding {
+                free_min: None,
                 unix_ms: 1,
                 free: 100,
                 start: (Offset::new(64), Index::new(4), Term::new(2)),

@@ -173,7 +173,7 @@ pub struct Status {
     pub fetches: u64,
     /// Free bytes for new entries.
     pub disk_free: u64,
-    /// Whether appends are refused because the disk is nearly full.
+    /// Whether the disk is nearly full, here or on a majority. `trouble` says if appends go on.
     pub disk_full: bool,
     /// What needs attention, in one sentence. The node may serve all the same.
     pub trouble: Option<String>,

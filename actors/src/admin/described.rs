@@ -57,6 +57,8 @@ metrics! {
         cursor has not passed them. Only the leader knows.");
     HOLD_LEFT = seconds("hold_left", "Time until the place of this cursor is trimmed, and its \
         reader loses entries. Only the leader knows.");
+    CURSOR_LOST = bytes("cursor_lost", "Log bytes that were trimmed before this cursor had passed \
+        them. Only the cursor that has lost most is shown, until it is moved or released.");
     DISK_FREE = bytes("disk_free", "Free disk space for new entries. Below data.free_min, appends \
         are refused: trim the log or enlarge the disk in time.");
 }

@@ -44,7 +44,9 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     let ready = hindrance.is_none();
     // A certificate that ends next month must not hide a full disk.
     let worst = || {
-        let troubles = trouble().into_iter().chain(hold(state)).chain(state.access.trouble());
+        // A hold can still be ended without a loss, so it comes first.
+        let cursor = hold(state).or_else(|| lost_cursor(state));
+        let troubles = trouble().into_iter().chain(cursor).chain(state.access.trouble());
         troubles.min_by_key(|(severity, _)| *severity != Severity::Error)
     };
     let (severity, why) = hindrance.or_else(worst).unzip();
@@ -57,6 +59,15 @@ fn hold(state: &NodeState) -> Option<(Severity, String)> {
         "cursor '{}' keeps the log beyond its limits: let its reader catch up, or run `loglog \
          names release`",
         state.view.hold()?.cursor.escape_debug()
+    );
+    Some((Severity::Warning, why))
+}
+
+fn lost_cursor(state: &NodeState) -> Option<(Severity, String)> {
+    let why = format!(
+        "cursor '{}' has lost entries to a trim: let its reader go on from an archive, or run \
+         `loglog names set` or `loglog names release`",
+        state.view.lost_cursor()?.0.escape_debug()
     );
     Some((Severity::Warning, why))
 }

@@ -104,6 +104,8 @@ impl NodeCollector {
             out.gauge(&metric::DURABLE_OFFSET, answers::durable(&self.0))?;
             out.gauge(&metric::DISK_FREE, view.available())?;
         }
+        let lost = view.lost_cursor();
+        out.gauges(&metric::CURSOR_LOST, "cursor", lost.iter().map(|it| (&*it.0, it.1)))?;
         let hold = view.hold();
         out.gauges(&metric::HELD, "cursor", hold.iter().map(|it| (&*it.cursor, it.bytes)))?;
         out.gauges(&metric::HOLD_LEFT, "cursor", hold.iter().map(|it| (&*it.cursor, it.left_s)))

@@ -18,7 +18,8 @@ use loglog_platform::{ReceiveHalf, SendHalf, Socket};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::frame::{FrameError, split};
 use loglog_proto::peer::{
-    PEER_FRAME_BYTES_MAX, PEER_HELLO_BYTES_MAX, PeerAccepted, PeerHello, PeerMessage, RaftMessage,
+    PEER_FRAME_BYTES_MAX, PEER_HELLO_BYTES_MAX, PeerAccepted, PeerHello, PeerMessage, PeerStanding,
+    RaftMessage,
 };
 use loglog_proto::{Index, NodeId, RaftId};
 use serde_json::json;
@@ -107,6 +108,7 @@ struct Peer {
     secret: u64,
     life: u64,
     generation: u64,
+    free_min: Option<u64>,
 }
 
 impl PeerConnection {
@@ -251,7 +253,9 @@ impl PeerConnection {
                     let why = format!("a message from {} on another node's link", message.from);
                     return self.refuse(Refusal::new(Code::WrongNode, why), ctx);
                 }
-                (PeerMessage::Standing(standing), Stage::Open(_)) => stood = Some(standing),
+                (PeerMessage::Standing(standing), Stage::Open(Peer { free_min, .. })) => {
+                    stood = Some(PeerStanding { free_min, ..standing });
+                }
                 (PeerMessage::Copy(copy), Stage::Open(_)) => self.copy(copy, ctx),
                 (PeerMessage::Locate(locate), Stage::Open(_)) => self.locate(locate, ctx),
                 (PeerMessage::Seek(seek), Stage::Open(_)) => self.seek(seek, ctx),
@@ -315,7 +319,7 @@ impl PeerConnection {
 
     /// Opens the link, if our log is up.
     fn greet(&mut self, hello: &PeerHello, ctx: &mut Ctx<Self>) -> Result<(), Refusal> {
-        let PeerHello { from, secret, life, .. } = *hello;
+        let PeerHello { from, secret, life, free_min, .. } = *hello;
         // It may have named members that this node did not know.
         self.links.aim();
         self.identity.greeted_by(hello);
@@ -337,7 +341,7 @@ impl PeerConnection {
             }
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
         };
-        self.stage = Stage::Open(Peer { id: from, secret, life, generation });
+        self.stage = Stage::Open(Peer { id: from, secret, life, generation, free_min });
         self.places.change(&self.place, Row::Copies(from));
         self.gate.is_open.store(true, Ordering::Relaxed);
         if let Some(send) = self.send.clone() {

@@ -60,6 +60,8 @@ pub struct PeerIdentity {
     pub incarnation: Incarnation,
     /// Entry bytes of a segment.
     pub segment_bytes_max: Length,
+    /// This node's `data.free_min`, by which a leader judges its space (S37).
+    pub(crate) free_min: Option<u64>,
     /// Where this node's peer port is reached.
     pub address: String,
     /// Where clients reach this node.
@@ -107,6 +109,7 @@ impl PeerIdentity {
             node: id.node(),
             incarnation: id.incarnation(),
             segment_bytes_max,
+            free_min: None,
             address,
             client_address: String::new(),
             admin_address: String::new(),
@@ -172,6 +175,7 @@ impl PeerIdentity {
             address: self.member(self.raft_id()).map_or(self.address.clone(), |it| it.peer_address),
             admin_address: self.admin_address.clone(),
             receipts,
+            free_min: self.free_min,
         }
     }
 

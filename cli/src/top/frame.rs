@@ -261,7 +261,7 @@ fn log(sample: &Sample, columns: usize) -> Vec<Line> {
     );
     let line = Line::of(Look::Soft, format!("{:<10}", "log")).and(Look::Plain, text);
     let line = if log.disk_full {
-        line.and(Look::Bad, "disk full: appends are refused")
+        line.and(Look::Bad, "disk full here or on a majority")
     } else {
         line.and(Look::Plain, format!("{} free", about_bytes(log.disk_free)))
     };

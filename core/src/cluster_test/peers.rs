@@ -127,6 +127,23 @@ fn a_leader_knows_how_far_each_peer_is() {
 }
 
 #[test]
+fn s37_each_node_is_judged_by_its_own_reserve() {
+    let (mut cluster, at) = settled();
+    let others = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
+    let mut is_full = |free, free_min| {
+        let start = (Offset::ZERO, Index::new(2), Term::new(1));
+        let standing = PeerStanding { free, free_min, start, ..PeerStanding::default() };
+        let leader = &mut cluster.nodes[at].consensus;
+        others.into_iter().for_each(|peer| leader.stands(peer, standing, Moment::default()));
+        leader.status().disk_full
+    };
+    let own = Settings::default().free_min;
+    assert!(!is_full(own / 2, Some(own / 8)));
+    assert!(is_full(own * 2, Some(own * 4)));
+    assert!(is_full(own / 2, None));
+}
+
+#[test]
 fn s37_no_room_on_a_quorum_refuses_appends() {
     let (mut cluster, at) = settled();
     let others: Vec<RaftId> =

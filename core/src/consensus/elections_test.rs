@@ -136,6 +136,7 @@ pub(crate) fn stranger(membership: u64) -> PeerHello {
         address: String::new(),
         admin_address: String::new(),
         receipts: Vec::new(),
+        free_min: None,
     }
 }
 

@@ -63,7 +63,7 @@ impl<T> Consensus<T> {
                     turn.answers.push((token, Answer::Managed(Box::new(managed))));
                 }
                 Ok(Decided::Propose { control: Control::Names(change), message }) => {
-                    if names.add(token, change, message) {
+                    if names.add(&self.writers.names, token, change, message) {
                         self.change_names(&mut names, turn);
                     }
                 }

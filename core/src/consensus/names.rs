@@ -7,19 +7,21 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
 use loglog_proto::versions::TIMES_AND_NAMES;
-use loglog_proto::{Offset, Term, WriterId};
+use loglog_proto::{Term, WriterId};
 use rand::Rng as _;
 
 use super::order::{Decided, IS_NEW, Ordered};
 use super::{Consensus, Turn};
 use crate::control::Control;
 use crate::effects::Answer;
-use crate::names::{Named, NamedWriters, Names, STATEMENT_BYTES_MAX, Statement, bytes_of};
+use crate::names::{
+    Cursor, Named, NamedWriters, Names, STATEMENT_BYTES_MAX, Statement, Uncommitted, bytes_of,
+};
 
 /// What is asked about names in one turn. Thousands of readers may save their places at once.
 pub(super) struct NameChanges<T> {
-    /// After all that is in the log, and what is planned.
-    names: Option<Names>,
+    /// Those in the log, and those that are planned.
+    uncommitted: Option<Uncommitted>,
     planned: Vec<(String, Option<Named>)>,
     planned_bytes: usize,
     waiting: Vec<(T, String, String)>,
@@ -29,7 +31,7 @@ pub(super) struct NameChanges<T> {
 impl<T> NameChanges<T> {
     pub(super) const fn new() -> Self {
         Self {
-            names: None,
+            uncommitted: None,
             planned: Vec::new(),
             planned_bytes: 0,
             waiting: Vec::new(),
@@ -38,13 +40,19 @@ impl<T> NameChanges<T> {
     }
 
     /// Plans a change that was decided. Returns whether one entry can take no more.
-    pub(super) fn add(&mut self, token: T, change: Statement, message: String) -> bool {
+    pub(super) fn add(
+        &mut self,
+        names: &Names,
+        token: T,
+        change: Statement,
+        message: String,
+    ) -> bool {
         let name = change.names.first().map_or_else(String::new, |it| it.0.clone());
         self.planned.extend(change.names.iter().cloned());
         self.planned_bytes += bytes_of(&name);
         self.waiting.push((token, message, name));
-        if let Some(names) = &mut self.names {
-            names.apply(Offset::ZERO, change);
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.note(names, change);
         }
         self.planned_bytes + bytes_of("") + NAME_BYTES_MAX > STATEMENT_BYTES_MAX
     }
@@ -55,6 +63,22 @@ impl<T> Consensus<T> {
     #[must_use]
     pub const fn named_writers(&self) -> &NamedWriters {
         &self.writers.names.writers
+    }
+
+    /// The committed cursor that is furthest behind.
+    #[must_use]
+    pub fn slowest_cursor(&self) -> Option<&Cursor> {
+        self.writers.names.slowest_cursor()
+    }
+
+    fn uncommitted_names(&self) -> Uncommitted {
+        let mut uncommitted = Uncommitted::default();
+        for (_, control) in self.raw.store().coming_controls() {
+            if let Control::Names(statement) = control {
+                uncommitted.note(&self.writers.names, statement);
+            }
+        }
+        uncommitted
     }
 
     /// The names after all that is in the log.
@@ -111,8 +135,8 @@ impl<T> Consensus<T> {
             // A client that chose the id could name another's writer, and block it.
             *id = WriterId::new(self.rng.random()).with_prefix(Some(id.prefix()));
         }
-        let names = changes.names.get_or_insert_with(|| self.names_at_end());
-        let control = Control::Names(names.plan(&change)?);
+        let uncommitted = changes.uncommitted.get_or_insert_with(|| self.uncommitted_names());
+        let control = Control::Names(self.writers.names.plan(uncommitted, &change)?);
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
     }
 
@@ -124,7 +148,8 @@ impl<T> Consensus<T> {
         self.tell_time(turn);
         self.keep_names(turn);
         let (names, waiting) = (take(&mut changes.planned), take(&mut changes.waiting));
-        changes.planned_bytes = 0;
+        // What was proposed may be committed before the next change is decided.
+        (changes.planned_bytes, changes.uncommitted) = (0, None);
         match self.propose_entry(&Control::Names(Statement { is_full: false, names })) {
             Ok(log_id) => {
                 let ordered = waiting.into_iter().map(|(token, message, name)| Ordered {
@@ -138,7 +163,6 @@ impl<T> Consensus<T> {
                 self.drain(turn);
             }
             Err(refusal) => {
-                changes.names = None;
                 let refused = || Answer::Refused(refusal.clone());
                 turn.answers.extend(waiting.into_iter().map(|(token, ..)| (token, refused())));
             }

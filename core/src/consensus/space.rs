@@ -45,11 +45,12 @@ impl<T> Consensus<T> {
         let trimmed = self.meta.start.offset.get().saturating_sub(told.said.start.0.get());
         let lacking = self.raw.store().end().get().saturating_sub(told.held_end.get());
         let free = told.said.free.saturating_add(trimmed).checked_sub(lacking)?;
-        free.checked_sub(self.settings.free_min)
+        // An older program does not tell its reserve.
+        free.checked_sub(told.said.free_min.unwrap_or(self.settings.free_min))
     }
 
     /// What a majority of the voters can take.
-    fn majority_space(&self) -> Space {
+    pub(super) fn majority_space(&self) -> Space {
         let own = own_id(&self.meta);
         let voters = self.meta.membership.voters.iter().map(|it| it.id);
         let space = |id| if id == own { self.own_space() } else { self.space_of(id) };

@@ -104,6 +104,7 @@ impl<T> Consensus<T> {
             }
             self.standing = Some(PeerStanding {
                 free: self.available,
+                free_min: Some(self.settings.free_min),
                 start: (start.offset, start.index, start.previous_term),
                 is_copying: self.is_installing,
                 committed: self.committed.index,

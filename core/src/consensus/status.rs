@@ -41,8 +41,10 @@ pub struct ConsensusStatus {
     /// Batches that this node proposed and that are not committed yet.
     pub in_flight: usize,
     pub writers: usize,
-    /// Whether appends are refused for want of space.
+    /// Whether this node or a majority is below its reserve of space.
     pub disk_full: bool,
+    /// Whether appends go on all the same, since this node follows and the others have space.
+    pub is_full_alone: bool,
     /// Whether it is known that no majority has space, so that only a trim can help.
     pub is_majority_full: bool,
     /// Another node whose committed log contradicts this one's (S40).
@@ -126,10 +128,13 @@ impl ConsensusStatus {
             "this node was removed from its cluster: stop it. Delete its directory, unless some \
                 node was put back from a copy or snapshot",
         );
-        let full = self.disk_full.then_some(
+        let full = self.disk_full.then_some(if self.is_full_alone {
+            "the disk is nearly full here, so this node will fall behind (check bytes and inodes). \
+             Appends go on through the other members, but one more failure may stop them"
+        } else {
             "appends are refused, reads go on: the disk is nearly full here, or on so many members \
-             that no majority has room (check bytes and inodes)",
-        );
+             that no majority has room (check bytes and inodes)"
+        });
         let silent = || {
             self.silent_voter.map(|SilentVoter { node, is_last_spare }| {
                 let risk = if is_last_spare { ": one more failure stops appends" } else { "" };
@@ -263,6 +268,7 @@ impl<T> Consensus<T> {
             in_flight: self.proposed.len(),
             writers: self.writers.len(),
             disk_full: self.disk_full(self.refused_bytes),
+            is_full_alone: self.role != Role::Leader && self.majority_space().is_some(),
             is_majority_full: self.is_majority_full(self.refused_bytes),
             fork: self.rival().or_else(|| self.promises.fork()),
             forgotten: self.promises.forgotten,

@@ -54,6 +54,7 @@ pub(crate) fn take_the_place_of_node_2(cluster: &mut Cluster) -> (StandIn, PeerH
         address: String::new(),
         admin_address: String::new(),
         receipts: Vec::new(),
+        free_min: None,
     };
     cluster.kill(2);
     (StandIn::confirming(cluster.peer(2), hello.secret), hello)

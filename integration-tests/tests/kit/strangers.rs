@@ -42,6 +42,7 @@ pub(crate) fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
         address: address.to_owned(),
         admin_address: String::new(),
         receipts: Vec::new(),
+        free_min: None,
     }
 }
 

@@ -44,7 +44,8 @@ impl PeerMessage {
             Self::Announce(announcement) => write_announcement(out, kind::ANNOUNCE, announcement),
             Self::Announced(announcement) => write_announcement(out, kind::ANNOUNCED, announcement),
             Self::Hello(hello) => {
-                let mut to = Writer::begin(out, kind::HELLO, NO_ID, 11);
+                let fields = 11 + u32::from(hello.free_min.is_some());
+                let mut to = Writer::begin(out, kind::HELLO, NO_ID, fields);
                 to.versions(hello.levels);
                 to.uint(hello.cluster.get());
                 to.uint(hello.from.get());
@@ -55,6 +56,7 @@ impl PeerMessage {
                 to.text(&hello.address);
                 to.text(&hello.admin_address);
                 to.payload(&Receipt::encode_all(&hello.receipts));
+                hello.free_min.into_iter().for_each(|bytes| to.uint(bytes));
                 to.finish();
             }
             Self::Confirm(confirm) => {
@@ -179,19 +181,7 @@ impl PeerMessage {
         let message = match kind {
             kind::ANNOUNCE => Self::Announce(read_announcement(&mut from)?),
             kind::ANNOUNCED => Self::Announced(read_announcement(&mut from)?),
-            kind::HELLO => Self::Hello(PeerHello {
-                levels: from.versions()?,
-                cluster: cluster(&mut from)?,
-                from: raft_id(&mut from, "from")?,
-                to: raft_id(&mut from, "to")?,
-                membership: Index::new(from.uint("membership")?),
-                life: from.uint("life")?,
-                secret: from.uint("secret")?,
-                address: from.text("address")?.to_owned(),
-                admin_address: from.text("admin address")?.to_owned(),
-                // Older programs have nothing here, or numbers.
-                receipts: from.bin("receipts").map(Receipt::decode_all).unwrap_or_default(),
-            }),
+            kind::HELLO => Self::Hello(read_hello(&mut from)?),
             kind::CONFIRM => Self::Confirm(Confirm {
                 levels: from.versions()?,
                 cluster: cluster(&mut from)?,
@@ -236,6 +226,7 @@ impl PeerMessage {
                 let unix_ms = from.uint("wall clock")?;
                 Self::Standing(PeerStanding {
                     free,
+                    free_min: None,
                     start,
                     is_copying,
                     committed,
@@ -325,6 +316,28 @@ impl Receipt {
         };
         bytes.as_chunks().0.as_chunks().0.iter().filter_map(receipt).collect()
     }
+}
+
+fn read_hello(from: &mut Reader<'_>) -> Result<PeerHello, FrameError> {
+    let mut hello = PeerHello {
+        levels: from.versions()?,
+        cluster: cluster(from)?,
+        from: raft_id(from, "from")?,
+        to: raft_id(from, "to")?,
+        membership: Index::new(from.uint("membership")?),
+        life: from.uint("life")?,
+        secret: from.uint("secret")?,
+        address: from.text("address")?.to_owned(),
+        admin_address: from.text("admin address")?.to_owned(),
+        receipts: Vec::new(),
+        free_min: None,
+    };
+    // Older programs have nothing here, or numbers.
+    if let Ok(receipts) = from.bin("receipts") {
+        hello.receipts = Receipt::decode_all(receipts);
+        hello.free_min = from.uint("reserve").ok();
+    }
+    Ok(hello)
 }
 
 fn read_history(from: &mut Reader<'_>) -> Result<PeerHistory, FrameError> {

@@ -58,6 +58,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         address: "a:1".to_owned(),
         admin_address: "a:2".to_owned(),
         receipts: vec![Receipt { issuer: id(1), members: last, tag: 8 }],
+        free_min: None,
     };
     let confirm = Confirm {
         levels: Versions { oldest: 1, newest: 1 },
@@ -142,6 +143,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         ),
         (
             PeerMessage::Standing(PeerStanding {
+                free_min: None,
                 free: 100,
                 start: (Offset::new(64), Index::new(4), Term::new(2)),
                 is_copying: true,

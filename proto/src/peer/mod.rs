@@ -103,6 +103,8 @@ pub struct PeerHello {
     /// The speaker's own receipt, and those that it holds of other members. Older programs
     /// leave them out.
     pub receipts: Vec<Receipt>,
+    /// The speaker's `data.free_min`, in bytes. Older programs leave it out.
+    pub free_min: Option<u64>,
 }
 
 /// Proves to its issuer that the issuer once saved these members, and that one of them has trusted
@@ -190,6 +192,8 @@ impl PeerAccepted {
 pub struct PeerStanding {
     /// Free bytes for new entries.
     pub free: u64,
+    /// How many of them it keeps in reserve. The receiver fills this in from the sender's hello.
+    pub free_min: Option<u64>,
     /// Where its log begins: offset, first index, term before it.
     pub start: (Offset, Index, Term),
     /// Whether it is copying a snapshot. If not, a leader that sent one sends another.

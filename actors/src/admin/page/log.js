@@ -53,7 +53,7 @@ export function log({ log }) {
   };
   for (const [name, value] of Object.entries(values))
     say(facts.querySelector(`[data-fact=${name}]`), value);
-  const full = { words: "full: appends are refused", kind: "bad" };
+  const full = { words: "full here or on a majority", kind: "bad" };
   tell(
     facts.querySelector("[data-fact=disk]"),
     log.disk_full ? full : { words: `${bytes(log.disk_free)} free`, kind: "good" },

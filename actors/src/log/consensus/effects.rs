@@ -89,7 +89,7 @@ impl Consensus {
             }
             Effect::PublishStatus => self.publish_status(ctx),
             Effect::PublishCommitted(committed) => {
-                parts.view.publish_named_writers(self.core.named_writers());
+                parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
                 parts.view.publish_committed(committed);
                 // While the waiters restart, each wait looks at the view again by itself.
                 let _ = parts.waiters.tell(Grown);

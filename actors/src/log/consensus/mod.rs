@@ -258,7 +258,7 @@ impl Actor for Consensus {
             true
         });
         self.parts.peers.links.set_life(self.core.status().accepted.life);
-        self.parts.view.publish_named_writers(self.core.named_writers());
+        self.parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
         self.turn(ctx);
         self.tick_later(ctx);
     }

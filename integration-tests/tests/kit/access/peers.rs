@@ -35,6 +35,7 @@ fn attack(secured: &Secured, from: u32, to: u32, dir: Option<&Path>) -> Refusal 
         address: "127.0.0.1:9".to_owned(),
         admin_address: String::new(),
         receipts: Vec::new(),
+        free_min: None,
     };
     let port = match dir {
         Some(dir) => Stranger(silent(secured.cluster.peer(to), dir, PEER_PROTOCOL)),
