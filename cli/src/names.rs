@@ -41,7 +41,8 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
             if json {
                 output.json(&names)?;
             } else {
-                output.bytes(for_people(&names).as_bytes())?;
+                let start = client.ends().await.map_err(|error| stop(&error))?.start;
+                output.bytes(for_people(&names, start.get()).as_bytes())?;
             }
             output.flush()
         }
@@ -96,11 +97,15 @@ fn shown(name: &str) -> String {
     if is_plain { name.to_owned() } else { quoted }
 }
 
-fn for_people(names: &[Name]) -> String {
+fn for_people(names: &[Name], start: u64) -> String {
     let heading = ["name", "kind", "position", "writer"];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
     for it in names {
-        let kind = if it.offset.is_some() { "cursor" } else { "writer" };
+        let kind = match it.offset {
+            Some(offset) if offset < start => "cursor, has lost entries",
+            Some(_) => "cursor",
+            None => "writer",
+        };
         let position = it.offset.or(it.last).map_or("none".to_owned(), |it| it.to_string());
         let writer = it.writer.map_or("-".to_owned(), |writer| writer.to_string());
         rows.push(vec![shown(&it.name), kind.to_owned(), position, writer]);
@@ -117,7 +122,7 @@ mod tests {
         let writer = Name { name: "orders".into(), last: Some(7), ..Name::default() };
         let cursor = Name { name: "mailer".into(), offset: Some(40), ..Name::default() };
         assert_eq!(
-            for_people(&[writer, cursor]),
+            for_people(&[writer, cursor], 40),
             "name    kind    position  writer\norders  writer         7  -\n\
              mailer  cursor        40  -\n"
         );
@@ -132,7 +137,7 @@ mod tests {
             ("mail\u{200b}er", r#""mail\u{200b}er""#),
             ("\"mailer\"", r#""\"mailer\"""#),
         ] {
-            let table = for_people(&[Name { name: name.into(), ..Name::default() }]);
+            let table = for_people(&[Name { name: name.into(), ..Name::default() }], 0);
             assert!(table.contains(&format!("\n{expected}  ")), "{table}");
         }
     }

@@ -112,6 +112,13 @@ groups:
           summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Then nobody can connect to it. loglog status says which one to renew."
 
+      - alert: LogLogCursorLost
+        expr: max without (instance) (loglog_cursor_lost_bytes) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Cursor {{ $labels.cursor }}{{ with $labels.cluster }} in {{ . }}{{ end }} has lost entries to a trim"
+          description: "Let its reader go on from an archive, or move or release the cursor (loglog names)."
+
       - alert: LogLogCursorHolds
         expr: loglog_hold_left_seconds
         for: 5m

@@ -28,6 +28,7 @@ fn a_cursor_that_has_lost_entries_is_shown_everywhere_until_it_moves() {
     let start = cluster.status(1).unwrap().start;
     let metric = format!("loglog_cursor_lost_bytes{{cursor=\"mailer\"}} {start}\n");
     assert!(get(&cluster.admin(1), "/metrics").body.contains(&metric));
+    assert!(run(&["names", "list"], b"").contains("cursor, has lost entries"));
     run(&["names", "set", "mailer", &start.to_string()], b"");
     until("all is well", DEADLINE, || cluster.status(1).is_some_and(|it| it.trouble.is_none()));
 }
