@@ -195,8 +195,16 @@ pub fn parse_age(text: &str) -> Result<Duration, String> {
             Err(format!("'m' has two meanings: write \"{number} months\" or \"{number} min\""))
         }
         _ if is_number(text) => Err(format!("a unit is missing: for days, write \"{text} d\"")),
+        _ if has_doubtful_m(text) => Err("'m' has two meanings: write months or min".to_owned()),
         _ => parse_duration(text),
     }
+}
+
+/// Whether a unit is `m`, and does not follow hours: `1y6m` is not meant to end in minutes.
+fn has_doubtful_m(text: &str) -> bool {
+    let units = text.split(|c: char| !c.is_alphabetic()).filter(|unit| !unit.is_empty());
+    let before = std::iter::once("").chain(units.clone());
+    units.zip(before).any(|(unit, before)| unit == "m" && !before.starts_with(['h', 'H']))
 }
 
 /// The shortest exact text, which [`parse_bytes`] can read.
@@ -349,6 +357,9 @@ mod tests {
         }
         assert!(parse_age("6m").unwrap_err().contains("\"6 months\" or \"6 min\""));
         assert!(parse_age("90").unwrap_err().ends_with("write \"90 d\""));
+        for text in ["1y6m", "2 years 6m", "6m 10d"] {
+            assert!(parse_age(text).unwrap_err().contains("two meanings"), "{text}");
+        }
         assert_eq!(parse_age("1h30m"), Ok(Duration::from_secs(5400)));
     }
 }
