@@ -52,6 +52,10 @@ pub(crate) const TABLES: [Schema<Vec<u8>, Vec<u8>>; 8] = [
 const CACHE_BYTES: usize = 64 << 20;
 /// Less free space than this is not worth a copy of the store.
 const WASTE_BYTES_MIN: u64 = 16 << 20;
+/// A file has been about four times its content, with awkward sizes of rows.
+const FILE_BYTES_PER_BYTE_MAX: u64 = 5;
+/// What a copy leaves free: twice the default reserve of a node, which may use the same disk.
+const FREE_BYTES_MIN: u64 = 256 << 20;
 /// Damaged rows that are remembered. Others are found again when these are mended.
 const DAMAGE_MAX: usize = 1024;
 
@@ -136,6 +140,16 @@ impl State {
     /// Whether a copy would free more than it has to write.
     pub(crate) fn is_wasteful(&self) -> bool {
         self.bytes_peak.saturating_sub(self.bytes) > self.bytes.max(WASTE_BYTES_MIN)
+    }
+
+    fn check_room_for_copy(&self, free: u64) -> io::Result<()> {
+        let copy = self.bytes.saturating_mul(FILE_BYTES_PER_BYTE_MAX);
+        let needed = copy.saturating_add(FREE_BYTES_MIN);
+        if free >= needed {
+            return Ok(());
+        }
+        let message = format!("a copy needs {} MiB of free disk space", needed >> 20);
+        Err(io::Error::new(io::ErrorKind::StorageFull, message))
     }
 }
 
@@ -389,6 +403,8 @@ impl Store {
     pub(crate) fn copied_draft(&self, is_wanted: &dyn Fn() -> bool) -> Result<Draft, StoreError> {
         self.with(|database| {
             let from = database.begin_read()?;
+            let space = rustix::fs::statvfs(&self.file).map_err(io::Error::from)?;
+            state(&from)?.check_room_for_copy(space.f_bavail.saturating_mul(space.f_frsize))?;
             Draft::beside(&self.file, |to| {
                 let mut copied = State { last: state(&from)?.last, ..State::default() };
                 for table in TABLES {
@@ -612,5 +628,13 @@ mod tests {
         ) {
             compare_with_model(steps);
         }
+    }
+
+    #[test]
+    fn no_copy_is_begun_that_might_fill_the_disk() {
+        let state = State { bytes: 100 << 20, ..State::default() };
+        assert!(state.check_room_for_copy(756 << 20).is_ok());
+        let error = state.check_room_for_copy(755 << 20).unwrap_err();
+        assert_eq!(error.to_string(), "a copy needs 756 MiB of free disk space");
     }
 }

@@ -19,6 +19,8 @@ use crate::store::{Draft, Store};
 
 /// The wait after a failure, which may have cost a read of the whole log.
 const RETRY_WAIT: Duration = Duration::from_secs(10);
+/// The wait doubles up to this while the store cannot shrink: each try may copy all of it.
+const SHRINK_WAIT_MAX: Duration = Duration::from_secs(3600);
 /// Requests wait while a new store applies the last of the log, which is about this much.
 const CATCH_UP_BYTES: Length = Length::new(1 << 20);
 /// Entries in one transaction of a new store.
@@ -26,24 +28,27 @@ const TRANSACTION_ENTRIES: usize = 256;
 
 /// Looks after the store, for ever.
 pub(crate) async fn run(gateway: Arc<Gateway>) {
-    let mut said = String::new();
+    let (mut said, mut shrink_wait) = (String::new(), RETRY_WAIT);
     loop {
         sleep(CHECKPOINT_INTERVAL).await;
-        let failure = match mend(&gateway).await {
+        let mended = mend(&gateway).await;
+        let wait = if mended.is_ok() { shrink_wait } else { RETRY_WAIT };
+        let failure = match mended {
             Ok(()) => shrink(&gateway).await.err().map(|it| format!("it cannot shrink: {it}")),
             Err(error) => Some(format!("its damage cannot be mended: {error}")),
         };
         let Some(failure) = failure else {
-            said.clear();
+            (said, shrink_wait) = (String::new(), RETRY_WAIT);
             continue;
         };
+        shrink_wait = (2 * wait).min(SHRINK_WAIT_MAX);
         if failure != said {
             let _ = writeln!(stderr(), "loglog-streams: the store serves on, but {failure}");
             said = failure;
         }
         let began = Instant::now();
         let known = gateway.store.damage();
-        while began.elapsed() < RETRY_WAIT && gateway.store.damage() == known {
+        while began.elapsed() < wait && gateway.store.damage() == known {
             sleep(CHECKPOINT_INTERVAL).await;
         }
     }
