@@ -116,8 +116,7 @@ impl Credentials {
         let chain = own.as_ref().map_or(&[][..], |own| &own.cert);
         let lists = dir.join(REVOKED);
         let revoked = if lists.exists() {
-            let known: Vec<_> = authorities.iter().chain(chain.iter().skip(1)).collect();
-            revoked::read(&lists, &known, &provider())?
+            revoked::read(&lists, &authorities, chain.get(1..).unwrap_or_default(), &provider())?
         } else {
             Vec::new()
         };

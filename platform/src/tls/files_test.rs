@@ -212,6 +212,20 @@ fn the_newest_list_of_each_authority_counts_wherever_it_stands() {
 }
 
 #[test]
+fn the_list_of_a_root_counts_whatever_its_key_usage_says() {
+    let key = KeyPair::generate().unwrap();
+    let mut limited = authority_params("root", 9);
+    limited.key_usages = vec![rcgen::KeyUsagePurpose::KeyCertSign];
+    let limited = limited.self_signed(&key).unwrap();
+    let root = Authority::self_signed(authority_params("root", 9), key).unwrap();
+    let folder = Folder::new(&root, "orders", 9);
+    folder.write("ca.crt", limited.pem());
+    folder.write("ca.crl", list(&root, 1, &[SERIAL]));
+    let why = folder.open().current().check_own().unwrap_err().to_string();
+    assert_eq!(why, "the certificate of 'orders' was revoked");
+}
+
+#[test]
 fn a_list_that_would_refuse_everybody_is_not_taken() {
     let folder = Folder::new(&root("root", 9), "orders", 9);
     let opened = folder.open();

@@ -15,10 +15,11 @@ use crate::watched::FileError;
 
 /// The newest list of each authority in the file. rustls would use the first.
 ///
-/// A list is checked against its authority if that is among the `known` certificates.
+/// A list is checked against its signer, if that is among the `authorities` or the `issuers`.
 pub(super) fn read(
     path: &Path,
-    known: &[&CertificateDer<'_>],
+    authorities: &[CertificateDer<'_>],
+    issuers: &[CertificateDer<'_>],
     provider: &CryptoProvider,
 ) -> Result<Vec<CertificateRevocationListDer<'static>>, FileError> {
     let all = pem::lists(path)?;
@@ -26,8 +27,7 @@ pub(super) fn read(
     let lists: Option<Vec<_>> = all.iter().map(|der| parse(der.as_ref())).collect();
     let lists =
         lists.ok_or_else(|| FileError::new(path, "a list in it is damaged: make it again"))?;
-    let known: Vec<_> =
-        known.iter().filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1)).collect();
+    let (authorities, issuers) = (parse_all(authorities), parse_all(issuers));
     let mut newest: Vec<usize> = Vec::new();
     for (at, list) in lists.iter().enumerate() {
         match newest.iter_mut().find(|other| scope(&lists[**other]) == scope(list)) {
@@ -37,11 +37,20 @@ pub(super) fn read(
         }
     }
     let checked = newest.into_iter().map(|at| {
-        check(&lists[at], &known, provider).map(|()| all[at].clone()).map_err(|why| {
-            FileError::new(path, format!("the list of '{}' {why}", short_name(lists[at].issuer())))
-        })
+        check(&lists[at], &authorities, &issuers, provider).map(|()| all[at].clone()).map_err(
+            |why| {
+                FileError::new(
+                    path,
+                    format!("the list of '{}' {why}", short_name(lists[at].issuer())),
+                )
+            },
+        )
     });
     checked.collect()
+}
+
+fn parse_all<'a>(all: &'a [CertificateDer<'_>]) -> Vec<X509Certificate<'a>> {
+    all.iter().filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1)).collect()
 }
 
 /// Which certificates a list is about: an authority may divide them among several lists.
@@ -59,9 +68,10 @@ fn is_older(list: &CertificateRevocationList<'_>, other: &CertificateRevocationL
 }
 
 /// Finds what would make rustls refuse every certificate of the list's authority.
-fn check(
+fn check<'a>(
     list: &CertificateRevocationList<'_>,
-    known: &[X509Certificate<'_>],
+    authorities: &[X509Certificate<'a>],
+    issuers: &[X509Certificate<'a>],
     provider: &CryptoProvider,
 ) -> Result<(), &'static str> {
     if list.extensions().is_empty() {
@@ -76,16 +86,18 @@ fn check(
         algorithms.any(|it| it.verify_signature(key, signed, signature).is_ok())
     };
     let is_named = |it: &&X509Certificate<'_>| it.subject().as_raw() == list.issuer().as_raw();
-    let mut named = known.iter().filter(is_named).peekable();
+    let mut named = authorities.iter().chain(issuers).filter(is_named).peekable();
     if named.peek().is_none() {
         return Ok(());
     }
     let signer = named.find(has_signed).ok_or(
         "is not signed by the key of that authority, or not with SHA-256 or better: make it again",
     )?;
+    // rustls does not look at the key usage of the authorities that it is given.
+    let is_given = authorities.iter().any(|it| it.public_key() == signer.public_key());
     match signer.key_usage() {
-        Ok(Some(usage)) if !usage.value.crl_sign() => {
-            Err("cannot count, since that authority lacks the key usage cRLSign: remove the list")
+        Ok(Some(usage)) if !usage.value.crl_sign() && !is_given => {
+            Err("cannot count, since its signer lacks the key usage cRLSign: issue that again")
         }
         _ => Ok(()),
     }
