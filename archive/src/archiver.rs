@@ -103,7 +103,9 @@ impl Archiver {
                 // Another archiver has replaced a part.
                 Err(ArchiveError::Gone { .. }) => self.contents = Contents::default(),
                 Ok(None) => {}
-                Err(ArchiveError::Log(Error::Trimmed { start: new, .. })) => start = new,
+                Err(ArchiveError::Log(Error::Trimmed { start: new, .. })) => {
+                    (start, self.contents) = (new, Contents::default());
+                }
                 Err(error) => return Err(error),
             }
         }

@@ -199,7 +199,12 @@ impl Effective {
 
     /// The path that is meant as the value of `key`.
     pub(crate) fn path(&mut self, key: &str, written: PathBuf) -> Result<PathBuf, String> {
-        let Meant { path, warning } = meant(&written)?;
+        // A socket is gone after a stop, so its folder shows whether the path was used literally.
+        let folder = written.parent().filter(|_| key == "listen.unix").map(meant);
+        let Meant { path, warning } = match folder {
+            Some(Ok(Meant { warning: Some(it), .. })) => Meant { path: written, warning: Some(it) },
+            _ => meant(&written)?,
+        };
         self.warnings.remove(key);
         self.warnings.extend(warning.map(|warning| (key.to_owned(), warning)));
         Ok(path)

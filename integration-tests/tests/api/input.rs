@@ -136,6 +136,8 @@ fn paths_begin_at_home_and_lose_their_blanks() {
     shell.run(0, &["backup", "~/data", "./~/log"]);
     let [printed, said] = configured();
     assert!(printed.contains("dir = \"~/log\"") && said.contains("is taken literally"), "{said}");
+    std::fs::write(shell.home.path("node.toml"), "listen.unix = \"~/log/socket\"").unwrap();
+    assert!(configured()[0].contains("unix = \"~/log/socket\""));
 }
 
 #[test]

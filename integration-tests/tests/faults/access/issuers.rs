@@ -29,6 +29,7 @@ fn configure_openssl(certs: &Certs) {
 fn curl(certs: &Certs, gateway: &Gateway, path: &str, options: &str) -> String {
     let mut curl = Command::new("curl");
     curl.current_dir(certs.0.path()).args(["-s", "--cacert", "ca.crt", "-w", "%{http_code}"]);
+    curl.args(["--noproxy", "*"]);
     let output = curl.args(options.split_whitespace()).arg(gateway.url.clone() + path).output();
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
