@@ -116,7 +116,7 @@ impl Credentials {
         let chain = own.as_ref().map_or(&[][..], |own| &own.cert);
         let lists = dir.join(REVOKED);
         let revoked = if lists.exists() {
-            revoked::read(&lists, &authorities, chain.get(1..).unwrap_or_default(), &provider())?
+            revoked::read(&lists, authorities, chain.get(1..).unwrap_or_default(), &provider())?
         } else {
             Vec::new()
         };
