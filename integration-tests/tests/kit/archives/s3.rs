@@ -98,8 +98,12 @@ pub(crate) fn lose_all_nodes_and_restore() -> Option<Duration> {
     drop((archivers, cluster));
 
     ends_with(0, &mut s3.command("archive check s3://logs/orders"));
-    let range = s3.curl("/orders/0000000000000000.seg", &["-r", "1064-5063"]).unwrap();
-    assert_eq!(range, bytes[1000..5000], "a byte's position is its offset, after the header");
+    // After an early election this segment has only its noop.
+    let first = "/orders/0000000000000000.seg";
+    let length = s3.curl(first, &[]).expect("the first segment is archived as a whole").len();
+    let range = s3.curl(first, &["-r", &format!("74-{}", length - 1)]).unwrap();
+    assert!(range == bytes[10..length - 64], "a byte's position is its offset, after the header");
+    println!("the first segment has {length} bytes");
     ends_with(0, &mut s3.command(&format!("restore s3://logs/orders {}", dir.path("restored"))));
     run!(0, "verify {}", dir.path("restored"));
     let (_node, restored) = dir.node("restored", &[]);
