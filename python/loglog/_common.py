@@ -10,8 +10,6 @@ from typing import Union
 from . import _native
 from ._errors import Error
 
-os.register_at_fork(after_in_child=_native.forked)
-
 Payload = Union[bytes, bytearray, memoryview]
 Path = Union[str, "os.PathLike[str]"]
 

@@ -2,6 +2,8 @@ from typing import Generic, TypeVar, final
 
 from ._common import Payload
 
+__version__: str
+
 _T = TypeVar("_T", covariant=True)
 
 @final
@@ -93,4 +95,3 @@ def connect(
     endpoints: str, tls: str | None, token_file: str | None, append_timeout: float | None
 ) -> Call[Log]: ...
 def start_node(path: str, settings: dict[str, str]) -> Call[tuple[Node, Log]]: ...
-def forked() -> None: ...

@@ -9,6 +9,7 @@
 
 mod call;
 mod error;
+mod fork;
 mod handles;
 mod log;
 mod process;
@@ -16,6 +17,8 @@ mod values;
 
 #[pyo3::pymodule]
 mod _native {
+    use pyo3::prelude::*;
+
     #[pymodule_export]
     use crate::call::{Call, Wakeups};
     #[pymodule_export]
@@ -23,7 +26,11 @@ mod _native {
     #[pymodule_export]
     use crate::log::{Log, Memory, Node, connect, start_node};
     #[pymodule_export]
-    use crate::process::forked;
-    #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
+
+    #[pymodule_init]
+    fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
+        crate::fork::watch()?;
+        module.add("__version__", env!("CARGO_PKG_VERSION"))
+    }
 }

@@ -2,23 +2,13 @@
 
 use std::cell::Cell;
 use std::future::pending;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 
 use pyo3::prelude::*;
 use tokio::runtime::{Builder, Handle};
 
 use crate::error::Failure;
-
-/// One more in a child than in its parent. Asking for the process id would cost each append
-/// several system calls.
-static GENERATION: AtomicU32 = AtomicU32::new(0);
-
-/// Python calls it in the child after a fork.
-#[pyfunction]
-pub(crate) fn forked() {
-    GENERATION.fetch_add(1, Relaxed);
-}
+use crate::fork::generation;
 
 /// A value that a child neither uses nor drops: its threads are gone there, its locks may be held,
 /// and its sockets are the parent's.
@@ -29,11 +19,11 @@ pub(crate) struct Owned<T> {
 
 impl<T> Owned<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self { process: GENERATION.load(Relaxed), value: Some(value) }
+        Self { process: generation(), value: Some(value) }
     }
 
     pub(crate) fn get(&self) -> Result<&T, Failure> {
-        let value = self.value.as_ref().filter(|_| self.process == GENERATION.load(Relaxed));
+        let value = self.value.as_ref().filter(|_| self.process == generation());
         value.ok_or_else(|| {
             Failure::new("this was made before a fork: make it again in this process")
         })
@@ -42,7 +32,7 @@ impl<T> Owned<T> {
 
 impl<T> Drop for Owned<T> {
     fn drop(&mut self) {
-        if self.process != GENERATION.load(Relaxed) {
+        if self.process != generation() {
             std::mem::forget(self.value.take());
         }
     }
@@ -53,7 +43,7 @@ impl<T> Drop for Owned<T> {
 pub(crate) fn runtime(_: Python<'_>) -> PyResult<&'static Handle> {
     static RUNTIME: Mutex<Option<(u32, &'static Handle)>> = Mutex::new(None);
     thread_local!(static SEEDED_IN: Cell<u32> = const { Cell::new(0) });
-    let process = GENERATION.load(Relaxed);
+    let process = generation();
     // Children would draw the same writer ids, and their appends would count as repeats.
     if SEEDED_IN.replace(process) != process {
         rand::rng().reseed().map_err(Failure::new)?;

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import ctypes
 import faulthandler
 import importlib.util
 import os
@@ -145,12 +146,32 @@ class Package(unittest.TestCase):
         self.assertEqual(next(entries).offset, ticket.result().offset)
 
     def test_children_append_as_writers_of_their_own(self):
+        self.check_children(os.fork)
+
+    def test_a_fork_by_c_code_is_noticed(self):
+        self.check_children(ctypes.PyDLL(None).fork)
+
+    @unittest.skipUnless(hasattr(ctypes.PyDLL(None), "_Fork"), "needs glibc 2.34")
+    def test_a_fork_that_runs_no_handlers_is_noticed(self):
+        # In a process without threads, since such a fork leaves the allocator's locks as they are.
+        said = run(sys.executable, "-c", """if True:
+            import ctypes, loglog, os
+            log = loglog.MemoryLog()
+            if ctypes.PyDLL(None)._Fork() == 0:
+                log.pause()
+            else:
+                os.wait()""")
+        self.assertIn("made before a fork", said.stderr)
+
+    def check_children(self, fork):
         log = loglog.connect(self.node().replace("127.0.0.1", "localhost"))
         log.append(b"same")
         pipeline = log.pipeline()
         for _ in range(4):
-            if (child := os.fork()) == 0:
+            if (child := fork()) == 0:
                 try:
+                    signal.signal(signal.SIGALRM, signal.SIG_DFL)
+                    signal.alarm(50)
                     self.assertRaisesRegex(loglog.Error, "fork", pipeline.append, b"same")
                     del pipeline
                     log.append(b"same")
