@@ -7,6 +7,7 @@
 //! Offsets, errors and retries are the same as with a real node. Nothing survives the program.
 
 pub(crate) mod model;
+mod names;
 mod node;
 pub(crate) mod raw;
 
@@ -14,6 +15,7 @@ use std::ops::RangeBounds;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use loglog_proto::manage::Name;
 use loglog_proto::response::{Appended, Data};
 use loglog_proto::{ClusterId, Offset};
 
@@ -22,6 +24,7 @@ use crate::client::{Client, Ends};
 use crate::error::Error;
 use crate::local::LocalEndpoint;
 use crate::log::Log;
+use crate::names::{Cursor, NamedWriter};
 use crate::pipeline::{AppendOptions, Pipeline, PipelineOptions};
 use crate::read::{Entries, EntriesOptions, Follow, ReadOptions};
 use node::MemoryNode;
@@ -61,14 +64,54 @@ impl MemoryLog {
         &self.client
     }
 
+    /// See [`Client::writer`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn writer(&self, name: &str) -> Result<NamedWriter, Error> {
+        self.client.writer(name).await
+    }
+
+    /// See [`Client::cursor`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn cursor(&self, name: &str) -> Result<Cursor, Error> {
+        self.client.cursor(name).await
+    }
+
+    /// See [`Client::set_cursor`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn set_cursor(&self, name: &str, offset: Offset) -> Result<(), Error> {
+        self.client.set_cursor(name, offset).await
+    }
+
+    /// See [`Client::names`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn names(&self) -> Result<Vec<Name>, Error> {
+        self.client.names().await
+    }
+
+    /// See [`Client::release`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn release(&self, name: &str) -> Result<(), Error> {
+        self.client.release(name).await
+    }
+
     /// Breaks every connection, as when a node restarts. Answers may be lost, and clients connect
     /// again by themselves.
     pub fn break_connections(&self) {
         self.node.break_connections();
     }
 
-    /// Appends get no answer and cannot be read until [`MemoryLog::resume`], as on a node
-    /// without its majority.
+    /// Appends and changes of names get no answer and cannot be read until [`MemoryLog::resume`],
+    /// as on a node without its majority.
     pub fn pause(&self) {
         self.node.pause(true);
     }

@@ -2,10 +2,10 @@
 //! rules and shares no code with the server, so that tests can compare the two. The memory log and
 //! the fake nodes of the client's tests use it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
-use loglog_proto::entry::OVERHEAD;
+use loglog_proto::entry::{Kind, OVERHEAD};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Append;
 use loglog_proto::response::Appended;
@@ -13,6 +13,7 @@ use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId};
 
 #[derive(Clone, Debug)]
 pub(crate) struct ModelEntry {
+    pub(crate) kind: Kind,
     pub(crate) writer: WriterId,
     pub(crate) sequence: Sequence,
     pub(crate) payload: Bytes,
@@ -27,6 +28,8 @@ pub(crate) struct ModelNode<T> {
     entries: Vec<ModelEntry>,
     /// The entries of each writer, as indexes.
     writers: HashMap<WriterId, Vec<usize>>,
+    /// Writers with a name, whose last sequence is never forgotten (S41).
+    named: HashSet<WriterId>,
     committed: usize,
     waiting: Vec<(T, Offset, Answer)>,
     memory: Length,
@@ -45,6 +48,7 @@ impl<T> ModelNode<T> {
         Self {
             entries,
             writers,
+            named: HashSet::new(),
             committed: 0,
             waiting,
             memory,
@@ -96,7 +100,7 @@ impl<T> ModelNode<T> {
         match self.decide(append) {
             Ok(None) => {
                 let length = Length::of(payload.len() + OVERHEAD);
-                let at = self.write(append.writer, append.sequence, payload, length);
+                let at = self.write(Kind::Data, append.writer, append.sequence, payload, length);
                 self.waiting.push((whom, at.end, Ok(at)));
             }
             Ok(Some(at)) => self.waiting.push((whom, at.end, Ok(at))),
@@ -111,8 +115,10 @@ impl<T> ModelNode<T> {
         let newest = own.iter().rev().take(self.sequences_max).map(|at| &self.entries[*at]);
         let mut remembered = newest.take_while(|entry| entry.at.offset >= window);
         let unknown = || Err(Refusal::new(Code::UnknownWriter, "unknown writer"));
-        let last = remembered.clone().next().map(|entry| entry.sequence);
-        if last.is_none() && append.known_end.is_none_or(|known| known < window) {
+        let is_named = self.named.contains(&append.writer);
+        let last = own.last().map(|at| &self.entries[*at]);
+        let last = last.filter(|it| is_named || it.at.offset >= window).map(|it| it.sequence);
+        if !is_named && last.is_none() && append.known_end.is_none_or(|known| known < window) {
             return unknown();
         }
         if last.is_some_and(|last| append.sequence <= last) {
@@ -121,6 +127,7 @@ impl<T> ModelNode<T> {
                 Some(entry) if entry.payload == append.payload.clone().unwrap_or_default() => {
                     Ok(Some(entry.at))
                 }
+                _ if is_named => Err(Refusal::out_of_order(last)),
                 Some(_) => Err(Refusal::sequence_taken(append.sequence)),
                 None => unknown(),
             };
@@ -147,6 +154,7 @@ impl<T> ModelNode<T> {
 
     fn write(
         &mut self,
+        kind: Kind,
         writer: WriterId,
         sequence: Sequence,
         payload: Bytes,
@@ -154,7 +162,7 @@ impl<T> ModelNode<T> {
     ) -> Appended {
         let at = Appended { offset: self.end, end: self.end + length, term: self.term };
         self.writers.entry(writer).or_default().push(self.entries.len());
-        self.entries.push(ModelEntry { writer, sequence, payload, at });
+        self.entries.push(ModelEntry { kind, writer, sequence, payload, at });
         self.end = at.end;
         at
     }
@@ -163,6 +171,7 @@ impl<T> ModelNode<T> {
     #[cfg(test)]
     pub(crate) fn append_of_another(&mut self, length: Length) {
         self.write(
+            Kind::Data,
             WriterId::new(u64::MAX),
             Sequence::new(self.entries.len() as u64),
             Bytes::new(),
@@ -178,9 +187,33 @@ impl<T> ModelNode<T> {
 
     /// The same with a payload.
     pub(crate) fn begin_term(&mut self, payload: Bytes) {
+        self.write_own(Kind::Noop, payload);
+    }
+
+    /// Appends a control entry, and returns its end.
+    pub(crate) fn append_control(&mut self, payload: Bytes) -> Offset {
+        self.write_own(Kind::Control, payload).end
+    }
+
+    fn write_own(&mut self, kind: Kind, payload: Bytes) -> Appended {
         let sequence = Sequence::new(self.entries.len() as u64);
         let length = Length::of(OVERHEAD + payload.len());
-        self.write(WriterId::NONE, sequence, payload, length);
+        self.write(kind, WriterId::NONE, sequence, payload, length)
+    }
+
+    /// Remembers the writer's last sequence until [`ModelNode::release_writer`].
+    pub(crate) fn keep_writer(&mut self, writer: WriterId) {
+        self.named.insert(writer);
+    }
+
+    pub(crate) fn release_writer(&mut self, writer: WriterId) {
+        self.named.remove(&writer);
+    }
+
+    /// The sequence of the writer's newest committed entry.
+    pub(crate) fn last_committed(&self, writer: WriterId) -> Option<Sequence> {
+        let at = self.writers.get(&writer)?.iter().rfind(|at| **at < self.committed)?;
+        Some(self.entries[*at].sequence)
     }
 
     /// Commits up to `count` more entries.
@@ -207,15 +240,13 @@ impl<T> ModelNode<T> {
         self.start
     }
 
-    /// Where the log would start: the last begin of an entry at or before `before`.
+    /// Where the log would start: the last begin of an entry at or before `before`. Control entries
+    /// directly before it stay, so that a cursor that has missed nothing is not trimmed (S36).
     pub(crate) fn start_if_trimmed(&self, before: Offset) -> Offset {
         let entries = &self.entries[..self.committed];
         let behind = entries.partition_point(|entry| entry.at.end <= before);
-        let start = match behind.checked_sub(1) {
-            Some(last) => entries[last].at.end,
-            None => Offset::ZERO,
-        };
-        start.max(self.start)
+        let last = entries[..behind].iter().rfind(|entry| entry.kind != Kind::Control);
+        last.map_or(Offset::ZERO, |entry| entry.at.end).max(self.start)
     }
 
     /// Drops the answers for these receivers.

@@ -5,19 +5,19 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX};
-use loglog_proto::manage::{Change, Manage, Managed};
+use loglog_proto::manage::{Change, Manage, Managed, NameChange};
 use loglog_proto::request::{Read, Request, RequestBody};
 use loglog_proto::response::{Data, Response, ResponseBody, Status, Welcome, WireLimits};
 use loglog_proto::versions::PROTOCOL;
-use loglog_proto::{ClusterId, Length, NodeId, Offset, RequestId, TermTag, WriterId};
+use loglog_proto::{ClusterId, Length, NodeId, Offset, RequestId, TermTag};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::model::ModelNode;
+use super::names::Names;
 use super::raw::RawLog;
 use crate::local::{LocalNode, LocalSocket};
 
@@ -46,6 +46,7 @@ type Whom = (UnboundedSender<Vec<Response>>, RequestId);
 #[derive(Debug)]
 struct Inner {
     model: ModelNode<Whom>,
+    names: Names<Whom>,
     raw: RawLog,
     /// Number of entries whose bytes are in `raw`.
     encoded: usize,
@@ -63,8 +64,13 @@ impl MemoryNode {
         let term = TermTag::new(rand::random());
         model.set_term(term);
         model.begin_term(Bytes::copy_from_slice(&clock.to_le_bytes()));
-        let inner =
-            Inner { model, raw: RawLog::new(Offset::ZERO, term), encoded: 0, is_paused: false };
+        let inner = Inner {
+            model,
+            names: Names::new(),
+            raw: RawLog::new(Offset::ZERO, term),
+            encoded: 0,
+            is_paused: false,
+        };
         let cluster = std::iter::repeat_with(|| ClusterId::new(rand::random())).flatten().next();
         let log = MemoryState {
             cluster: cluster.expect("an endless search ends with one"),
@@ -166,6 +172,13 @@ impl MemoryState {
             RequestBody::Upload(_) => ResponseBody::Uploaded,
             RequestBody::Manage(manage) => match *manage {
                 Manage { what: Change::Trim(before), dry_run } => self.trim(before, dry_run),
+                Manage { what: Change::Names, .. } => {
+                    let inner = self.lock();
+                    ResponseBody::Managed(Box::new(inner.names.list(&inner.model)))
+                }
+                Manage { what: Change::Name(change), dry_run } => {
+                    return self.change_name(&change, dry_run, (to.clone(), id));
+                }
                 Manage { what: Change::List | Change::Since { .. }, .. } => {
                     ResponseBody::Managed(Box::default())
                 }
@@ -248,26 +261,41 @@ impl MemoryState {
         }))
     }
 
+    /// Returns the answer, unless it must wait for the commit.
+    fn change_name(&self, change: &NameChange, dry_run: bool, whom: Whom) -> Option<ResponseBody> {
+        let Inner { model, names, .. } = &mut *self.lock();
+        if dry_run {
+            let answer = names.dry_run(model, change).map(Box::new);
+            return Some(answer.map_or_else(ResponseBody::Refused, ResponseBody::Managed));
+        }
+        names.change(model, change, whom).err().map(ResponseBody::Refused)
+    }
+
     /// Forgets a client that has gone.
     fn forget(&self, to: &UnboundedSender<Vec<Response>>) {
-        self.lock().model.forget(|(whom, _)| whom.same_channel(to));
+        let is_gone = |(whom, _): &Whom| whom.same_channel(to);
+        let mut inner = self.lock();
+        inner.model.forget(is_gone);
+        inner.names.forget(is_gone);
     }
 
     /// Commits, unless the node is paused. Then sends the answers that are due, and wakes readers.
     fn settle(&self) {
         let mut inner = self.lock();
-        let Inner { model, raw, encoded, is_paused } = &mut *inner;
+        let Inner { model, names, raw, encoded, is_paused } = &mut *inner;
         if !*is_paused {
             model.commit(usize::MAX / 2);
         }
         for entry in model.committed_entries(*encoded) {
-            let kind = if entry.writer == WriterId::NONE { Kind::Noop } else { Kind::Data };
-            raw.entry(kind, entry.writer, entry.sequence, &entry.payload);
+            raw.entry(entry.kind, entry.writer, entry.sequence, &entry.payload);
             *encoded += 1;
         }
         let end = raw.end();
         // Done before the answers: a client that hears of an end must be able to read up to it.
         self.committed.send_if_modified(|committed| std::mem::replace(committed, end) != end);
+        for ((to, id), managed) in names.commit(model) {
+            let _ = to.send(vec![Response { id, body: ResponseBody::Managed(Box::new(managed)) }]);
+        }
         let mut run: Option<(UnboundedSender<Vec<Response>>, Vec<Response>)> = None;
         for ((to, id), answer) in model.answers() {
             let body = answer.map_or_else(ResponseBody::Refused, ResponseBody::Appended);

@@ -1,6 +1,8 @@
 //! One log, four lives: over TCP, over a Unix socket, inside the program, in memory. All of them
 //! do the same.
 
+mod names;
+
 use std::time::Duration;
 
 use futures_util::TryStreamExt;

@@ -1,0 +1,173 @@
+//! The cursors and named writers of a log in memory (S41).
+//!
+//! Each change is a control entry, as in a real node. So it moves the log's end, and it is neither
+//! answered nor listed before it is committed.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use bytes::{BufMut as _, Bytes};
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
+use loglog_proto::manage::{Managed, Name, NameChange};
+use loglog_proto::{Offset, Sequence, WriterId};
+
+use super::model::ModelNode;
+
+/// How a control entry begins that changes some names: docs/format.md, "Control entries".
+const SOME_NAMES: [u8; 2] = [4, 0];
+
+#[derive(Clone, Copy, Debug)]
+enum Named {
+    Writer(WriterId),
+    Cursor(Offset),
+}
+
+/// A change whose entry is not committed yet.
+#[derive(Debug)]
+struct Uncommitted<T> {
+    end: Offset,
+    name: String,
+    /// `None` releases the name.
+    named: Option<Named>,
+    receiver: Option<T>,
+}
+
+/// `T` identifies the receiver of an answer.
+#[derive(Debug)]
+pub(super) struct Names<T> {
+    committed: BTreeMap<String, Named>,
+    /// The names after all changes. New changes are checked against these.
+    latest: BTreeMap<String, Named>,
+    uncommitted: VecDeque<Uncommitted<T>>,
+}
+
+impl<T> Names<T> {
+    pub(super) const fn new() -> Self {
+        Self { committed: BTreeMap::new(), latest: BTreeMap::new(), uncommitted: VecDeque::new() }
+    }
+
+    pub(super) fn list(&self, log: &ModelNode<T>) -> Managed {
+        let names = self.committed.iter().map(|(name, named)| describe(log, name, *named));
+        Managed { names: names.collect(), start: log.start().get(), ..Managed::default() }
+    }
+
+    pub(super) fn dry_run(
+        &self,
+        log: &ModelNode<T>,
+        change: &NameChange,
+    ) -> Result<Managed, Refusal> {
+        self.plan(log, change).map(|_| saved(log, change.name(), None))
+    }
+
+    /// Appends the entry for a change. [`Names::commit`] returns its answer.
+    pub(super) fn change(
+        &mut self,
+        log: &mut ModelNode<T>,
+        change: &NameChange,
+        receiver: T,
+    ) -> Result<(), Refusal> {
+        let (name, named) = (change.name().to_owned(), self.plan(log, change)?);
+        let end = log.append_control(encode(log, &name, named));
+        set(&mut self.latest, &name, named);
+        self.uncommitted.push_back(Uncommitted { end, name, named, receiver: Some(receiver) });
+        Ok(())
+    }
+
+    /// Applies the changes that `log` has committed, and returns their answers.
+    pub(super) fn commit(&mut self, log: &mut ModelNode<T>) -> Vec<(T, Managed)> {
+        let count = self.uncommitted.partition_point(|change| change.end <= log.committed());
+        let mut answers = Vec::new();
+        for Uncommitted { name, named, receiver, .. } in self.uncommitted.drain(..count) {
+            if let Some(Named::Writer(id)) = set(&mut self.committed, &name, named) {
+                log.release_writer(id);
+            }
+            if let Some(Named::Writer(id)) = named {
+                log.keep_writer(id);
+            }
+            answers.extend(receiver.map(|receiver| (receiver, saved(log, &name, named))));
+        }
+        answers
+    }
+
+    /// Drops the answers for these receivers. Their changes are still made.
+    pub(super) fn forget(&mut self, is_gone: impl Fn(&T) -> bool) {
+        for change in &mut self.uncommitted {
+            change.receiver.take_if(|receiver| is_gone(receiver));
+        }
+    }
+
+    /// What the name stands for after the change.
+    fn plan(&self, log: &ModelNode<T>, change: &NameChange) -> Result<Option<Named>, Refusal> {
+        let bad = |message| Err(Refusal::new(Code::BadRequest, message));
+        let name = change.name();
+        match (change, self.latest.get(name)) {
+            (NameChange::Cursor { offset, .. }, _) if *offset > log.committed() => {
+                Err(Refusal::beyond_end(*offset, log.committed()))
+            }
+            _ if name.is_empty() || name.len() > NAME_BYTES_MAX => {
+                bad(format!("a name has 1 to {NAME_BYTES_MAX} bytes, not {}", name.len()))
+            }
+            (NameChange::Release(_), _) => Ok(None),
+            (_, None) if self.latest.len() >= NAMES_MAX => bad(format!(
+                "there are {NAMES_MAX} names already, the most there can be: release those that \
+                 nobody needs"
+            )),
+            (NameChange::Writer { .. }, Some(Named::Cursor(_))) => {
+                bad(format!("'{name}' is the name of a cursor: choose another"))
+            }
+            (NameChange::Cursor { .. }, Some(Named::Writer(_))) => {
+                bad(format!("'{name}' is the name of a writer: choose another"))
+            }
+            (NameChange::Writer { .. }, Some(writer)) => Ok(Some(*writer)),
+            (NameChange::Writer { .. }, None) => {
+                Ok(Some(Named::Writer(WriterId::new(rand::random::<u64>().max(1)))))
+            }
+            (NameChange::Cursor { offset, .. }, _) => Ok(Some(Named::Cursor(*offset))),
+        }
+    }
+}
+
+/// Returns what the name stood for before.
+fn set(names: &mut BTreeMap<String, Named>, name: &str, named: Option<Named>) -> Option<Named> {
+    match named {
+        Some(named) => names.insert(name.to_owned(), named),
+        None => names.remove(name),
+    }
+}
+
+fn describe<T>(log: &ModelNode<T>, name: &str, named: Named) -> Name {
+    let name = Name { name: name.to_owned(), ..Name::default() };
+    match named {
+        Named::Writer(id) => {
+            Name { writer: Some(id), last: log.last_committed(id).map(Sequence::get), ..name }
+        }
+        Named::Cursor(offset) => Name { offset: Some(offset.get()), ..name },
+    }
+}
+
+fn saved<T>(log: &ModelNode<T>, name: &str, named: Option<Named>) -> Managed {
+    Managed {
+        message: format!("'{name}' is saved"),
+        names: named.into_iter().map(|named| describe(log, name, named)).collect(),
+        start: log.start().get(),
+        ..Managed::default()
+    }
+}
+
+/// The payload of the control entry.
+fn encode<T>(log: &ModelNode<T>, name: &str, named: Option<Named>) -> Bytes {
+    let (tag, numbers) = match named {
+        None => (0, vec![]),
+        Some(Named::Writer(id)) => match log.last_committed(id) {
+            None => (1, vec![id.get()]),
+            Some(last) => (2, vec![id.get(), last.get()]),
+        },
+        Some(Named::Cursor(offset)) => (3, vec![offset.get()]),
+    };
+    let mut payload = SOME_NAMES.to_vec();
+    payload.put_u8(u8::try_from(name.len()).expect("the name's length was checked"));
+    payload.put_slice(name.as_bytes());
+    payload.put_u8(tag);
+    payload.extend(numbers.into_iter().flat_map(u64::to_le_bytes));
+    payload.into()
+}
