@@ -85,3 +85,29 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="LogLogCertificateEnds"})
         eval_time: 8m
         exp_samples: [{ labels: '{instance="1"}', value: 1 }]
+
+  - name: a lost cursor is one alert for each cluster, until it is moved or released
+    interval: 1m
+    input_series:
+      - series: 'loglog_cursor_lost_bytes{cluster="a", instance="1", cursor="mailer"}'
+        values: _ _ 500x2 stale
+      - series: 'loglog_cursor_lost_bytes{cluster="a", instance="2", cursor="mailer"}'
+        values: _ _ 400x2 stale
+      - series: 'loglog_cursor_lost_bytes{cluster="b", instance="1", cursor="mailer"}'
+        values: _ _ 1x9
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="LogLogCursorLost", alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{cluster="a"}', value: 1 }
+          - { labels: '{cluster="b"}', value: 1 }
+    alert_rule_test:
+      - { alertname: LogLogCursorLost, eval_time: 1m, exp_alerts: [] }
+      - alertname: LogLogCursorLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { cluster: b, cursor: mailer, severity: warning }
+            exp_annotations:
+              summary: Cursor mailer in b has lost entries to a trim
+              description: >-
+                Let its reader go on from an archive, or move or release the cursor (loglog names).
