@@ -18,6 +18,7 @@ use crate::peer::SharedIdentity;
 use crate::peer::traffic::PeerTraffic;
 use crate::runtime::faults::Faults;
 use crate::runtime::registry::Registry;
+use crate::settings::KeepSettings;
 use crate::view::LogView;
 
 /// What the program around a node lets an administrator see and change of its log messages.
@@ -70,6 +71,8 @@ pub struct NodeState {
     pub(crate) access: SharedAccess,
     /// Where clients connect over TCP.
     pub clients: Option<SocketAddr>,
+    /// The limits by which this node trims while it leads.
+    pub keep: KeepSettings,
     /// Every key of the configuration with its value.
     pub config: Vec<(String, String)>,
     /// The log messages of the program around the node, if they can be changed.

@@ -43,6 +43,16 @@ pub struct Lag {
     pub bytes: u64,
 }
 
+/// All cursors, with the log's ends at the same moment. Against a later start, a cursor that has
+/// moved on in time would look lost.
+#[derive(Debug)]
+pub(crate) struct CursorSnapshot {
+    pub(crate) start: Offset,
+    pub(crate) committed: Offset,
+    /// The slowest first.
+    pub(crate) cursors: Vec<Cursor>,
+}
+
 /// Shared by the actors of one node.
 #[derive(Debug, Default)]
 pub struct LogView {
@@ -60,6 +70,7 @@ pub struct LogView {
     hold: Mutex<Option<Hold>>,
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
+    cursors: Mutex<Option<Arc<CursorSnapshot>>>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
     awaited: AtomicU64,
     grown: Notify,
@@ -201,6 +212,18 @@ impl LogView {
 
     pub(crate) fn publish_names(&self, writers: &NamedWriters, slowest: Option<&Cursor>) {
         *lock(&self.names) = (Arc::clone(writers), slowest.cloned());
+    }
+
+    /// The cursors at the last tick of consensus; `None` before its first start.
+    pub(crate) fn cursors(&self) -> Option<Arc<CursorSnapshot>> {
+        lock(&self.cursors).clone()
+    }
+
+    /// Copies all cursors, so it is for ticks, and too slow for each commit.
+    pub(crate) fn publish_cursors<'a>(&self, cursors: impl Iterator<Item = &'a Cursor>) {
+        let (start, committed) = (self.start(), self.committed());
+        let snapshot = CursorSnapshot { start, committed, cursors: cursors.cloned().collect() };
+        *lock(&self.cursors) = Some(Arc::new(snapshot));
     }
 
     /// Shows how consensus stands. It does so again after `interval` at the latest.

@@ -138,6 +138,10 @@ impl Names {
         released
     }
 
+    pub(crate) fn cursors(&self) -> impl Iterator<Item = &Cursor> {
+        self.cursors.iter()
+    }
+
     /// The cursor that is furthest behind.
     pub(crate) fn slowest_cursor(&self) -> Option<&Cursor> {
         self.cursors.first()

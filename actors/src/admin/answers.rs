@@ -3,6 +3,8 @@
 //! Owns:   the shapes of the answers; `openapi.json` describes them.
 //! Never:  waits.
 
+use loglog_proto::Length;
+use loglog_proto::response::Hold;
 use loglog_storage::Member;
 use serde::Serialize;
 
@@ -178,6 +180,43 @@ pub(super) fn log(state: &NodeState) -> Option<Log> {
 /// How far the log is synced here, also while consensus is down.
 pub(super) fn durable(state: &NodeState) -> u64 {
     state.view.reader().map_or(0, |reader| reader.end().get())
+}
+
+/// The answer of `/api/retention`.
+#[derive(Serialize)]
+pub(super) struct Retention {
+    bytes_max: Option<u64>,
+    age_max_s: Option<u64>,
+    hold_max_s: u64,
+    never_before_s: Option<u64>,
+    hold: Option<Hold>,
+    cursors: Vec<CursorReport>,
+}
+
+#[derive(Serialize)]
+struct CursorReport {
+    name: String,
+    offset: u64,
+    lag_bytes: u64,
+    lost_bytes: u64,
+}
+
+pub(super) fn retention(state: &NodeState) -> Option<Retention> {
+    let (keep, snapshot) = (&state.keep, state.view.cursors()?);
+    let cursors = snapshot.cursors.iter().map(|(offset, name)| CursorReport {
+        name: name.to_string(),
+        offset: offset.get(),
+        lag_bytes: snapshot.committed.get().saturating_sub(offset.get()),
+        lost_bytes: snapshot.start.get().saturating_sub(offset.get()),
+    });
+    Some(Retention {
+        bytes_max: keep.bytes_max.map(Length::get),
+        age_max_s: keep.age_max.map(|age| age.as_secs()),
+        hold_max_s: keep.hold_max.as_secs(),
+        never_before_s: keep.never_before.map(|age| age.as_secs()),
+        hold: state.view.hold(),
+        cursors: cursors.collect(),
+    })
 }
 
 /// The answer of `/api/config`.

@@ -50,8 +50,8 @@ pub(super) struct Api {
     state: Arc<NodeState>,
     metrics: Metrics,
     turn: Turn,
-    /// Held while all actors are listed: 60 ms beside 10,000 connections. Other requests, such as
-    /// a probe of health, wait for one such list at most.
+    /// Held while all actors or cursors are listed: 60 ms beside 10,000 connections. Other
+    /// requests, such as a probe of health, wait for one such list at most.
     listing: Mutex<()>,
     /// Lets only one request of each address wait for that.
     listing_owners: ByOwner<Mutex<()>>,
@@ -139,7 +139,7 @@ impl Api {
                 inject(&self.state, caller, body).await
             }
             path => {
-                let is_list = matches!(path, "/api/actors" | "/metrics");
+                let is_list = matches!(path, "/api/actors" | "/api/retention" | "/metrics");
                 let _listing = if is_list { Some(self.wait_to_list(from).await) } else { None };
                 let shown = self.show(path, head.uri.query()).ok_or_else(|| {
                     Refused::not_found("nothing is here; /api/openapi.json tells what there is")
@@ -168,6 +168,7 @@ impl Api {
                 Refused::not_yet("the cluster is not formed yet: try again when its nodes have met")
             }),
             "/api/log" => answers::log(state).as_ref().map(ok).ok_or_else(no_log_yet),
+            "/api/retention" => answers::retention(state).as_ref().map(ok).ok_or_else(no_log_yet),
             "/api/config" => Ok(ok(&answers::config(state))),
             "/api/history" => Ok(ok(&answers::history(state))),
             "/api/openapi.json" => Ok(text("application/json", include_str!("openapi.json"))),

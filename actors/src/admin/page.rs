@@ -26,6 +26,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/page/log.js", SCRIPT, include_str!("page/log.js")),
     ("/page/node.js", SCRIPT, include_str!("page/node.js")),
     ("/page/rates.js", SCRIPT, include_str!("page/rates.js")),
+    ("/page/retention.js", SCRIPT, include_str!("page/retention.js")),
     ("/page/spark.js", SCRIPT, include_str!("page/spark.js")),
 ];
 

@@ -155,6 +155,7 @@ impl Node {
             are_faults_allowed: settings.debug.faults,
             access: Arc::clone(&access),
             clients: settings.listen.client,
+            keep: settings.keep.clone(),
             config: options.config.clone(),
             log: options.log_control.clone(),
         });

@@ -65,6 +65,11 @@ impl<T> Consensus<T> {
         &self.writers.names.writers
     }
 
+    /// The committed cursors, the slowest first.
+    pub fn cursors(&self) -> impl Iterator<Item = &Cursor> {
+        self.writers.names.cursors()
+    }
+
     /// The committed cursor that is furthest behind.
     #[must_use]
     pub fn slowest_cursor(&self) -> Option<&Cursor> {

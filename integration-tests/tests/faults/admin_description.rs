@@ -43,6 +43,7 @@ fn every_answer_is_as_its_description_says() {
             "/",
             "/api/cluster",
             "/api/log",
+            "/api/retention",
             "/api/entries",
             "/api/config",
             "/api/history",

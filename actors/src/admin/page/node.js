@@ -12,6 +12,7 @@ const PATHS = {
   actors: "api/actors",
   cluster: "api/cluster",
   log: "api/log",
+  retention: "api/retention",
   entries: "api/entries",
   history: "api/history",
   ready: "health/ready",

@@ -13,9 +13,12 @@ import { figures } from "./figures.js";
 import { moment, span } from "./format.js";
 import { log } from "./log.js";
 import { watch } from "./node.js";
+import { retention } from "./retention.js";
 
 /** A verdict of more letters is set smaller. */
 const LONG = 60;
+/** A colon, unless it is part of a cursor's name. */
+const COLON = /: (?<!^cursor '(?:\\.|[^'\\])*)/;
 
 const byId = (id) => document.getElementById(id);
 let restarts = new Map();
@@ -44,7 +47,7 @@ function heard(answers) {
   byId("banner").hidden = true;
   mark(document.body, "class", null);
   head(answers);
-  for (const part of [figures, cluster, log, entries, actors]) part(answers);
+  for (const part of [figures, cluster, log, retention, entries, actors]) part(answers);
   tellRestarts(answers.actors.actors ?? []);
   drawer.refresh();
 }
@@ -76,7 +79,7 @@ function head({ actors: { node }, cluster, ready }) {
 
 /** In the node's own words: what is wrong, and behind the colon what follows or what to do. */
 function verdict(words, severity) {
-  const [what, ...rest] = words.split(": ");
+  const [what, ...rest] = words.split(COLON);
   const kinds = { error: "bad", warning: "fair" };
   tell(byId("verdict"), { words: upper(what), kind: kinds[severity] ?? "good" });
   mark(byId("verdict"), "data-long", what.length > LONG ? "" : null);

@@ -234,6 +234,7 @@ impl Consensus {
             consensus.core.tick();
             consensus.turn(ctx);
             consensus.publish_peers();
+            consensus.parts.view.publish_cursors(consensus.core.cursors());
             consensus.tick_later(ctx);
         });
         self.rest_tick = self.core.is_at_rest().then_some(timer);
@@ -260,6 +261,7 @@ impl Actor for Consensus {
         self.parts.peers.links.set_life(self.core.status().accepted.life);
         self.parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
         self.turn(ctx);
+        self.parts.view.publish_cursors(self.core.cursors());
         self.tick_later(ctx);
     }
 
