@@ -5,11 +5,15 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use loglog_client::{Client, Offset};
 use loglog_integration_tests::browser::{Browser, Device, ENTER, ESCAPE};
-use loglog_integration_tests::{Cluster, Load, LoadOptions, http, until, within};
+use loglog_integration_tests::{Cluster, Layout, Load, LoadOptions, http, until, within};
+use loglog_proto::limits::NAMES_MAX;
 use serde_json::json;
+use tokio::task::JoinSet;
 
-use crate::kit::LOGLOGD;
+use crate::kit::admin_description::Description;
+use crate::kit::{LOGLOGD, loglog};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -242,4 +246,90 @@ fn the_page_shows_a_cluster_at_work_a_restart_and_that_it_lost_its_node() {
 fn shown_without_opening(browser: &Browser) -> usize {
     let rows = browser.run("return document.querySelectorAll('#actors tbody tr').length");
     usize::try_from(rows.as_u64().unwrap()).unwrap()
+}
+
+async fn set_cursors(address: &str, names: &[String], offset: Offset) {
+    let client = Client::connect(vec![address.to_owned()]).await.unwrap();
+    for names in names.chunks(100) {
+        let mut saves = JoinSet::new();
+        for name in names {
+            let (client, name) = (client.clone(), name.clone());
+            saves.spawn(async move { client.set_cursor(name.as_str(), offset).await.unwrap() });
+        }
+        saves.join_all().await;
+    }
+}
+
+#[test]
+fn the_page_shows_the_limits_and_every_cursor_with_its_lag_and_loss() {
+    let browser = match Browser::start() {
+        Ok(browser) => browser,
+        Err(lack) => return println!("skipped: {lack}"),
+    };
+    let mut layout = Layout::new(LOGLOGD, 3).segment_bytes_max("1 MiB");
+    for place in layout.places.values_mut() {
+        for (key, value) in [("BYTES_MAX", "3 MiB"), ("AGE_MAX", "30 d"), ("HOLD_MAX", "36 h")] {
+            place.environment.insert(format!("LOGLOGD_KEEP__{key}"), value.to_owned());
+        }
+    }
+    let cluster = Cluster::form(layout);
+    let run = |words: &[&str], input: &[u8]| loglog(&cluster.clients().join(","), words, input);
+    let text = |selector: &str| browser.text(selector).unwrap_or_default();
+    let shows = |selector: &str, words: &str| {
+        until(words, DEADLINE, || text(selector).contains(words));
+    };
+    let count = |it: &str| browser.run(&format!("return document.querySelectorAll('{it}').length"));
+    let open = |id: u32| {
+        browser.open(&format!("http://{}/", cluster.admin(id)));
+        shows("#retention .aside", "cursor");
+    };
+    let described = |id: u32| {
+        let answer = http::get(&cluster.admin(id), "/api/retention");
+        Description::of(&cluster.admin(id)).check("get", "/api/retention", &answer);
+        answer.json()
+    };
+    browser.look(DESK);
+    open(1);
+    assert_eq!(text("#retention .aside"), "no cursors");
+    let limits = ["bytes_max", "age_max", "hold_max", "never_before"];
+    let limits = limits.map(|name| text(&format!("[data-fact={name}]")));
+    assert_eq!(limits, ["3.00 MiB", "30 d", "36 h", "none"]);
+
+    let long = "m".repeat(100);
+    let slow = format!("<b>job</b>: {long}\u{202e}");
+    run(&["names", "set", &slow, "0"], b"");
+    for _ in 0..5 {
+        run(&["append", "--whole"], &vec![b'x'; 1 << 20]);
+    }
+    until("the leader's page shows the hold", DEADLINE, || {
+        let (leader, _) = cluster.leader();
+        open(leader);
+        described(leader)["hold"]["cursor"] == slow
+            && text("#cursors .fair").starts_with("5.00 MiB behind, loses entries in 1 d")
+    });
+    assert_eq!(text("#cursors code"), format!(r#""<b>job</b>: {long}\u{{202e}}""#));
+
+    // A follower knows the cursors, too.
+    let follower = cluster.follower();
+    open(follower);
+    run(&["trim", "--before", "end"], b"");
+    shows("#cursors .bad", "5.00 MiB behind, has lost ");
+    shows("#verdict", "' has lost entries to a trim");
+    let status = cluster.status(follower).unwrap();
+    assert_eq!(described(follower)["cursors"][0]["lost_bytes"], status.start);
+
+    let names: Vec<String> = (1..NAMES_MAX).map(|it| format!("reader/{it:04}")).collect();
+    let saving = set_cursors(cluster.client(1), &names, Offset::new(status.committed));
+    tokio::runtime::Runtime::new().unwrap().block_on(saving);
+    shows("#retention .aside", "4,096 cursors, the slowest first; 1 with lost entries");
+    assert_eq!(count("#retention li"), 10);
+    picture(&browser, "cursors-phone", PHONE);
+    let _ = browser.run("document.querySelector('#retention summary').click()");
+    until("all cursors are listed", DEADLINE, || count("#retention li") == NAMES_MAX);
+    picture(&browser, "cursors", DESK);
+
+    run(&["names", "release", &slow], b"");
+    shows("#retention .aside", "4,095 cursors");
+    assert_eq!(count("#retention .bad"), 0);
+    assert_eq!(text("#cursors code"), "reader/0001");
 }
