@@ -31,9 +31,7 @@ pub(crate) enum Failure {
 impl Failure {
     pub(crate) fn of(error: &object_store::Error) -> Self {
         let text = with_cause(error);
-        // The library keeps the type with the status private.
-        let answer = text.split_once("status code: ").map(|(_, answer)| answer.trim());
-        let status = answer.and_then(|answer| answer.get(..3)?.parse::<u16>().ok());
+        let (status, answer) = answer_in(&text).unzip();
         let has = |codes: &[&str]| codes.iter().any(|code| text.contains(code));
         let refusal = |advice| {
             let answer = answer.unwrap_or(&text);
@@ -52,12 +50,24 @@ impl Failure {
                     .to_owned(),
             ),
             None if has(&["invalid peer certificate"]) => Self::Refusal(format!(
-                "{text}. Name a private authority's file in AWS_CA_BUNDLE or SSL_CERT_FILE"
+                "{text}. Install the system's root certificates (ca-certificates), or name a \
+                 private authority's file in AWS_CA_BUNDLE or SSL_CERT_FILE"
             )),
             None if causes(error).any(is_passing) => Self::Outage(text),
             None => Self::Refusal(text),
         }
     }
+}
+
+/// Whether the store has refused the credentials.
+pub(crate) fn is_denial(error: &object_store::Error) -> bool {
+    matches!(answer_in(&with_cause(error)), Some((401 | 403, _)))
+}
+
+/// The status and the store's whole answer. The library keeps the type with the status private.
+fn answer_in(message: &str) -> Option<(u16, &str)> {
+    let answer = message.split_once("status code: ")?.1.trim();
+    Some((answer.get(..3)?.parse().ok()?, answer))
 }
 
 fn is_passing(error: &(dyn Error + 'static)) -> bool {

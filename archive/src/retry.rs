@@ -2,14 +2,18 @@
 //!
 //! A request is repeated through an outage, and a refusal is returned at once. After both, the next
 //! request for the same action waits. So callers may repeat what has failed in a tight loop.
+//!
+//! One refusal counts as an outage: a denied read or listing, after the store has allowed one. That
+//! passes when credentials or policies are being replaced, and would end a restore of hours. A
+//! denied write is returned, since a repeat costs a whole upload, and an archiver resumes anyway.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, is_denial};
 use crate::notice::notice;
 use crate::transport::SILENCE_MAX;
 
@@ -34,7 +38,8 @@ pub(crate) struct Retries(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    has_answered: bool,
+    /// The actions that the store has allowed so far.
+    allowed: HashSet<&'static str>,
     /// By action: a store that refuses uploads may still list.
     failing: HashMap<&'static str, Backoff>,
     told_at: Option<Instant>,
@@ -71,10 +76,13 @@ impl Retries {
                 sleep_until(backoff.next).await;
             }
             let began = Instant::now();
-            let outcome = attempt().await.map_err(|error| Failure::of(&error));
+            let outcome = attempt().await;
+            let is_denied = outcome.as_ref().is_err_and(is_denial);
+            let outcome = outcome.map_err(|error| Failure::of(&error));
             let now = Instant::now();
             let why = match &outcome {
                 Err(Failure::Outage(why)) => why,
+                Err(Failure::Refusal(why)) if is_denied && self.may_denial_pass(action) => why,
                 Err(Failure::NotFound(_)) if action == "read" => {
                     return self.answered(action, outcome);
                 }
@@ -89,7 +97,7 @@ impl Retries {
                 self.state().failing.remove(action);
             }
             self.failed(action, began, now);
-            let limit = if self.state().has_answered { OUTAGE_MAX } else { FIRST_OUTAGE_MAX };
+            let limit = if self.state().allowed.is_empty() { FIRST_OUTAGE_MAX } else { OUTAGE_MAX };
             if now - *outage_began.get_or_insert(now) >= limit {
                 return outcome;
             }
@@ -107,6 +115,10 @@ impl Retries {
         }
     }
 
+    fn may_denial_pass(&self, action: &str) -> bool {
+        matches!(action, "read" | "list") && self.state().allowed.contains(action)
+    }
+
     fn failed(&self, action: &'static str, began: Instant, now: Instant) {
         let failing = &mut self.state().failing;
         let backoff = Backoff::after(failing.get(action).copied(), began, now);
@@ -115,7 +127,7 @@ impl Retries {
 
     fn answered<T>(&self, action: &'static str, outcome: T) -> T {
         let mut state = self.state();
-        state.has_answered = true;
+        state.allowed.insert(action);
         if state.failing.remove(action).is_some() && std::mem::take(&mut state.is_outage_told) {
             drop(state);
             notice("the archive's store answers again");

@@ -45,14 +45,22 @@ impl HttpConnector for Connector {
             Some(_) => options.clone(),
             None => options.clone().with_read_timeout(self.silence_max),
         };
-        let library = ReqwestConnector::default();
         Ok(HttpClient::new(Transport {
             silence_max: self.silence_max,
-            downloads: library.connect(&downloads)?,
+            downloads: client(downloads)?,
             // That limit would count the whole upload as silence.
-            uploads: library.connect(&options.with_read_timeout_disabled())?,
+            uploads: client(options.with_read_timeout_disabled())?,
         }))
     }
+}
+
+/// The library makes no client on a system without root certificates, though `http://` needs none.
+/// The client that is made instead trusts no authority, so it refuses every `https://` server.
+fn client(options: ClientOptions) -> object_store::Result<HttpClient> {
+    let library = ReqwestConnector::default();
+    library.connect(&options).or_else(|error| {
+        library.connect(&options.with_no_system_certificates(true)).map_err(|_| error)
+    })
 }
 
 #[derive(Debug)]

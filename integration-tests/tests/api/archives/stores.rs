@@ -83,6 +83,34 @@ fn a_refused_upload_is_told_as_such_and_repeated_ever_more_rarely() {
 }
 
 #[test]
+fn a_passing_denial_ends_no_restore_but_wrong_credentials_do() {
+    let (dir, bucket) = (Scratch::new(), Bucket::start());
+    let (node, log) = dir.node("data", &[]);
+    append(&log, 0..100);
+    ends_with(0, &mut archive(&bucket, node.address(), ""));
+    let restore = format!("restore s3://b/log {}", dir.path("restored"));
+    for line in [&restore, "archive check s3://b/log"] {
+        bucket.refuse(|it| (it.method == "GET").then_some((403, "AccessDenied")));
+        assert!(!ends_with(5, &mut bucket.command(line)).contains("trying again"), "{line}");
+
+        let mut failures = [(403, "AccessDenied"); 3].into_iter();
+        bucket.refuse(move |it| it.key.ends_with(".seg").then(|| failures.next()).flatten());
+        let said = ends_with(0, &mut bucket.command(line));
+        assert!(said.contains("AccessDenied") && said.contains("trying again"), "{said}");
+    }
+}
+
+#[test]
+fn a_store_without_tls_needs_no_root_certificates() {
+    let (dir, bucket) = (Scratch::new(), Bucket::start());
+    let (node, log) = dir.node("data", &[]);
+    let end = append(&log, 0..100);
+    let no_roots = ("SSL_CERT_FILE", "/dev/null");
+    ends_with(0, archive(&bucket, node.address(), "").envs([no_roots]));
+    has_reached(&bucket, end);
+}
+
+#[test]
 fn every_command_outlasts_an_outage_and_says_so() {
     let (dir, bucket) = (Scratch::new(), Bucket::start());
     let (node, log) = dir.node("data", &[]);
@@ -197,6 +225,8 @@ fn the_providers_variables_work_or_get_a_warning() {
     let tls = tls.with_single_cert(vec![made.cert.der().clone()], key.into()).unwrap();
     let bucket = Bucket::with_tls(Some(Arc::new(tls)));
     let mut archive = archive(&bucket, node.address(), "");
+    let said = ends_with(5, archive.env("SSL_CERT_FILE", "/dev/null"));
+    assert!(said.contains("ca-certificates") && bucket.state().requests.is_empty(), "{said}");
     archive.env("AWS_CA_BUNDLE", dir.path("ca.pem")).env("AWS_PROFILE", "backups");
     let said = ends_with(0, &mut archive);
     assert!(said.contains("loglog: AWS_PROFILE is ignored: to use a profile"), "{said}");
