@@ -28,6 +28,9 @@
 //!
 //! All contenders must use the same name and the same `time`. Each one reads all that is appended
 //! to the log, so it must be able to read as fast as others append.
+//!
+//! A lease's entries are ordinary ones, which reach every reader and state machine of the log.
+//! [`Entry::is_lease`](crate::Entry::is_lease) tells them from the others.
 
 #[cfg(test)]
 mod lease_test;
@@ -41,6 +44,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::append_error::AppendError;
 use crate::log::Log;
 use crate::state_machine::{Replica, ReplicaError, ReplicaOptions};
+pub(crate) use state::is_lease;
 use state::{Grants, Word};
 
 /// A log up to this size is read from its start, to know at once whether the lease is free.

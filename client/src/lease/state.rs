@@ -60,7 +60,12 @@ impl Word {
 
     /// `None` for other entries, and for those of other leases.
     fn decode(payload: &[u8], name: &str) -> Option<Self> {
-        let text = std::str::from_utf8(payload).ok()?.strip_prefix("lease ")?;
+        Self::with_name(payload).and_then(|(word, lease)| (lease == name).then_some(word))
+    }
+
+    /// The entry of any lease, and that lease's name.
+    fn with_name(payload: &[u8]) -> Option<(Self, &str)> {
+        let text = std::str::from_utf8(payload.strip_prefix(b"lease ")?).ok()?;
         let (verb, rest) = text.split_once(' ')?;
         let (number, rest) = rest.split_once(' ')?;
         let (word, rest) = match verb {
@@ -78,8 +83,12 @@ impl Word {
             }
             _ => return None,
         };
-        (rest == name).then_some(word)
+        Some((word, rest))
     }
+}
+
+pub(crate) fn is_lease(payload: &[u8]) -> bool {
+    Word::with_name(payload).is_some()
 }
 
 impl Grants {

@@ -13,6 +13,7 @@ use loglog_proto::{Length, Offset};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
+use super::chunks::Progress;
 use super::sources::Sources;
 use super::splitter::Splitter;
 use super::{Chunks, Entry, ReadOptions};
@@ -86,13 +87,21 @@ impl Client {
             Bound::Excluded(to) => Some(*to),
             Bound::Unbounded => None,
         };
-        let reading = Reading { client: self.clone(), options, from, to, at: None };
+        let progress = Progress::new(from);
+        let reading = Reading {
+            client: self.clone(),
+            options,
+            from,
+            to,
+            at: None,
+            progress: progress.clone(),
+        };
         let runtime = self.hub().runtime().clone();
         let next = move |reading: Reading| {
             let runtime = runtime.clone();
             async move { runtime.within(reading.next()).await }
         };
-        Entries(Chunks::new(try_unfold(reading, next).boxed()))
+        Entries(Chunks::new(try_unfold(reading, next).boxed(), progress))
     }
 }
 
@@ -103,6 +112,7 @@ struct Reading {
     from: Option<Offset>,
     to: Option<Offset>,
     at: Option<Place>,
+    progress: Progress,
 }
 
 struct Place {
@@ -153,9 +163,15 @@ impl Reading {
         place.sources.reset();
         let (mut ready, mut failures) = (VecDeque::new(), 0);
         loop {
+            let in_range = ready.partition_point(|entry: &Entry| entry.offset < place.to);
+            if let Some(beyond) = ready.get(in_range) {
+                // The position must not pass entries that the caller never gets.
+                place.splitter = Splitter::new(beyond.offset, self.options.checked);
+                ready.truncate(in_range);
+            }
+            self.progress.set(place.splitter.at());
             if !ready.is_empty() {
-                ready.truncate(ready.partition_point(|entry: &Entry| entry.offset < place.to));
-                return Ok((!ready.is_empty()).then_some(ready));
+                return Ok(Some(ready));
             }
             // Checked first, since damage after the requested range does not matter.
             if place.splitter.at() >= place.to {
@@ -232,6 +248,14 @@ impl Reading {
 }
 
 impl Entries {
+    /// Where another reader would continue this one. It also passes the log's internal entries, so
+    /// after the last entry it is at least the end of the range. `None` until a range without a
+    /// lower bound has learnt the log's start.
+    #[must_use]
+    pub fn at(&self) -> Option<Offset> {
+        self.0.at()
+    }
+
     /// The next entry, or `None` at the end of the range. It may be cancelled.
     pub async fn next(&mut self) -> Option<Result<Entry, Error>> {
         self.0.next().await

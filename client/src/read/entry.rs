@@ -36,6 +36,13 @@ impl PartialEq for Entry {
 }
 
 impl Entry {
+    /// Whether it takes, renews or releases a [`Lease`](crate::Lease). Such entries reach every
+    /// reader, and most readers skip them. The payload alone decides, as it does for contenders.
+    #[must_use]
+    pub fn is_lease(&self) -> bool {
+        crate::lease::is_lease(&self.payload)
+    }
+
     /// The events that a [`PackBuilder`](crate::PackBuilder) packed into it. Their checksums are
     /// checked, if they have some.
     ///

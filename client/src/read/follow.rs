@@ -11,6 +11,7 @@ use loglog_proto::Offset;
 use loglog_proto::error::Code;
 use tokio::time::sleep;
 
+use super::chunks::Progress;
 use super::sources::Sources;
 use super::splitter::Splitter;
 use super::{Chunks, EntriesOptions, Entry, ReadOptions};
@@ -43,6 +44,7 @@ impl Client {
     pub fn follow_with(&self, from: Offset, options: EntriesOptions) -> Follow {
         let splitter = Splitter::new(from, options.checked);
         let sources = Sources::new(self.hub(), from);
+        let progress = Progress::new(Some(from));
         let following = Following {
             client: self.clone(),
             options,
@@ -50,13 +52,14 @@ impl Client {
             sources,
             failed: None,
             began: false,
+            progress: progress.clone(),
         };
         let runtime = self.hub().runtime().clone();
         let next = move |following: Following| {
             let runtime = runtime.clone();
             async move { runtime.within(following.next()).await }
         };
-        Follow(Chunks::new(try_unfold(following, next).boxed()))
+        Follow(Chunks::new(try_unfold(following, next).boxed(), progress))
     }
 }
 
@@ -70,6 +73,7 @@ struct Following {
     /// Whether a node has answered a read. From then on, a node whose log ends before our
     /// offset only lags.
     began: bool,
+    progress: Progress,
 }
 
 impl Following {
@@ -88,6 +92,7 @@ impl Following {
         let (mut failures, mut empty, mut ready) = (0, 0, VecDeque::<Entry>::new());
         self.sources.reset();
         loop {
+            self.progress.set(self.splitter.at());
             if !ready.is_empty() {
                 return Ok(ready);
             }
@@ -168,6 +173,13 @@ fn ends_earlier(error: &Error) -> bool {
 }
 
 impl Follow {
+    /// Where another reader would continue this one. Unlike [`Entry::end`], it also passes the
+    /// log's internal entries, such as saved cursors, while [`Follow::next`] waits.
+    #[must_use]
+    pub fn at(&self) -> Offset {
+        self.0.at().expect("following begins at a known offset")
+    }
+
     /// Waits for the next entry. It may be cancelled. After an error there are no more.
     pub async fn next(&mut self) -> Option<Result<Entry, Error>> {
         self.0.next().await

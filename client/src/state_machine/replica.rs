@@ -11,6 +11,7 @@
 
 use std::convert::Infallible;
 use std::fmt;
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 
 use futures_util::FutureExt;
@@ -218,6 +219,17 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
     /// # Errors
     /// [`ReplicaError`]. The entries applied until then stay applied.
     pub async fn catch_up(&mut self) -> Result<Offset, ReplicaError> {
+        self.catch_up_until(|_| false).await?;
+        Ok(self.place.at)
+    }
+
+    /// As [`Replica::catch_up`], but it stops early once `is_full` holds, and returns the log's
+    /// end. For the Python package, whose state is a bounded queue of entries.
+    #[doc(hidden)]
+    pub async fn catch_up_until(
+        &mut self,
+        is_full: fn(&S) -> bool,
+    ) -> Result<Offset, ReplicaError> {
         self.runs()?;
         let ends = self.log.ends().await?;
         let end = ends.end;
@@ -227,13 +239,15 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
         if self.place.at == end && self.seen != Some(ends) {
             check_last(&self.log, self.place).await?;
         }
-        self.catch_up_to(end).await?;
+        if self.apply_before(end, is_full).await?.is_break() {
+            return Ok(end);
+        }
         self.seen = Some(ends);
         // Only Raft's own entries are left before it.
         if self.place.at < end {
             self.place.at = end;
         }
-        Ok(self.place.at)
+        Ok(end)
     }
 
     /// Applies all entries that begin before `min_end`. With the `end` of an
@@ -244,6 +258,15 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
     /// As [`Replica::catch_up`], and [`Error::BeyondEnd`] if the log ends before.
     pub async fn catch_up_to(&mut self, min_end: Offset) -> Result<Offset, ReplicaError> {
         self.runs()?;
+        self.apply_before(min_end, |_| false).await.map(|_| self.place.at)
+    }
+
+    /// Breaks if it has stopped early because of `is_full`.
+    async fn apply_before(
+        &mut self,
+        min_end: Offset,
+        is_full: fn(&S) -> bool,
+    ) -> Result<ControlFlow<()>, ReplicaError> {
         if self.place.at < min_end {
             self.following = None;
             check_last(&self.log, self.place).await?;
@@ -252,9 +275,12 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
                 let entry = entry.map_err(|error| self.unread(error))?;
                 self.save()?;
                 self.apply(&entry)?;
+                if is_full(&self.state) {
+                    return Ok(ControlFlow::Break(()));
+                }
             }
         }
-        Ok(self.place.at)
+        Ok(ControlFlow::Continue(()))
     }
 
     /// Waits for the next entry, applies it and returns it. It continues after lost connections and
