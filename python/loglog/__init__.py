@@ -12,10 +12,14 @@ from . import aio
 from ._common import pack
 from ._errors import Conflict, Damaged, Error, Forbidden, Overtaken, Trimmed, Unavailable
 from ._native import Appended, Entry
-from ._sync import Cursor, Entries, Lease, Log, MemoryLog, Node, Pipeline, Ticket, Writer, connect
+from ._native import __version__ as __version__
+from ._replica import StateMachine
+from ._sync import (
+    Cursor, Entries, Lease, Log, MemoryLog, Node, Pipeline, Replica, Ticket, Writer, connect,
+)
 
 __all__ = [
     "Appended", "Conflict", "Cursor", "Damaged", "Entries", "Entry", "Error", "Forbidden", "Lease",
-    "Log", "MemoryLog", "Node", "Overtaken", "Pipeline", "Ticket", "Trimmed", "Unavailable",
-    "Writer", "aio", "connect", "pack",
+    "Log", "MemoryLog", "Node", "Overtaken", "Pipeline", "Replica", "StateMachine", "Ticket",
+    "Trimmed", "Unavailable", "Writer", "aio", "connect", "pack",
 ]

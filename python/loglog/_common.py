@@ -14,6 +14,13 @@ Payload = Union[bytes, bytearray, memoryview]
 Path = Union[str, "os.PathLike[str]"]
 
 
+class _Default(str):
+    """Tells an omitted argument from the same address given on purpose."""
+
+
+DEFAULT_ENDPOINTS = _Default("127.0.0.1:19194")
+
+
 def pack(events: Iterable[Payload], *, compress: bool = False, checksums: bool = False) -> bytes:
     """Makes one payload of many events, which `Entry.events` returns again.
 
@@ -23,9 +30,25 @@ def pack(events: Iterable[Payload], *, compress: bool = False, checksums: bool =
     return _native.pack(list(events), compress, checksums)
 
 
+def _variable(name: str) -> str | None:
+    return os.path.expanduser(os.environ.get(name, "").strip()) or None
+
+
 def connector(
-    endpoints: str, tls: Path | None, token_file: Path | None, append_timeout: float | None
+    endpoints: str | Iterable[str], tls: Path | None, token_file: Path | None,
+    append_timeout: float | None,
 ) -> Callable[[], _native.Call[_native.Log]]:
+    if endpoints is DEFAULT_ENDPOINTS and (named := _variable("LOGLOG_ENDPOINTS")):
+        # The credentials belong to these endpoints, and are not sent to others.
+        endpoints = named
+        tls = tls or _variable("LOGLOG_TLS")
+        token_file = token_file or _variable("LOGLOG_TOKEN_FILE")
+    if not isinstance(endpoints, str):
+        try:
+            endpoints = ",".join(endpoints)
+        except TypeError:
+            why = f"expected a string like 'host:port' or a list of such, not {endpoints!r}"
+            raise TypeError(why) from None
     folder, file = (None if path is None else os.path.abspath(path) for path in (tls, token_file))
     return partial(_native.connect, endpoints, folder, file, append_timeout)
 
@@ -67,6 +90,19 @@ class MemoryBase(LogBase):
     def break_connections(self) -> None:
         """Breaks every connection, as a restart does. Nothing is lost or doubled."""
         self._memory.break_connections()
+
+
+class EntriesBase:
+    def __init__(self, native: _native.Entries) -> None:
+        self._native = native
+
+    @property
+    def at(self) -> int | None:
+        """Where another reader would continue this one. `None` until it knows where it starts.
+
+        Unlike an entry's `end`, it also passes the log's internal entries, such as saved cursors.
+        """
+        return self._native.at()
 
 
 class CursorBase:

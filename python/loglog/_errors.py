@@ -12,6 +12,17 @@ class Error(Exception):
 
     _number: int = 0
 
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Error):
+            return NotImplemented
+        return self._value() == other._value()
+
+    def __hash__(self) -> int:
+        return hash((type(self), self._number))
+
+    def _value(self) -> tuple[object, ...]:
+        return type(self), self.args, self.retryable, self.may_have_happened, self._number
+
 
 class Unavailable(Error):
     """No node or no leader has answered in time, or the disk is full."""

@@ -3,30 +3,37 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import TypeVar
 
 from . import _native, aio
 from ._common import (
-    CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase, connector,
+    DEFAULT_ENDPOINTS, CursorBase, EntriesBase, LeaseBase, LogBase, MemoryBase, Path, Payload,
+    WriterBase, connector,
 )
 from ._native import Appended, Entry
+from ._replica import ReplicaBase, State, Steps, run
 
 _Log = TypeVar("_Log", bound="Log")
+_T = TypeVar("_T")
 
 # A node runs until it is closed, also if only its pipelines or readers are left.
 _RUNNING: set[Node] = set()
 
 
 def connect(
-    endpoints: str = "127.0.0.1:19194", *, tls: Path | None = None, token_file: Path | None = None,
-    append_timeout: float | None = 30,
+    endpoints: str | Iterable[str] = DEFAULT_ENDPOINTS, *, tls: Path | None = None,
+    token_file: Path | None = None, append_timeout: float | None = 30,
 ) -> Log:
     """Connects to a log, or raises `Unavailable`.
 
     `endpoints` has addresses of nodes (`host:port`, `unix:/path`) and perhaps an archive's URL,
-    separated by commas. `tls` is a folder that `loglog certs` has made. An append gives up after
+    in a list or separated by commas. Without it, `LOGLOG_ENDPOINTS` counts if it is set, and then
+    `LOGLOG_TLS` and `LOGLOG_TOKEN_FILE` are the defaults of `tls` and `token_file`.
+
+    `tls` is a folder that `loglog certs` has made. An append gives up after
     `append_timeout` seconds without progress; with `None` it tries until its outcome is known.
     """
     call = connector(endpoints, tls, token_file, append_timeout)
@@ -84,9 +91,22 @@ class Log(LogBase):
         """Removes the whole segments before an offset, and returns the log's new start."""
         return self._log.trim(before).wait()
 
-    def cursor(self, name: str) -> Cursor:
-        """The place that a reader has saved under this name, or else the log's start."""
-        return Cursor(self._log.cursor(name).wait())
+    def replica(
+        self, state: State, *, snapshot: Path | None = None, snapshot_every: int | None = None,
+        at: int = 0,
+    ) -> Replica[State]:
+        """Restores `state` from the file `snapshot` if that exists, and applies the log to it.
+
+        `snapshot_every` replaces the file after about so many bytes of log. `at` is the offset up
+        to which the given state is complete. A snapshot takes precedence over it.
+        """
+        replica = Replica(self._log, state)
+        run(replica._open(snapshot, snapshot_every, at))
+        return replica
+
+    def cursor(self, name: str, *, start: int | None = None) -> Cursor:
+        """The position saved under this name. A new name begins at `start`, or the log's start."""
+        return Cursor(self._log.cursor(name, start).wait())
 
     def writer(self, name: str) -> Writer:
         """The writer with this name, which the log remembers until it is released."""
@@ -102,7 +122,7 @@ class Log(LogBase):
 
 
 class MemoryLog(MemoryBase, Log):
-    """A log in memory, for tests. It has no cursors and no named writers."""
+    """A log in memory, for tests."""
 
 
 class Pipeline:
@@ -192,14 +212,62 @@ class Lease(LeaseBase):
         self._native.release().wait()
 
 
-class Entries:
+class Replica(ReplicaBase[State]):
+    """A state machine that follows a log. Threads may share it: their calls take turns."""
+
+    def __init__(self, log: _native.Log, state: State) -> None:
+        super().__init__(log, state)
+        self._lock = threading.RLock()
+
+    def __enter__(self) -> Replica[State]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def catch_up(self) -> int:
+        """Applies all that was acknowledged to anyone before this call, and returns `at`."""
+        return self._run(self._catch_up())
+
+    def next(self, timeout: float | None = None) -> Entry:
+        """Waits for the first entry from `at` on, and returns it once it is applied.
+
+        Raises `TimeoutError` if none arrives for so many seconds. Other calls run while it waits.
+        """
+        at = self.at
+        self._run(self._prepare_next())
+        entry = run(self._await_entry(at), timeout)
+        self._run(self._apply_through(entry), timeout)
+        return entry
+
+    def decide(self, decide: Callable[[State], Payload | None]) -> Appended | None:
+        """Appends the payload that `decide` makes of the newest state, and catches up.
+
+        If another append comes first, `decide` is called again. If it returns `None` or raises,
+        nothing is appended. An `Error` tells by `may_have_happened` whether the entry may be there.
+        """
+        return self._run(self._decide(decide))
+
+    def snapshot(self) -> int:
+        """Replaces the snapshot file durably. Returns the offset before which it needs no entry."""
+        return self._run(self._snapshot())
+
+    def close(self) -> None:
+        """Frees the snapshot file for another replica. It writes no snapshot."""
+        self._run(self._close())
+
+    def _run(self, steps: Steps[_T], timeout: float | None = None) -> _T:
+        # In the child of a fork, the lock may be taken for ever.
+        self._replica.check_process()
+        with self._lock:
+            return run(steps, timeout)
+
+
+class Entries(EntriesBase):
     """An iterator of entries. It ends after an `Error`.
 
     Ctrl-C may come at any line. So after one, read anew from the `end` of the last handled entry.
     """
-
-    def __init__(self, native: _native.Entries) -> None:
-        self._native = native
 
     def __iter__(self) -> Iterator[Entry]:
         return self._native

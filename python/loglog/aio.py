@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+import asyncio
+from collections.abc import Callable, Generator, Iterable
 from datetime import datetime
 from typing import Any, TypeVar
 
 from . import _native
 from ._common import (
-    CursorBase, LeaseBase, LogBase, MemoryBase, Path, Payload, WriterBase, connector,
+    DEFAULT_ENDPOINTS, CursorBase, EntriesBase, LeaseBase, LogBase, MemoryBase, Path, Payload,
+    WriterBase, connector,
 )
 from ._native import Appended, Entry
+from ._replica import ReplicaBase, State, Steps, run_async
 from ._wait import take_turns, wait
 
 _Log = TypeVar("_Log", bound="Log")
+_T = TypeVar("_T")
 
 
 def connect(
-    endpoints: str = "127.0.0.1:19194", *, tls: Path | None = None, token_file: Path | None = None,
-    append_timeout: float | None = 30,
+    endpoints: str | Iterable[str] = DEFAULT_ENDPOINTS, *, tls: Path | None = None,
+    token_file: Path | None = None, append_timeout: float | None = 30,
 ) -> Connecting:
     """As `loglog.connect`. Use it with `await` or `async with`."""
     return Connecting(connector(endpoints, tls, token_file, append_timeout))
@@ -92,9 +96,22 @@ class Log(LogBase):
         """Removes the whole segments before an offset, and returns the log's new start."""
         return await wait(self._log.trim(before))
 
-    async def cursor(self, name: str) -> Cursor:
-        """The place that a reader has saved under this name, or else the log's start."""
-        return Cursor(await wait(self._log.cursor(name)))
+    async def replica(
+        self, state: State, *, snapshot: Path | None = None, snapshot_every: int | None = None,
+        at: int = 0,
+    ) -> Replica[State]:
+        """Restores `state` from the file `snapshot` if that exists, and applies the log to it.
+
+        `snapshot_every` replaces the file after about so many bytes of log. `at` is the offset up
+        to which the given state is complete. A snapshot takes precedence over it.
+        """
+        replica = Replica(self._log, state)
+        await run_async(replica._open(snapshot, snapshot_every, at))
+        return replica
+
+    async def cursor(self, name: str, *, start: int | None = None) -> Cursor:
+        """The position saved under this name. A new name begins at `start`, or the log's start."""
+        return Cursor(await wait(self._log.cursor(name, start)))
 
     async def writer(self, name: str) -> Writer:
         """The writer with this name, which the log remembers until it is released."""
@@ -110,7 +127,7 @@ class Log(LogBase):
 
 
 class MemoryLog(MemoryBase, Log):
-    """A log in memory, for tests. It has no cursors and no named writers."""
+    """A log in memory, for tests."""
 
 
 class Pipeline:
@@ -203,11 +220,59 @@ class Lease(LeaseBase):
         await wait(self._native.release())
 
 
-class Entries:
-    """An iterator of entries. A wait that is cancelled loses none. It ends after an `Error`."""
+class Replica(ReplicaBase[State]):
+    """A state machine that follows a log. The tasks of one loop may share it."""
 
-    def __init__(self, native: _native.Entries) -> None:
-        self._native = native
+    def __init__(self, log: _native.Log, state: State) -> None:
+        super().__init__(log, state)
+        self._lock = asyncio.Lock()
+
+    async def __aenter__(self) -> Replica[State]:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def catch_up(self) -> int:
+        """Applies all that was acknowledged to anyone before this call, and returns `at`."""
+        return await self._run(self._catch_up())
+
+    async def next(self, timeout: float | None = None) -> Entry:
+        """Waits for the first entry from `at` on, and returns it once it is applied.
+
+        Raises `TimeoutError` if none arrives for so many seconds. Other calls run while it waits.
+        """
+        at = self.at
+        await self._run(self._prepare_next())
+        entry = await run_async(self._await_entry(at), timeout)
+        await self._run(self._apply_through(entry), timeout)
+        return entry
+
+    async def decide(self, decide: Callable[[State], Payload | None]) -> Appended | None:
+        """Appends the payload that `decide` makes of the newest state, and catches up.
+
+        If another append comes first, `decide` is called again. If it returns `None` or raises,
+        nothing is appended. An `Error` tells by `may_have_happened` whether the entry may be there.
+        """
+        return await self._run(self._decide(decide))
+
+    async def snapshot(self) -> int:
+        """Replaces the snapshot file durably. Returns the offset before which it needs no entry."""
+        return await self._run(self._snapshot())
+
+    async def close(self) -> None:
+        """Frees the snapshot file for another replica. It writes no snapshot."""
+        await self._run(self._close())
+
+    async def _run(self, steps: Steps[_T], timeout: float | None = None) -> _T:
+        # In the child of a fork, the lock may be taken for ever.
+        self._replica.check_process()
+        async with self._lock:
+            return await run_async(steps, timeout)
+
+
+class Entries(EntriesBase):
+    """An iterator of entries. A wait that is cancelled loses none. It ends after an `Error`."""
 
     def __aiter__(self) -> Entries:
         return self

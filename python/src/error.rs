@@ -98,6 +98,16 @@ impl From<LeaseError> for Failure {
     }
 }
 
+impl From<ReplicaError> for Failure {
+    fn from(error: ReplicaError) -> Self {
+        match error {
+            ReplicaError::Log(error) => error.into(),
+            ReplicaError::Trimmed { start, .. } => Self::of("Trimmed", start.get(), error),
+            error => Self { is_retryable: error.is_retryable(), ..Self::new(error) },
+        }
+    }
+}
+
 impl From<ArchiveError> for Failure {
     fn from(error: ArchiveError) -> Self {
         match error {

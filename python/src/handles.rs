@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::{FutureExt as _, Shared};
-use futures_util::stream::{BoxStream, Stream, StreamExt as _};
+use futures_util::future::{BoxFuture, FutureExt as _, Shared};
 use loglog::{Client, Offset};
 use pyo3::prelude::*;
 use tokio::sync::{Mutex, MutexGuard};
@@ -54,13 +53,44 @@ impl<T, S: Copy> Exclusive<T, S> {
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Entries(Exclusive<BoxStream<'static, Result<loglog::Entry, Failure>>>);
+pub(crate) struct Entries(Exclusive<Reader, Option<Offset>>);
+
+pub(crate) enum Reader {
+    Range(loglog::Entries),
+    Follow(loglog::Follow),
+    /// Asks where the log starts, to follow it from there.
+    Starting(BoxFuture<'static, Result<loglog::Follow, loglog::Error>>),
+    FailedToStart,
+}
+
+impl Reader {
+    async fn next(&mut self) -> Result<Option<loglog::Entry>, loglog::Error> {
+        loop {
+            match self {
+                Self::Range(entries) => return entries.next().await.transpose(),
+                Self::Follow(entries) => return entries.next().await.transpose(),
+                Self::Starting(start) => {
+                    let started = start.await;
+                    *self = Self::FailedToStart;
+                    *self = Self::Follow(started?);
+                }
+                Self::FailedToStart => return Ok(None),
+            }
+        }
+    }
+
+    fn at(&self) -> Option<Offset> {
+        match self {
+            Self::Range(entries) => entries.at(),
+            Self::Follow(entries) => Some(entries.at()),
+            Self::Starting(_) | Self::FailedToStart => None,
+        }
+    }
+}
 
 impl Entries {
-    pub(crate) fn new(
-        entries: impl Stream<Item = Result<loglog::Entry, Failure>> + Send + 'static,
-    ) -> Self {
-        Self(Exclusive::new(entries.fuse().boxed(), |_| ()))
+    pub(crate) fn new(reader: Reader) -> Self {
+        Self(Exclusive::new(reader, Reader::at))
     }
 }
 
@@ -75,10 +105,12 @@ impl Entries {
         Ok(Some(self.next()?.wait(py, None)?).filter(|entry| !entry.is_none(py)))
     }
 
+    fn at(&self) -> PyResult<Option<u64>> {
+        Ok(self.0.summary()?.map(Offset::get))
+    }
+
     fn next(&self) -> PyResult<Call> {
-        self.0.call(|entries| async move {
-            Ok(entries.lock().await.next().await.transpose()?.map(Received))
-        })
+        self.0.call(|entries| async move { Ok(entries.lock().await.next().await?.map(Received)) })
     }
 }
 

@@ -13,6 +13,7 @@ mod fork;
 mod handles;
 mod log;
 mod process;
+mod replica;
 mod values;
 
 #[pyo3::pymodule]
@@ -25,6 +26,8 @@ mod _native {
     use crate::handles::{Cursor, Entries, Lease, Pipeline, Ticket, Writer};
     #[pymodule_export]
     use crate::log::{Log, Memory, Node, connect, start_node};
+    #[pymodule_export]
+    use crate::replica::Replica;
     #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
 

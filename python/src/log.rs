@@ -6,15 +6,14 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::UNIX_EPOCH;
 
-use futures_util::TryStreamExt as _;
-use futures_util::stream::once;
 use loglog::{AppendOptions, Client, MemoryLog, Offset, PipelineOptions};
 use pyo3::prelude::*;
 
 use crate::call::{Call, duration, lock};
 use crate::error::Failure;
-use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Writer};
+use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Reader, Writer};
 use crate::process::Owned;
+use crate::replica::Replica;
 use crate::values::{Appended, payload};
 
 #[pyclass(frozen, module = "loglog._native")]
@@ -77,24 +76,27 @@ impl Log {
             start.map(Offset::new).map_or(Unbounded, Included),
             end.map(Offset::new).map_or(Unbounded, Excluded),
         );
-        Ok(Entries::new(self.client.get()?.entries(range).err_into()))
+        Ok(Entries::new(Reader::Range(self.client.get()?.entries(range))))
     }
 
     fn follow(&self, start: Option<u64>) -> PyResult<Entries> {
         let log = self.client.get()?.clone();
-        let beginning = once(async move {
-            Ok::<_, loglog::Error>(log.follow(match start {
-                Some(start) => Offset::new(start),
-                None => loop {
+        Ok(Entries::new(match start {
+            Some(start) => Reader::Follow(log.follow(Offset::new(start))),
+            None => Reader::Starting(Box::pin(async move {
+                loop {
                     match log.known_ends().await {
                         // Each attempt has taken its whole timeout.
                         Err(error) if error.is_retryable() => {}
-                        ends => break ends?.start,
+                        ends => return Ok(log.follow(ends?.start)),
                     }
-                },
-            }))
-        });
-        Ok(Entries::new(beginning.try_flatten().err_into()))
+                }
+            })),
+        }))
+    }
+
+    fn replica(&self, snapshot: Option<PathBuf>, at: u64) -> PyResult<Call> {
+        self.call(|log| Replica::restore(log, snapshot, Offset::new(at)))
     }
 
     fn ends(&self) -> PyResult<Call> {
@@ -118,8 +120,17 @@ impl Log {
         })
     }
 
-    fn cursor(&self, name: String) -> PyResult<Call> {
+    fn cursor(&self, name: String, start: Option<u64>) -> PyResult<Call> {
         self.call(|log| async move {
+            if let Some(start) = start.map(Offset::new)
+                && log.names().await?.iter().all(|known| known.name != name)
+            {
+                // No reader could continue from inside an entry, or from a trimmed one.
+                if start != log.end().await? {
+                    log.entries(start..=start).next().await.transpose()?;
+                }
+                log.set_cursor(&name, start).await.map_err(Failure::of_change)?;
+            }
             Ok(Cursor(Exclusive::new(log.cursor(&name).await?, loglog::Cursor::at)))
         })
     }

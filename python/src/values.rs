@@ -1,13 +1,13 @@
 //! Payloads, entries and packs, as Python sees them.
 
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use loglog::{Compression, PackBuilder, PackOptions};
+use loglog::{Compression, Offset, PackBuilder, PackOptions, Sequence, TermTag, WriterId};
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
-use pyo3::types::{PyBytes, PyList, PyMemoryView};
+use pyo3::types::{PyBytes, PyList, PyMemoryView, PyType};
 
 /// Smaller payloads are copied, which costs less than keeping their Python object alive.
 const SHARED_FROM_BYTES: usize = 16 << 10;
@@ -53,8 +53,8 @@ pub(crate) fn pack<'py>(
 }
 
 /// The place of an entry that is committed.
-#[pyclass(frozen, get_all, eq, module = "loglog")]
-#[derive(PartialEq)]
+#[pyclass(frozen, get_all, eq, hash, module = "loglog")]
+#[derive(PartialEq, Eq, Hash)]
 pub(crate) struct Appended {
     /// The entry's first byte in the log.
     offset: u64,
@@ -75,8 +75,8 @@ impl Appended {
         Self { offset, end }
     }
 
-    const fn __getnewargs__(&self) -> (u64, u64) {
-        (self.offset, self.end)
+    fn __reduce__<'py>(&self, py: Python<'py>) -> (Bound<'py, PyType>, (u64, u64)) {
+        (py.get_type::<Self>(), (self.offset, self.end))
     }
 
     fn __repr__(&self) -> String {
@@ -84,7 +84,11 @@ impl Appended {
     }
 }
 
-/// An entry of the log.
+/// What a pickle has of an entry beside its payload: offset, end, term, writer, sequence, and the
+/// time in nanoseconds since 1970. Pickles are stored, so this shape must stay readable.
+type Pickled = (u64, u64, u32, u64, u64, Option<u64>);
+
+/// An entry of the log. Two are equal wherever reading began: `time` is not compared.
 #[pyclass(frozen, module = "loglog")]
 pub(crate) struct Entry {
     /// Without its payload, which would keep a whole read in memory.
@@ -110,6 +114,45 @@ impl<'py> IntoPyObject<'py> for Received {
 
 #[pymethods]
 impl Entry {
+    /// For `pickle` and `copy`.
+    #[new]
+    fn new(pickled: Pickled, payload: Py<PyBytes>) -> Self {
+        let (offset, end, term, writer, sequence, time) = pickled;
+        let place = loglog::Entry {
+            offset: Offset::new(offset),
+            end: Offset::new(end),
+            term: TermTag::new(term),
+            writer: WriterId::new(writer),
+            sequence: Sequence::new(sequence),
+            time: time.map(|nanos| UNIX_EPOCH + Duration::from_nanos(nanos)),
+            payload: Bytes::new(),
+        };
+        Self { place, payload }
+    }
+
+    fn __reduce__<'py>(&self, py: Python<'py>) -> (Bound<'py, PyType>, (Pickled, Py<PyBytes>)) {
+        let time = self.place.time.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        let nanos = time.and_then(|time| time.as_nanos().try_into().ok());
+        let term = self.place.term.get();
+        let pickled = (self.offset(), self.end(), term, self.writer(), self.sequence(), nanos);
+        (py.get_type::<Self>(), (pickled, self.payload.clone_ref(py)))
+    }
+
+    fn __eq__(&self, other: &Self, py: Python<'_>) -> bool {
+        self.place == other.place && self.payload.as_bytes(py) == other.payload.as_bytes(py)
+    }
+
+    const fn __hash__(&self) -> u64 {
+        self.offset()
+    }
+
+    /// Whether it takes, renews or releases a lease. Such entries reach every reader.
+    #[getter]
+    fn is_lease(&self, py: Python<'_>) -> PyResult<bool> {
+        let payload = payload(self.payload.bind(py))?;
+        Ok(loglog::Entry { payload, ..self.place.clone() }.is_lease())
+    }
+
     /// Its first byte in the log.
     #[getter]
     const fn offset(&self) -> u64 {

@@ -14,6 +14,11 @@ fn the_python_package_works() {
 }
 
 #[test]
+fn values_positions_and_replicas_work() {
+    run("tests/test_state.py");
+}
+
+#[test]
 fn the_programs_of_every_release_keep_working() {
     run("tests/test_releases.py");
 }

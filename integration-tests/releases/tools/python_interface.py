@@ -13,6 +13,9 @@ from typing import Any
 
 Item = tuple[str, dict[str, Any]]
 
+# What the blocking interface and that for asyncio share is private.
+SHARED = ("._common", "._replica", "._wait")
+
 # Python calls these for a program, as in `with` and `for`.
 SPECIAL = {
     "__aenter__", "__aexit__", "__aiter__", "__anext__", "__await__", "__enter__", "__eq__",
@@ -41,7 +44,7 @@ def is_made_by_programs(cls: type) -> bool:
 
 
 def members(name: str, cls: type) -> Iterator[Item]:
-    public = [base for base in cls.__mro__[1:] if not base.__module__.endswith("._common")]
+    public = [base for base in cls.__mro__[1:] if not base.__module__.endswith(SHARED)]
     bases = [f"{base.__module__.split('._')[0]}.{base.__name__}" for base in public]
     yield name, {"is": "class", "bases": bases}
     if is_made_by_programs(cls):
@@ -64,7 +67,7 @@ def items(module: ModuleType) -> Iterator[Item]:
         if name.startswith("_") or inspect.ismodule(value):
             continue
         # Without `__all__`, a module also has the private helpers that it imports.
-        is_helper = getattr(value, "__module__", "").endswith(("._common", "._wait"))
+        is_helper = getattr(value, "__module__", "").endswith(SHARED)
         if is_helper and not hasattr(module, "__all__"):
             continue
         path = f"{module.__name__}.{name}"
