@@ -10,6 +10,7 @@ use bytes::Bytes;
 use loglog_client::{Client, PipelineOptions};
 use loglog_integration_tests::daemon::peak_resident_bytes;
 use loglog_integration_tests::http::get;
+use loglog_integration_tests::proxy::{Cut, Proxies};
 use loglog_integration_tests::{Appender, Cluster, Layout, Load, LoadOptions, until};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -158,6 +159,38 @@ fn a_frozen_follower_costs_a_client_neither_appends_nor_memory() {
     );
     cluster.assert_identical_files(end);
     steady((Some(leader), term), &cluster);
+}
+
+#[test]
+fn a_leaders_memory_does_not_grow_with_the_lag_of_a_slow_follower() {
+    /// From `docs/protocol.md`: the node itself, the log's tail, payloads, and two peers.
+    const BOUND: u64 = (30 + 32 + 72 + 2 * 32) << 20;
+    let mut layout = Layout::new(LOGLOGD, 3).segment_bytes_max("64 MiB");
+    for place in layout.places.values_mut() {
+        // Otherwise freed memory counts, too, and how much depends on the machine.
+        let options = ["MIMALLOC_ALLOW_THP", "MIMALLOC_PURGE_DELAY"];
+        place.environment.extend(options.map(|name| (name.to_owned(), "0".to_owned())));
+    }
+    let proxies = Proxies::new(&layout, Cut::Silent);
+    let cluster = Cluster::form(layout.through(&proxies));
+    let (leader, slow) = (cluster.leader().0, cluster.follower());
+    proxies.move_away(slow, Duration::from_millis(50));
+    let mut appender = Appender::new(1, vec![cluster.client(leader).to_owned()]);
+    // Payloads of this size travel in Raft's messages, so they wait in the leader's link.
+    let entries = vec![Bytes::from(vec![7; 2000]); 500];
+    let committed = |id| cluster.status(id).expect("the node answers").committed;
+    let began_at = committed(slow);
+    for _ in 0..8 {
+        for _ in 0..100 {
+            appender.append(&entries, RESUME);
+        }
+        let peak = peak_resident_bytes(cluster.process(leader));
+        let lag = committed(leader) - committed(slow);
+        println!("{} MiB behind: the leader's peak is {} MiB", lag >> 20, peak >> 20);
+        assert!(peak <= BOUND, "{peak} bytes");
+    }
+    assert!(committed(slow) > began_at, "the follower is slow, not gone");
+    assert!(committed(leader) - committed(slow) > 2 * BOUND, "its lag would not fit");
 }
 
 /// The leader and the term must be what they were.
