@@ -19,6 +19,11 @@ fn values_positions_and_replicas_work() {
 }
 
 #[test]
+fn forked_workers_of_uwsgi_and_gunicorn_append_exactly_once() {
+    run("tests/test_servers.py");
+}
+
+#[test]
 fn the_programs_of_every_release_keep_working() {
     run("tests/test_releases.py");
 }
