@@ -36,7 +36,7 @@ pub struct Description {
     /// The id of the log.
     #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
     pub cluster: ClusterId,
-    /// The cluster's highest level so far (docs/compatibility.md).
+    /// The level that a reader must know (docs/compatibility.md).
     pub level: u32,
     /// The cluster's segment limit, in bytes.
     pub segment_bytes_max: u64,

@@ -13,9 +13,11 @@ use loglog_archive::{Archive, Scanned};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
-use loglog_proto::entry::{Prefix, encode_into};
+use loglog_proto::entry::{EntryRef, Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::seal::is_seal;
+use loglog_proto::versions::SEALS;
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Incarnation, Length, NodeId, Offset, RaftId};
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
@@ -64,6 +66,8 @@ struct Job {
     cluster: ClusterId,
     bar: ProgressBar,
     has_failed: AtomicBool,
+    /// An archive's description does not tell the level that seals need.
+    has_seals: AtomicBool,
 }
 
 pub(crate) async fn run(args: Args) -> Outcome {
@@ -73,7 +77,8 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let (cluster, incarnation) = draw_identity(archive.description().cluster);
     let dir = Restore::begin(Arc::new(OsVfs::new(true)), &args.dir).map_err(failed)?;
     let bar = progress(Some((end - start).get()), false);
-    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed: AtomicBool::new(false) });
+    let (has_failed, has_seals) = (AtomicBool::new(false), AtomicBool::new(false));
+    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, has_seals });
     let restored = job.restore(segments, incarnation).await;
     job.bar.finish_and_clear();
     // The first error says more than one of cleaning up.
@@ -173,7 +178,7 @@ impl Job {
             // At the mark, so that no old change of members is applied again.
             membership: Membership {
                 index: mark.index,
-                level: description.level,
+                level: description.level.max(if self.has_seals.load(Relaxed) { SEALS } else { 0 }),
                 voters: vec![Member {
                     id,
                     peer_address: String::new(),
@@ -196,6 +201,11 @@ impl Job {
         let header = SegmentHeader { cluster: self.cluster, ..scanned.header };
         let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
         while let Some(mut bytes) = scan.next().await? {
+            if scanned.end == range.start
+                && let Ok(first) = EntryRef::decode(range.start, &bytes)
+            {
+                self.has_seals.fetch_or(is_seal(first.prefix.kind, first.payload), Relaxed);
+            }
             scanned = scan.scanned();
             if scanned.end == range.end
                 && let Some(closed) = close_batch(range.end, &bytes)

@@ -8,6 +8,7 @@
 //!                                                  or 1 writer u64
 //!                                                  or 2 writer u64, last sequence u64
 //!                                                  or 3 cursor's offset u64
+//!     seal        5
 //!     snapshot    start, end offset u64, segment limit u64, membership's index u64, level u32,
 //!                 members
 //!
@@ -27,6 +28,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use loglog_proto::limits::{NAMES_MAX, POSITION_MAX};
+use loglog_proto::seal::SEAL;
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId, legacy, marks};
 use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
@@ -58,6 +60,8 @@ pub enum Control {
     Time(Duration),
     /// What the log remembers by name (S41).
     Names(Statement),
+    /// A new segment begins with this entry (S35).
+    Seal,
 }
 
 /// What takes the place of a log that is no longer to be had from its beginning (S25): its bytes
@@ -100,6 +104,7 @@ impl Control {
                 out.put_u32_le(*level);
                 put_members(&mut out, voters, learners);
             }
+            Self::Seal => out.put_u8(SEAL),
             Self::Time(time) => {
                 out.put_u8(marks::TIME);
                 out.put_u64_le(marks::millis(*time));
@@ -136,6 +141,7 @@ impl Control {
                 time.filter(|time| u128::from(marks::millis(*time)) == time.as_millis())
                     .map(Self::Time)
             }
+            Some(SEAL) => Some(Self::Seal),
             Some(NAMES) => from.statement().map(Self::Names),
             _ => None,
         };
@@ -370,7 +376,7 @@ mod tests {
         }
     }
 
-    fn controls() -> [Control; 5] {
+    fn controls() -> [Control; 6] {
         let start =
             LogStart { offset: Offset::new(77), index: Index::new(9), previous_term: Term::new(3) };
         [
@@ -386,6 +392,7 @@ mod tests {
                 learners: Vec::new(),
             },
             Control::Time(Duration::from_millis(1234)),
+            Control::Seal,
             Control::Names(Statement {
                 is_full: true,
                 names: vec![

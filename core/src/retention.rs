@@ -11,7 +11,7 @@ use loglog_proto::response::Hold;
 use loglog_proto::{Length, Offset, since};
 use loglog_storage::LogReader;
 
-use crate::consensus::Order;
+use crate::consensus::{Order, last_clients_end};
 
 /// A search by time may read a whole segment, so it is repeated only after this part of the age.
 const SEARCHES_PER_AGE: u32 = 100;
@@ -21,6 +21,17 @@ const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(600);
 /// No hold ends so soon after the node's start: its limits may be new, or it was switched off for
 /// long. With a whole `keep.hold_max`, a node that restarts every night would never end a hold.
 const HOLD_AFTER_START: Duration = Duration::from_secs(3600);
+
+/// Entries may stay a tenth of their age limit longer. Half of that is for the wait for a seal.
+const SEALS_PER_AGE: u32 = 20;
+/// After each seal a node prepares a whole new file. This is within the minute of a time mark.
+const SEAL_INTERVAL_MIN: Duration = Duration::from_secs(30);
+
+/// The [`Settings::seal_interval`](crate::Settings::seal_interval) that `keep.age_max` needs.
+#[must_use]
+pub fn seal_interval(age_max: Duration) -> Duration {
+    (age_max / SEALS_PER_AGE).max(SEAL_INTERVAL_MIN)
+}
 
 /// The settings `keep.*`; `None` sets no limit.
 #[derive(Clone, Copy, Debug, Default)]
@@ -83,6 +94,8 @@ pub struct Plan {
     pub hold: Option<Hold>,
     /// More is to be trimmed once the log is committed beyond this offset.
     pub full_at: Option<Offset>,
+    /// All entries are too old, but the last one's end lies inside a segment, which stays (S36).
+    pub is_overdue: bool,
 }
 
 /// What a leader remembers between two plans. A new leader finds it again in the time marks.
@@ -154,7 +167,11 @@ impl Retention {
             next.unwrap_or(log.end + Length::of(BATCH_BYTES))
         };
         let full_at = self.keep.bytes_max.map(full_at);
-        Plan { trim: (to > start).then_some(order), hold, full_at }
+        let is_overdue = due <= start
+            && self.aged.found == log.end
+            && self.keep.never_before <= self.keep.age_max
+            && last_clients_end(&log.reader, log.end).is_some_and(|at| start < at && at < log.end);
+        Plan { trim: (to > start).then_some(order), hold, full_at, is_overdue }
     }
 
     /// Where the log would begin without cursors.

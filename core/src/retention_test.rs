@@ -17,12 +17,17 @@ const fn hours(count: u64) -> Duration {
 
 /// Ten segments of 100 bytes, which were written at the hours 100 to 109.
 fn log() -> CommittedLog {
+    log_of(20, 2)
+}
+
+/// Times of 40 bytes and clients' entries of 60 in turn.
+fn log_of(entries: u64, per_segment: u64) -> CommittedLog {
     let dir = DataDir::lock(Arc::new(SimVfs::new()), Path::new("/d")).unwrap();
     dir.form(&meta()).unwrap();
     let mut log = dir.open(OpenOptions::default()).unwrap();
-    let batches = (0..20).map(|number| {
-        let segment = number / 2;
-        let noop = Told { time: hours(100 + segment), marks_follow: true }.noop();
+    let batches = (0..entries).map(|number| {
+        let (pair, segment) = (number / 2, number / per_segment);
+        let noop = Told { time: hours(100 + pair), marks_follow: true }.noop();
         let (kind, payload) = match number % 2 {
             0 => (Kind::Noop, Bytes::copy_from_slice(&noop)),
             _ => (Kind::Data, Bytes::from_static(&[7; 28])),
@@ -30,7 +35,7 @@ fn log() -> CommittedLog {
         let (writer, sequence) = (WriterId::new(number % 2), Sequence::new(0));
         NewBatch {
             log_id: LogId { term: Term::new(segment + 1), index: Index::new(number + 2) },
-            offset: Offset::new(segment * 100 + number % 2 * 40),
+            offset: Offset::new(pair * 100 + number % 2 * 40),
             entries: vec![NewEntry {
                 kind,
                 writer,
@@ -41,7 +46,7 @@ fn log() -> CommittedLog {
         }
     });
     log.writer.write(&batches.collect::<Vec<_>>()).unwrap();
-    CommittedLog::new(log.reader, Offset::new(1000))
+    CommittedLog::new(log.reader, log.writer.end())
 }
 
 fn bytes_max(bytes: u64) -> Keep {
@@ -57,6 +62,19 @@ fn start(plan: &Plan) -> u64 {
 
 fn cursor(name: &str, offset: u64) -> Name {
     Name { name: name.to_owned(), offset: Some(offset), ..Name::default() }
+}
+
+#[test]
+fn s36_an_old_entry_that_does_not_end_its_segment_is_reported() {
+    let keep = Keep { age_max: Some(hours(5)), ..Keep::default() };
+    let plan = |log, now| {
+        let plan = Retention::new(keep, Duration::MAX).plan(&log, Some(hours(now)), &[], false);
+        (start(&plan), plan.is_overdue)
+    };
+    assert_eq!(plan(log_of(3, 2), 110), (100, false));
+    assert_eq!(plan(log_of(3, 3), 110), (0, true));
+    assert_eq!(plan(log_of(3, 3), 104), (0, false));
+    assert_eq!(plan(log_of(1, 1), 110), (0, false), "no client's entry is left");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use std::time::Duration;
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
 use loglog_proto::marks::{MARK_EVERY, VALID, told_by};
+use loglog_proto::seal::is_seal;
 
 /// The newest time in the log.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,6 +28,9 @@ impl Times {
         if let Some(told) = told_by(kind, payload) {
             let at = told.marks_follow.then_some(offset);
             *self = Self { newest: told.time.max(self.newest), at };
+        } else if is_seal(kind, payload) {
+            // The last mark may be trimmed before the entries that follow.
+            self.at = None;
         }
     }
 

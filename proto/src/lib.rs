@@ -21,6 +21,7 @@ pub mod peer;
 pub mod position;
 pub mod request;
 pub mod response;
+pub mod seal;
 pub mod since;
 pub mod versions;
 pub mod walk;

@@ -21,10 +21,18 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | Level | New in it |
 /// | --- | --- |
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
-pub const LEVELS: Versions = Versions { oldest: 1, newest: TIMES_AND_NAMES };
+/// | 3 | [seals](crate::seal) |
+pub const LEVELS: Versions = Versions { oldest: 1, newest: SEALS };
 
 /// The level from which on leaders write times and names into the log.
 pub const TIMES_AND_NAMES: u32 = 2;
+
+/// The level from which on leaders seal segments that are not full.
+pub const SEALS: u32 = 3;
+
+/// The newest level that archivers and readers of archives must know. They refuse a level that they
+/// do not know, so they are told no higher one.
+pub const ARCHIVE_LEVEL_MAX: u32 = TIMES_AND_NAMES;
 
 impl Versions {
     /// The newest version that both know.

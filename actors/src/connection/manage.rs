@@ -14,7 +14,7 @@ use loglog_core::retention::CommittedLog;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, Managed, NewMember, SegmentStatus};
 use loglog_proto::peer::PeerMessage;
-use loglog_proto::versions::LEVELS;
+use loglog_proto::versions::{ARCHIVE_LEVEL_MAX, LEVELS};
 use loglog_proto::{NodeId, Offset, RaftId};
 use loglog_storage::{Member, SegmentInfo};
 use slog::{Logger, info};
@@ -130,7 +130,7 @@ pub(super) fn segment(offset: Offset, services: &Services) -> Result<Managed, Re
         is_sealed: sealed && end < committed,
         bytes_max: services.identity.segment_bytes_max.get(),
     };
-    let level = services.identity.levels().oldest;
+    let level = services.identity.levels().oldest.min(ARCHIVE_LEVEL_MAX);
     Ok(Managed { start: start.get(), level, segment: Some(segment), ..Managed::default() })
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use loglog_core::Settings;
+use loglog_core::retention::seal_interval;
 use loglog_storage::{OsVfs, Vfs};
 use tokio::sync::watch;
 
@@ -50,6 +51,12 @@ impl NodeOptions {
     /// The settings of consensus.
     pub(crate) fn consensus(&self) -> Settings {
         let data = &self.settings.data;
-        Settings { free_min: data.free_min.get(), accept_loss: data.accept_loss, ..self.consensus }
+        let by_age = self.settings.keep.age_max.map(seal_interval);
+        Settings {
+            free_min: data.free_min.get(),
+            accept_loss: data.accept_loss,
+            seal_interval: by_age.or(self.consensus.seal_interval),
+            ..self.consensus
+        }
     }
 }

@@ -9,6 +9,7 @@ use loglog_core::consensus::Order;
 use loglog_core::retention::{Keep, Plan, Retention};
 use loglog_proto::Offset;
 use loglog_proto::error::Refusal;
+use loglog_proto::versions::SEALS;
 use serde_json::json;
 use slog::{Logger, debug, warn};
 use tokio::time::{sleep, timeout};
@@ -26,6 +27,11 @@ const NAME: &str = "trimmer";
 
 /// How late a change of time, cursors or leader is noticed. Growth of the log is noticed at once.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+const NEEDS_UPGRADE: &str = "below cluster level 3, a quiet log keeps entries beyond keep.age_max \
+    until their segment is full: update all nodes, then run `loglog upgrade`";
+const OVERDUE: &str = "the last entries stay beyond keep.age_max, since readers continue inside \
+    their segment: append any entry, and they are trimmed together with it";
 
 pub(super) struct Trimmer {
     keep: Keep,
@@ -74,10 +80,9 @@ impl Handler<Fault> for Trimmer {
 async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
     let (mut retention, view) = (None, &services.state.view);
     let started = Instant::now();
+    let mut advised = None;
     loop {
-        match trim(&mut retention, || Retention::new(keep, started.elapsed()), &services, &log)
-            .await
-        {
+        match trim(&mut retention, &mut advised, keep, started, &services, &log).await {
             Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),
             Ok(None) => sleep(INTERVAL).await,
             Err(refusal) => {
@@ -94,7 +99,9 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
 /// Trims what is due, and returns [`Plan::full_at`].
 async fn trim(
     remembered: &mut Option<Retention>,
-    new_retention: impl FnOnce() -> Retention,
+    advised: &mut Option<&'static str>,
+    keep: Keep,
+    started: Instant,
     services: &Services,
     log: &Logger,
 ) -> Result<Option<Offset>, Refusal> {
@@ -104,12 +111,21 @@ async fn trim(
     let known = services.order(Order::Cursors).await?;
     let now = known.clock_ms.map(Duration::from_millis);
     let is_full = view.consensus().is_some_and(|it| it.is_majority_full);
-    let mut retention = remembered.take().unwrap_or_else(new_retention);
+    let mut retention =
+        remembered.take().unwrap_or_else(|| Retention::new(keep, started.elapsed()));
     let names = known.names.clone();
     let planning = move |log| (retention.plan(&log, now, &names, is_full), retention);
-    let (Plan { trim, hold, full_at }, retention) = services.with_log(None, end, planning).await?;
+    let (Plan { trim, hold, full_at, is_overdue }, retention) =
+        services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
     view.publish_hold(hold);
+    let needs_upgrade = keep.age_max.is_some() && known.level < SEALS;
+    let advice = needs_upgrade.then_some(NEEDS_UPGRADE).or(is_overdue.then_some(OVERDUE));
+    if std::mem::replace(advised, advice) != advice
+        && let Some(advice) = advice
+    {
+        warn!(log, "{advice}");
+    }
     if let Some(order) = trim {
         let trimmed = known.start..services.order(order).await?.start;
         for lost in

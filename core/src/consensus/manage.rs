@@ -68,6 +68,7 @@ impl<T> Consensus<T> {
                     }
                 }
                 Ok(Decided::Propose { control, message }) => {
+                    self.seal_before(&control, turn);
                     if let Control::Trim(start) = &control
                         && self.writers.names.are_due_before_trim(
                             self.meta.start.offset..start.offset,
@@ -307,7 +308,7 @@ impl<T> Consensus<T> {
         let log_id = LogId { term: Term::new(self.raw.raft.term), index: last.index.next() };
         let payload = control.encode();
         let steps = match control {
-            Control::Trim(_) | Control::Time(_) | Control::Names(_) => Vec::new(),
+            Control::Trim(_) | Control::Time(_) | Control::Names(_) | Control::Seal => Vec::new(),
             Control::Members { voters, learners, .. } => {
                 membership::steps(&self.meta.membership, voters, learners)
             }
@@ -366,7 +367,7 @@ impl<T> Consensus<T> {
         let message = format!("it would be done: {message}");
         match control {
             Control::Trim(start) => Managed { start: start.offset.get(), ..self.managed(message) },
-            Control::Time(_) | Control::Names(_) => self.managed(message),
+            Control::Time(_) | Control::Names(_) | Control::Seal => self.managed(message),
             Control::Members { level, voters, learners } => {
                 let index = self.raw.store().last().index.next();
                 Managed { level: *level, ..self.describe(message, index, voters, learners) }

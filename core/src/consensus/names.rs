@@ -150,6 +150,7 @@ impl<T> Consensus<T> {
         if changes.waiting.is_empty() {
             return;
         }
+        self.seal_within_rate(turn);
         self.tell_time(turn);
         self.keep_names(turn);
         let (names, waiting) = (take(&mut changes.planned), take(&mut changes.waiting));

@@ -67,7 +67,7 @@ impl Order {
 
 /// Where the last client's entry before `before` ends, or the log begins if there is none. `None`
 /// if that cannot be read, or lies more than [`OWN_BYTES_MAX`] back.
-fn last_clients_end(reader: &LogReader, before: Offset) -> Option<Offset> {
+pub(crate) fn last_clients_end(reader: &LogReader, before: Offset) -> Option<Offset> {
     let (start, mut end) = (reader.start(), before);
     while end > start {
         let (at, prefix) = reader.entry_before(end).filter(|_| before - end <= OWN_BYTES_MAX)?;

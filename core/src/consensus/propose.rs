@@ -51,6 +51,9 @@ impl<T> Consensus<T> {
         let mut room = self.settings.group_bytes.get();
         while room > 0 && self.may_propose() && self.queue.next().is_some() {
             let is_legacy = self.queue.next().is_some_and(|append| append.is_legacy);
+            if self.may_end_with_mark() {
+                self.seal_within_rate(turn);
+            }
             self.tell_time(turn);
             self.keep_names(turn);
             let bytes = self.propose_batch(turn);
@@ -67,6 +70,13 @@ impl<T> Consensus<T> {
         let is_open = self.window.is_open(self.clocks.now.steady_ms);
         // With full disks nothing is committed, and appends must still be refused (S37).
         self.write.has_room() && (is_open || self.disk_full(0))
+    }
+
+    /// Whether a time mark is due before an append that will add no entry behind it.
+    fn may_end_with_mark(&mut self) -> bool {
+        let end = self.raw.store().end();
+        self.clocks.time().is_some_and(|clock| self.times.is_due(clock, end))
+            && self.queue.next().is_some_and(|next| self.writers.decide(next, end) != Decision::Go)
     }
 
     /// Writes a time mark, if one has to stand before the next append or change of names.
@@ -177,6 +187,7 @@ impl<T> Consensus<T> {
         );
         self.available = self.available.saturating_sub((end - begin).get());
         self.proposed.push_back(Proposed { log_id, entries, waiting });
+        self.note_append(log_id);
         if is_paced {
             self.window.proposed(begin, end, self.clocks.now.steady_ms);
         }

@@ -19,6 +19,7 @@ use super::messages::{changes_members, entry};
 use super::promises::Promises;
 use super::queue::Queue;
 use super::read_index::ReadIndexQueue;
+use super::seals::Seals;
 use super::window::Window;
 use super::{Consensus, Role, Settings, own_id};
 use crate::batch::{Content, recovered_content};
@@ -100,6 +101,7 @@ impl<T> Consensus<T> {
             meta,
             writers,
             times,
+            seals: Seals::default(),
             queue: Queue::new(),
             window: Window::new(),
             proposed: VecDeque::new(),

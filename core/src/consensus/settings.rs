@@ -1,5 +1,7 @@
 //! Settings: what does not change while a node runs.
 
+use std::time::Duration;
+
 use loglog_proto::Length;
 use loglog_proto::limits::{WRITE_GROUP_BYTES_MAX, WRITER_MEMORY};
 
@@ -29,6 +31,8 @@ pub struct Settings {
     pub writer_memory: Length,
     /// Whether a node in doubt goes on after a while without the voters that have not come (S39).
     pub accept_loss: bool,
+    /// How long after a client's entry its segment is sealed. `None` writes no seals.
+    pub seal_interval: Option<Duration>,
 }
 
 impl Default for Settings {
@@ -44,6 +48,7 @@ impl Default for Settings {
             recent_bytes_max: 8 << 20,
             writer_memory: WRITER_MEMORY,
             accept_loss: false,
+            seal_interval: None,
         }
     }
 }

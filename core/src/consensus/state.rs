@@ -20,6 +20,7 @@ use super::order::{Order, Ordered, Trial};
 use super::promises::Promises;
 use super::queue::Queue;
 use super::read_index::ReadIndexQueue;
+use super::seals::Seals;
 use super::settings::Settings;
 use super::window::Window;
 use crate::effects::{Answer, Committed, Install};
@@ -43,6 +44,7 @@ pub struct Consensus<T> {
     pub(super) meta: MetaState,
     pub(super) writers: Writers,
     pub(super) times: Times,
+    pub(super) seals: Seals,
     pub(super) queue: Queue<T>,
     pub(super) window: Window,
     pub(super) proposed: VecDeque<Proposed<T>>,

@@ -72,6 +72,7 @@ impl<T> Consensus<T> {
                 self.trial = Some(Trial { token, until: self.trial_deadline(), received, ..trial });
             }
             Ok(Decided::Propose { control, message }) => {
+                self.seal_before(&control, turn);
                 self.propose_control(token, &control, message, turn);
                 self.drain(turn);
             }

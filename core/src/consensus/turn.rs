@@ -50,6 +50,7 @@ impl<T> Consensus<T> {
         self.pass_gate(&mut turn);
         self.obey(&mut turn);
         self.propose(&mut turn);
+        self.seal_by_age(&mut turn);
         self.step_aside(&mut turn);
         self.begin_round(&mut turn);
         self.follow_start(&mut turn);

@@ -115,6 +115,7 @@ fn draw_settings(chance: &mut StdRng) -> Settings {
         gate_bytes_max: Length::new(24 << 10),
         recent_bytes_max: 4 << 10,
         writer_memory: Length::new(2 << 20),
+        seal_interval: Some(Duration::from_secs(3)),
         ..settings
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use loglog_proto::entry::Kind;
 use loglog_proto::header::{HEADER, SegmentHeader};
+use loglog_proto::seal::SEAL;
 use loglog_proto::{Index, Length, LogId, Offset, RaftId, Term};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -112,7 +113,10 @@ impl Model {
         if rng.random_ratio(1, 8) {
             let kind = if rng.random() { Kind::Noop } else { Kind::Control };
             let log_id = LogId { term: Term::new(term), index: Index::new(index) };
-            let payload = vec![term.to_le_bytes()[0]; rng.random_range(0..40)];
+            let payload = match rng.random_range(0..80) {
+                length @ 0..40 => vec![term.to_le_bytes()[0]; length],
+                _ => vec![SEAL],
+            };
             return NewBatch {
                 log_id,
                 offset: Offset::new(offset),
@@ -381,7 +385,8 @@ fn segments_of(log: &[NewBatch], limit: u64) -> Vec<SegmentHeader> {
         let opens = headers.last().is_none_or(|header| {
             header.term != batch.log_id.term || (batch.offset - header.base_offset).get() >= limit
         });
-        if opens {
+        let first = &batch.entries[0];
+        if opens || (first.kind == Kind::Control && first.payload[..] == [SEAL]) {
             headers.push(SegmentHeader {
                 cluster: genesis(limit).cluster,
                 base_offset: batch.offset,

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use loglog_proto::entry::Kind;
 use loglog_proto::limits::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, PAYLOAD_BYTES_MAX};
+use loglog_proto::seal::is_seal;
 use loglog_proto::{Length, LogId, Offset, Sequence, Term, WriterId};
 
 use crate::error::IoFailure;
@@ -27,6 +28,12 @@ pub struct NewBatch {
     pub offset: Offset,
     /// At least one. A noop or control entry is alone.
     pub entries: Vec<NewEntry>,
+}
+
+impl NewBatch {
+    pub(super) fn is_seal(&self) -> bool {
+        self.entries.first().is_some_and(|entry| is_seal(entry.kind, &entry.payload))
+    }
 }
 
 /// How far the log is synced.

@@ -165,7 +165,7 @@ impl LogWriter {
         self.alive()?;
         let mut rest = batches;
         while let Some(first) = rest.first() {
-            let base = self.segment_for(first.log_id.term);
+            let base = self.segment_for(first.log_id.term).filter(|_| !first.is_seal());
             let (count, bytes) = self.run(rest, base.unwrap_or(self.end));
             let (run, behind) = rest.split_at(count);
             match self.write_run(run, bytes, base.is_none()) {
@@ -195,8 +195,8 @@ impl LogWriter {
         for batch in batches {
             let bytes = batch_bytes(batch);
             check(batch, bytes, last, end);
-            let closed = count > 0 && (end - base >= limit || batch.log_id.term != term);
-            if closed || (count > 0 && end + bytes - self.end > self.group_bytes_max) {
+            let opens = end - base >= limit || batch.log_id.term != term || batch.is_seal();
+            if count > 0 && (opens || end + bytes - self.end > self.group_bytes_max) {
                 break;
             }
             end += bytes;

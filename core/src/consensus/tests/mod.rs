@@ -3,6 +3,7 @@
 mod appends;
 mod disk;
 mod names;
+mod seals;
 mod starts;
 
 use std::collections::{HashSet, VecDeque};
@@ -65,6 +66,7 @@ pub(super) struct Shell {
     written: Vec<NewBatch>,
     unsynced: VecDeque<WriteGroup>,
     answers: Vec<(u64, Answer)>,
+    now: Moment,
 }
 
 impl Shell {
@@ -84,11 +86,14 @@ impl Shell {
             written,
             unsynced: VecDeque::new(),
             answers: Vec::new(),
+            now: Moment { unix_ms: 1234, steady_ms: 5 },
         }
     }
 
     fn turn(&mut self) {
-        for effect in self.consensus.effects() {
+        let mut effects = VecDeque::new();
+        self.consensus.turn(self.now, &mut effects);
+        for effect in effects {
             match effect {
                 Effect::SaveState(state) => self.meta = *state,
                 Effect::Write(group) | Effect::WriteHere(group) => self.unsynced.push_back(group),

@@ -10,6 +10,7 @@ mod frames;
 mod image;
 mod layout;
 mod legacy;
+mod levels;
 mod message_pack;
 mod sessions;
 mod stored;

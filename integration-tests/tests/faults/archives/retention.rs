@@ -5,7 +5,7 @@ use loglog_integration_tests::{Tmpfs, until};
 
 use crate::kit::archives::retention::outlast_a_dead_reader;
 use crate::kit::archives::{
-    DEADLINE, Scratch, append, cluster, command, ends_with, files, number, run, start,
+    DEADLINE, Scratch, append, cluster, command, ends_with, files, number, numbers, run, start,
 };
 
 #[test]
@@ -85,4 +85,34 @@ fn s43_a_dead_reader_cannot_fill_the_disk() {
         until("there is space", DEADLINE, || block_on(log.append(vec![7; 32 << 10])).is_ok());
     }
     assert!(node.records().iter().any(|it| it["cursor"] == "dead" && it["disk_full"] == true));
+}
+
+#[test]
+fn s43_a_quiet_log_forgets_what_its_reader_and_its_archive_have() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &["keep.age_max=1 s"]);
+    let (archive, restored) = (dir.path("archive"), dir.path("restored"));
+    block_on(log.set_cursor("reader", Offset::ZERO)).unwrap();
+    run!(0, "archive {archive} --endpoints {}", node.address());
+    let end = append(&log, 0..3);
+    block_on(log.set_cursor("reader", end)).unwrap();
+    run!(0, "archive {archive} --endpoints {}", node.address());
+    until("the entries have left the disk", DEADLINE, || {
+        start(&log) == end.get() && files(dir.path("data"), ".seg").len() == 1
+    });
+    node.stop();
+    run!(0, "verify {}", dir.path("data"));
+
+    let (_node, log) = dir.node("data", &[]);
+    append(&log, 3..4);
+    let mut entries = log.follow(block_on(log.cursor("reader")).unwrap().at());
+    assert_eq!(number(&block_on(entries.next()).unwrap().unwrap()), 3);
+
+    let description = std::fs::read_to_string(format!("{archive}/archive.json")).unwrap();
+    assert!(description.contains("\"level\":2"), "released programs refuse {description}");
+    run!(0, "restore {archive} {restored}");
+    let (node, log) = dir.node("restored", &[]);
+    assert_eq!(numbers(&log), [0, 1, 2]);
+    let members = run!(0, "members list --json --endpoints {}", node.address());
+    assert!(members.contains("\"level\": 3"), "{members}");
 }

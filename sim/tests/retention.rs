@@ -1,0 +1,57 @@
+//! `keep.age_max` in a quiet log, in simulated time.
+
+use std::time::Duration;
+
+use loglog_client::Client;
+use loglog_sim::cluster::{SimulatedNode, client_machine, endpoints};
+use loglog_sim::{Detail, Seed, World, run};
+use loglog_storage::vfs::Survival;
+use tokio::time::{Instant, sleep};
+
+const AGE: Duration = Duration::from_secs(600);
+const AGE_AT_MOST: Duration = Duration::from_secs(600 + 60 + 60);
+const STEP: Duration = Duration::from_secs(10);
+
+/// Appends for longer than the limit, so that trims lie between the entries, and then no more.
+async fn append_and_watch() {
+    let log = Client::builder().endpoints(endpoints(1..=3)).connect().await.unwrap();
+    let mut entries = Vec::new();
+    for step in 0..155 {
+        if step < 80 {
+            entries.push((Instant::now(), log.append("personal").await.unwrap().end));
+        }
+        sleep(STEP).await;
+        let start = log.ends().await.unwrap().start;
+        for (sent, end) in &entries {
+            let age = sent.elapsed();
+            assert!(*end > start || age >= AGE, "trimmed after {age:?}");
+            assert!(*end <= start || age <= AGE_AT_MOST, "still there after {age:?}");
+        }
+    }
+    let idle = log.ends().await.unwrap();
+    assert_eq!(idle.start, entries[79].1, "S36: a reader goes on at the last entry's end");
+    sleep(AGE_AT_MOST).await;
+    assert_eq!(log.ends().await.unwrap(), idle, "an idle log stays as it is");
+}
+
+async fn story(world: World) {
+    let node = |id| SimulatedNode::new(&world, id, 3, |it| it.settings.keep.age_max = Some(AGE));
+    let mut nodes = [1, 2, 3].map(node);
+    nodes.iter_mut().for_each(SimulatedNode::start);
+    sleep(STEP).await;
+    let client = client_machine(&world, 1).run(append_and_watch());
+    for node in &mut nodes {
+        sleep(20 * STEP).await;
+        node.cut_power(Survival::RandomSubset).await;
+        sleep(4 * STEP).await;
+        node.start();
+    }
+    client.await.expect("nobody killed it");
+}
+
+#[test]
+fn s43_entries_of_a_quiet_log_go_on_time_under_any_leader() {
+    let run = run(Seed(1), Detail::Hash, story);
+    assert!(run.panics.is_empty(), "{:?}", run.panics);
+    run.result.expect("the story comes to its end");
+}
