@@ -1,11 +1,15 @@
 //! Moments in time, as people write them.
 
+use std::path::Path;
+use std::sync::Once;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use chrono::{
-    DateTime, Days, Local, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, TimeZone, Utc,
+    DateTime, Days, FixedOffset, Local, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, TimeZone,
+    Utc,
 };
 use loglog::units::parse_duration;
+use loglog_cli_common::tell;
 
 /// For the help of commands that take a time.
 pub(crate) const HELP: &str = "\
@@ -13,9 +17,70 @@ A time is '2 hours ago', yesterday, 'today 09:00', 2026-12-01, '2026-12-01 09:00
 seconds since 1970. It is in this machine's time zone (TZ), unless it ends with Z, UTC or an \
 offset such as +02:00. Times are printed in UTC.";
 
+/// As seconds since 1970 this is the year 5138, and as milliseconds 1973.
+const LIKELY_MILLISECONDS: u64 = 100_000_000_000;
+
+/// Where chrono looks for the zone that `TZ` names.
+const ZONE_FOLDERS: [&str; 4] =
+    ["/usr/share/zoneinfo", "/share/zoneinfo", "/etc/zoneinfo", "/usr/share/lib/zoneinfo"];
+
 /// Parses what [`HELP`] describes. A duration counts back from now, also without `ago`.
+///
+/// Warns on standard error if the result is probably not what was meant.
 pub(crate) fn parse(text: &str) -> Result<SystemTime, String> {
-    parse_at(text, &Local::now())
+    static ZONE_WARNING: Once = Once::new();
+    let (text, now) = (text.trim(), Local::now());
+    let time = parse_at(text, &now)?;
+    if let Ok(zone) = std::env::var("TZ")
+        && depends_on_zone(text)
+        && !is_known_zone(&zone)
+    {
+        ZONE_WARNING.call_once(|| {
+            tell!(
+                "loglog: this machine knows no time zone TZ={zone:?}, so '{text}' is taken as {}: \
+                 use a name from tzdata such as Europe/Berlin, or an offset such as +02:00 after \
+                 the date and time",
+                in_utc(time)
+            );
+        });
+    }
+    if time > SystemTime::from(now) {
+        let is_milliseconds = text.starts_with('@') && unix_seconds(time) >= LIKELY_MILLISECONDS;
+        let hint = if is_milliseconds { ": @ takes seconds, not milliseconds" } else { "" };
+        tell!("loglog: '{text}' is {}, which lies in the future{hint}", in_utc(time));
+    }
+    Ok(time)
+}
+
+/// For messages. It takes every result of [`parse`], also one that no calendar reaches.
+pub(crate) fn in_utc(time: SystemTime) -> String {
+    let seconds = unix_seconds(time);
+    match i64::try_from(seconds).ok().and_then(|it| DateTime::from_timestamp(it, 0)) {
+        _ if time < UNIX_EPOCH => "a time before 1970".to_owned(),
+        Some(time) => time.to_string(),
+        None => format!("{seconds} seconds after 1970"),
+    }
+}
+
+fn unix_seconds(time: SystemTime) -> u64 {
+    time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
+
+fn depends_on_zone(text: &str) -> bool {
+    let (now, other) = (Utc::now(), FixedOffset::east_opt(3600).expect("less than a day"));
+    parse_at(text, &now) != parse_at(text, &now.with_timezone(&other))
+}
+
+/// chrono does not tell when it falls back to the system's zone. Of a POSIX rule such as
+/// `CET-1CEST,M3.5.0,M10.5.0/3`, only the beginning is checked.
+fn is_known_zone(zone: &str) -> bool {
+    let after_name = zone.trim_start_matches(|it: char| it.is_ascii_alphabetic());
+    let has_offset = after_name.starts_with(|it| matches!(it, '+' | '-' | '0'..='9'));
+    let is_rule = zone.starts_with('<') || (zone.len() - after_name.len() >= 3 && has_offset);
+    let file = zone.strip_prefix(':').unwrap_or(zone);
+    is_rule
+        || matches!(file, "" | "UTC" | "Etc/UTC" | "localtime")
+        || ZONE_FOLDERS.iter().any(|folder| Path::new(folder).join(file).is_file())
 }
 
 fn parse_at<Zone: TimeZone>(text: &str, now: &DateTime<Zone>) -> Result<SystemTime, String> {
@@ -30,10 +95,14 @@ fn parse_at<Zone: TimeZone>(text: &str, now: &DateTime<Zone>) -> Result<SystemTi
         return back(span);
     }
     if let Some(seconds) = text.strip_prefix('@') {
-        let since = seconds.parse().ok().map(Duration::from_secs);
+        let since = decimal_seconds(seconds);
         return since.and_then(|since| UNIX_EPOCH.checked_add(since)).ok_or_else(wrong);
     }
-    let words = text.to_uppercase();
+    if let Ok(time) = DateTime::parse_from_rfc2822(text) {
+        return Ok(time.into());
+    }
+    // `date -Ins` writes a decimal comma.
+    let words = text.to_uppercase().replace(',', ".");
     if words == "NOW" {
         return back(Duration::ZERO);
     }
@@ -43,6 +112,13 @@ fn parse_at<Zone: TimeZone>(text: &str, now: &DateTime<Zone>) -> Result<SystemTi
         None => with_offset(&words).or_else(|| in_zone(&words, now)),
     };
     time.ok_or_else(wrong)
+}
+
+/// Exact to the nanosecond, which a float is not.
+fn decimal_seconds(text: &str) -> Option<Duration> {
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let since = Duration::new(whole.parse().ok()?, format!("{fraction:0<9.9}").parse().ok()?);
+    fraction.bytes().all(|it| it.is_ascii_digit()).then_some(since)
 }
 
 fn with_offset(words: &str) -> Option<SystemTime> {
@@ -100,10 +176,16 @@ mod tests {
             ("2026-12-01T09:00:00-05:00", "2026-12-01T14:00:00Z"),
             ("2026-12-01 09:00 +0100", "2026-12-01T08:00:00Z"),
             ("@1000000000", "2001-09-09T01:46:40Z"),
+            ("@1000000000.5", "2001-09-09T01:46:40.5Z"),
+            ("@1000000000.0123456789", "2001-09-09T01:46:40.012345678Z"),
+            ("Tue, 01 Dec 2026 09:00:05 +0100", "2026-12-01T08:00:05Z"),
+            ("2026-12-01T09:00:05,123456789+01:00", "2026-12-01T08:00:05.123456789Z"),
         ] {
             assert_eq!(parse_at(text, &now), Ok(at(expected).into()), "{text}");
         }
-        for wrong in ["", "Z", "12", "2026-13-01", "x ago", "2026-12-01 25:00", "01/02/2026"] {
+        for wrong in
+            ["", "Z", "12", "2026-13-01", "x ago", "2026-12-01 25:00", "01/02/2026", "@1.+5"]
+        {
             assert!(parse_at(wrong, &now).is_err(), "{wrong}");
         }
     }

@@ -13,6 +13,7 @@ use loglog_archive::{Archive, Scanned};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
+use loglog_cli_common::tell;
 use loglog_proto::entry::{EntryRef, Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
@@ -117,6 +118,16 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
     let all = archive.range();
     let (from, end) = (args.from.unwrap_or_default(), end.unwrap_or(all.end));
     let not_found = |message| Err(Stop::new(Exit::NotFound, message));
+    let until = args.until.map(moment::in_utc);
+    if let Some(time) = &until
+        && end <= all.start
+        && !all.is_empty()
+    {
+        return not_found(format!(
+            "no entry of the archive is known to be older than {time}: choose a later --until. \
+             `loglog read --time` shows when entries were appended"
+        ));
+    }
     let mut start = from.min(end.saturating_back(WRITER_MEMORY));
     for hole in archive.holes().into_iter().filter(|hole| hole.start < end) {
         if from < hole.end {
@@ -136,6 +147,11 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
             all.end,
             from.max(all.start)
         ));
+    }
+    if let Some(time) = until
+        && end == all.end
+    {
+        tell!("loglog: --until leaves nothing out: the archive ends before {time}");
     }
     Ok(segments)
 }

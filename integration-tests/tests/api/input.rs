@@ -109,9 +109,47 @@ fn reading_ends_at_a_time() {
     });
     let last = shell.append("last").to_string();
     for source in [&["read", "--from", &last][..], &["read", "--from", &last, "~/data"]] {
-        let until = |time| shell.prints(&[source, &["--until", time]].concat());
-        assert_eq!(until("2 hours ago"), "");
-        assert_eq!(until("2999-12-01T09:00"), "last\n");
+        let until = |time| shell.run(0, &[source, &["--until", time]].concat());
+        assert_eq!(until("2 hours ago"), ["", ""]);
+        let warning =
+            "loglog: '2999-12-01Z' is 2999-12-01 00:00:00 UTC, which lies in the future\n";
+        assert_eq!(until("2999-12-01Z"), ["last\n", warning]);
+    }
+}
+
+#[test]
+fn a_time_outside_the_log_is_named() {
+    let shell = Shell::new();
+    until("entries have times", DEADLINE, || {
+        shell.append("a");
+        shell.prints(&["tail", "-1", "--json", "--time"]).contains("\"time\"")
+    });
+    shell.prints(&["names", "set", "reader", "now"]);
+    for time in ["@1798701428500", "@1798701428500000000"] {
+        let [_, said] = shell.run(0, &["names", "set", "reader", time]);
+        assert_eq!(said.matches("future: @ takes seconds, not milliseconds").count(), 1, "{said}");
+    }
+    shell.run(0, &["archive", "~/archive"]);
+    let [_, said] = shell.run(6, &["restore", "~/archive", "~/new", "--until", "2020-01-01Z"]);
+    assert!(said.contains("older than 2020-01-01 00:00:00 UTC"), "{said}");
+    let [_, said] = shell.run(0, &["restore", "~/archive", "~/new", "--until", "2999-01-01"]);
+    assert!(said.contains("--until leaves nothing out"), "{said}");
+}
+
+#[test]
+fn a_time_in_an_unknown_zone_gets_one_warning() {
+    let shell = Shell::new();
+    for (zone, time, warnings) in [
+        ("CEST", "2020-01-01", 1),
+        ("Europe/Berln", "yesterday", 1),
+        ("CEST", "2020-01-01Z", 0),
+        ("CEST", "1 hour ago", 0),
+        ("CET-1CEST,M3.5.0,M10.5.0/3", "2020-01-01", 0),
+        ("UTC", "2020-01-01", 0),
+    ] {
+        let read = ["read", "--since", time, "--until", time];
+        let [_, said] = ends_with(0, shell.command(LOGLOG).env("TZ", zone).args(read), b"");
+        assert_eq!(said.matches("knows no time zone").count(), warnings, "{zone} {time}: {said}");
     }
 }
 
