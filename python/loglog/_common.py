@@ -49,7 +49,10 @@ def connector(
         except TypeError:
             why = f"expected a string like 'host:port' or a list of such, not {endpoints!r}"
             raise TypeError(why) from None
-    folder, file = (None if path is None else os.path.abspath(path) for path in (tls, token_file))
+    folder, file = (
+        None if path is None else os.path.abspath(os.path.expanduser(path))
+        for path in (tls, token_file)
+    )
     return partial(_native.connect, endpoints, folder, file, append_timeout)
 
 

@@ -185,8 +185,10 @@ class ReplicaBase(Generic[State]):
     def _await_entry(self, at: int) -> Steps[Entry]:
         """Waits with a reader of its own, so that other calls can use the replica meanwhile."""
         reader = self._idle_reader.pop(at, None) or self._open_log().follow(at)
+        call = reader.next()
+        self._replica.fail_on_close(call)
         try:
-            entry: Entry = yield reader.next()
+            entry: Entry = yield call
         except (TimeoutError, asyncio.CancelledError):
             # Begun anew after each short wait, a reader of a distant node would never get an entry.
             self._idle_reader = {at: reader}

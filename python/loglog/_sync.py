@@ -253,7 +253,7 @@ class Replica(ReplicaBase[State]):
         return self._run(self._snapshot())
 
     def close(self) -> None:
-        """Frees the snapshot file for another replica. It writes no snapshot."""
+        """Frees the snapshot file, and writes no snapshot. A waiting `next` raises `Error`."""
         self._run(self._close())
 
     def _run(self, steps: Steps[_T], timeout: float | None = None) -> _T:

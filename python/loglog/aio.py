@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Coroutine, Generator, Iterable
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 
 from . import _native
 from ._common import (
@@ -96,18 +96,23 @@ class Log(LogBase):
         """Removes the whole segments before an offset, and returns the log's new start."""
         return await wait(self._log.trim(before))
 
-    async def replica(
+    def replica(
         self, state: State, *, snapshot: Path | None = None, snapshot_every: int | None = None,
         at: int = 0,
-    ) -> Replica[State]:
+    ) -> OpeningReplica[State]:
         """Restores `state` from the file `snapshot` if that exists, and applies the log to it.
 
         `snapshot_every` replaces the file after about so many bytes of log. `at` is the offset up
         to which the given state is complete. A snapshot takes precedence over it.
+
+        Use it with `await` or `async with`.
         """
-        replica = Replica(self._log, state)
-        await run_async(replica._open(snapshot, snapshot_every, at))
-        return replica
+        async def open_replica() -> Replica[State]:
+            replica = Replica(self._log, state)
+            await run_async(replica._open(snapshot, snapshot_every, at))
+            return replica
+
+        return OpeningReplica(open_replica())
 
     async def cursor(self, name: str, *, start: int | None = None) -> Cursor:
         """The position saved under this name. A new name begins at `start`, or the log's start."""
@@ -261,7 +266,7 @@ class Replica(ReplicaBase[State]):
         return await self._run(self._snapshot())
 
     async def close(self) -> None:
-        """Frees the snapshot file for another replica. It writes no snapshot."""
+        """Frees the snapshot file, and writes no snapshot. A waiting `next` raises `Error`."""
         await self._run(self._close())
 
     async def _run(self, steps: Steps[_T], timeout: float | None = None) -> _T:
@@ -269,6 +274,32 @@ class Replica(ReplicaBase[State]):
         self._replica.check_process()
         async with self._lock:
             return await run_async(steps, timeout)
+
+
+class OpeningReplica(Coroutine[Any, Any, Replica[State]], Generic[State]):
+    """A replica that is not open yet. It is a coroutine, so that `create_task` takes it."""
+
+    def __init__(self, opening: Coroutine[Any, Any, Replica[State]]) -> None:
+        self._opening = opening
+
+    def __await__(self) -> Generator[Any, None, Replica[State]]:
+        return self._opening.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._opening.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._opening.throw(*error)
+
+    def close(self) -> None:
+        self._opening.close()
+
+    async def __aenter__(self) -> Replica[State]:
+        self._replica = await self._opening
+        return self._replica
+
+    async def __aexit__(self, *_: object) -> None:
+        await self._replica.close()
 
 
 class Entries(EntriesBase):

@@ -12,7 +12,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, select};
 use pyo3::IntoPyObjectExt as _;
 use pyo3::exceptions::{PyTimeoutError, PyValueError};
 use pyo3::prelude::*;
@@ -72,6 +72,21 @@ impl Call {
             calls.iter().filter(|call| call.0 == locks).for_each(|call| *lock(&call.1) = None);
         });
         Self { locks, ..self }
+    }
+
+    /// Lets this call fail as soon as `failure` is ready.
+    pub(crate) fn fail_on(
+        &self,
+        failure: impl Future<Output = Failure> + Send + 'static,
+    ) -> PyResult<()> {
+        let mut slot = lock(self.future.get()?);
+        let call = slot.take().ok_or_else(Failure::interrupted)?;
+        let failed = Box::pin(async {
+            let failure = failure.await;
+            Box::new(|_: Python<'_>| Err(failure.into())) as Converter
+        });
+        *slot = Some(Box::pin(async { select(call, failed).await.factor_first().0 }));
+        Ok(())
     }
 
     fn step(&self, py: Python<'_>, waker: &Waker) -> PyResult<Option<Py<PyAny>>> {

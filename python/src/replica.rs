@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use loglog::{ApplyError, Client, Entry, Offset, ReplicaOptions, StateMachine};
 use pyo3::prelude::*;
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{OwnedMutexGuard, watch};
 
 use crate::call::{Call, lock};
 use crate::error::Failure;
@@ -69,6 +69,7 @@ type Open = Option<loglog::Replica<Client, Queue>>;
 pub(crate) struct Replica {
     replica: Owned<Arc<tokio::sync::Mutex<Open>>>,
     entries: Owned<Arc<Mutex<VecDeque<Entry>>>>,
+    is_closed: Owned<watch::Sender<bool>>,
 }
 
 fn closed() -> Failure {
@@ -88,7 +89,8 @@ impl Replica {
         let entries = Owned::new(Arc::clone(&replica.state().entries));
         let at = replica.at().get();
         let replica = Owned::new(Arc::new(tokio::sync::Mutex::new(Some(replica))));
-        Ok((Self { replica, entries }, at, state))
+        let is_closed = Owned::new(watch::Sender::new(false));
+        Ok((Self { replica, entries, is_closed }, at, state))
     }
 
     fn call<T, F>(
@@ -149,7 +151,18 @@ impl Replica {
         })
     }
 
+    /// Lets a call on another object raise when this replica is closed.
+    fn fail_on_close(&self, call: &Call) -> PyResult<()> {
+        let mut is_closed = self.is_closed.get()?.subscribe();
+        call.fail_on(async move {
+            // An error means that the replica was dropped, which closes it, too.
+            drop(is_closed.wait_for(|it| *it).await);
+            closed()
+        })
+    }
+
     fn close(&self) -> PyResult<Call> {
+        self.is_closed.get()?.send_replace(true);
         self.call(|mut open| async move {
             *open = None;
             Ok(())

@@ -9,6 +9,7 @@ import os
 import pickle
 import re
 import tempfile
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -80,6 +81,14 @@ class Basics(WithNode):
             loglog.connect(["unix:absent", address]).append(b"2")
         self.assertEqual([entry.payload for entry in self.log.read()], [b"1", b"2"])
         self.assertRaisesRegex(TypeError, "host:port", loglog.connect, ("127.0.0.1", 1))
+
+    def test_paths_of_credentials_begin_at_home(self) -> None:
+        address, expected = str(self.node.address), re.escape(f"{os.getcwd()}/missing")
+        with patch.dict(os.environ, HOME=os.getcwd()):
+            with self.assertRaisesRegex(loglog.Error, expected):
+                loglog.connect(address, tls="~/missing")
+            with self.assertRaisesRegex(loglog.Error, expected):
+                loglog.connect(address, token_file=Path("~/missing"))
 
     def test_the_version_is_that_of_the_workspace(self) -> None:
         self.assertIn(f'\nversion = "{loglog.__version__}"', (ROOT / "Cargo.toml").read_text())
@@ -155,6 +164,31 @@ class Replicas(WithNode):
             self.log.append(b"41")
             follower.result()
         self.assertEqual(shared.state.applied, 41)
+
+    def test_closing_wakes_a_waiting_thread(self) -> None:
+        replica = self.log.replica(Count())
+        self.assertRaises(TimeoutError, replica.next, 0)
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(replica.next, 30)
+            # The thread takes the idle reader when it begins to wait.
+            while replica._idle_reader and not waiting.done():
+                time.sleep(0.001)
+            replica.close()
+            self.assertRaisesRegex(loglog.Error, "replica is closed", waiting.result)
+
+    def test_async_with_closes_a_replica_and_wakes_a_waiting_task(self) -> None:
+        async def main() -> None:
+            log = loglog.aio.MemoryLog()
+            await log.append(b"1")
+            async with log.replica(Count(), snapshot="count") as replica:
+                waiting = asyncio.create_task(replica.next())
+                await asyncio.sleep(0)
+            with self.assertRaisesRegex(loglog.Error, "replica is closed"):
+                await asyncio.wait_for(waiting, 30)
+            async with await asyncio.create_task(log.replica(Count(), snapshot="count")) as again:
+                self.assertEqual(again.state.count, 1)
+
+        asyncio.run(main())
 
     def test_snapshots_survive_a_trim_and_are_written_while_catching_up(self) -> None:
         replica = self.log.replica(Count(), snapshot="state", snapshot_every=3 << 20)
