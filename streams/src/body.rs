@@ -14,6 +14,9 @@ const MESSAGE_BYTES_MAX: usize = 1 << 20;
 // Gateways ignore larger entries. The other half is for the bytes that arrive with a message.
 const _: () = assert!(MESSAGE_BYTES_MAX <= DATA_BYTES_MAX / 2);
 
+/// Windows programs write it at the start of a file.
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
 pub(crate) struct Cutter {
     format: Format,
     /// Data as it is stored.
@@ -112,6 +115,10 @@ impl JsonSplitter {
             self.place = Place::Single;
         }
         self.message.push(byte);
+        if self.place == Place::Single && self.message == BYTE_ORDER_MARK {
+            *self = Self::default();
+            return;
+        }
         match byte {
             _ if self.is_escaped => self.is_escaped = false,
             b'"' => self.is_in_string = !self.is_in_string,
@@ -161,6 +168,16 @@ mod tests {
             cut(Format::Json, &format!("[{}\"{text}\",1]", "123456,".repeat(50_000))).unwrap();
         assert!(pieces.len() > 2 && pieces.iter().all(|it| it.is_empty() || it.ends_with('\n')));
         assert_eq!(pieces.concat().lines().count(), 50_002);
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_skipped_only_before_json() {
+        assert_eq!(cut(Format::Json, "\u{feff} [1,2]").unwrap(), ["1\n2\n"]);
+        assert_eq!(cut(Format::Json, "\u{feff}\"\u{feff}\"").unwrap(), ["\"\u{feff}\"\n"]);
+        assert_eq!(cut(Format::Text, "\u{feff}a").unwrap(), ["\u{feff}a"]);
+        for wrong in ["\u{feff}", "[\u{feff}1]", "1\u{feff}"] {
+            assert!(cut(Format::Json, wrong).is_err(), "{wrong:?}");
+        }
     }
 
     proptest! {
