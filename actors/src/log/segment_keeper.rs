@@ -35,21 +35,61 @@ pub struct SegmentKeeper {
     keeper: Keeper,
     written: Arc<AtomicU64>,
     written_before: u64,
+    /// Only if segments are sealed by age.
+    thrift: Option<Thrift>,
     fatal: Fatal,
     faults: Faults,
 }
 
+/// Prepares only twice as much as the active segment holds. A quiet log is sealed long before a
+/// segment is full, and each seal would otherwise cost a whole segment of zeros.
+#[derive(Default)]
+struct Thrift {
+    /// The writer's count of bytes when it had last taken the prepared file.
+    written_then: u64,
+}
+
+impl Thrift {
+    const fn is_enough(&mut self, spare_bytes: u64, written: u64) -> bool {
+        if spare_bytes == 0 {
+            self.written_then = written;
+        }
+        spare_bytes > 2 * (written - self.written_then)
+    }
+}
+
 impl SegmentKeeper {
     /// The shell around `keeper`. `written` counts the writer's log bytes.
-    pub fn new(keeper: Keeper, written: Arc<AtomicU64>, fatal: Fatal, faults: Faults) -> Self {
-        Self { keeper, written, written_before: 0, fatal, faults }
+    pub fn new(
+        keeper: Keeper,
+        written: Arc<AtomicU64>,
+        seals_by_age: bool,
+        fatal: Fatal,
+        faults: Faults,
+    ) -> Self {
+        Self {
+            keeper,
+            written,
+            written_before: 0,
+            thrift: seals_by_age.then(Thrift::default),
+            fatal,
+            faults,
+        }
     }
 
     fn look(&mut self, ctx: &mut Ctx<Self>) {
         let written = self.written.load(Ordering::Relaxed);
         let is_busy = written - self.written_before > BUSY_BYTES;
         self.written_before = written;
-        let step = if is_busy { Ok(Prepared::More) } else { self.keeper.prepare_step() };
+        let spare_bytes = self.keeper.spare_bytes();
+        let is_enough = self.thrift.as_mut().is_some_and(|it| it.is_enough(spare_bytes, written));
+        let step = if is_enough {
+            Ok(Prepared::Done)
+        } else if is_busy {
+            Ok(Prepared::More)
+        } else {
+            self.keeper.prepare_step()
+        };
         let wait = match step {
             Ok(Prepared::More) => INTERVAL,
             Ok(Prepared::Done) => PAUSE,
@@ -122,5 +162,22 @@ impl Handler<Fault> for SegmentKeeper {
 
     fn handle(&mut self, Fault(how): Fault, ctx: &mut Self::Context) {
         fail_as_told(how, ctx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn zeros_are_written_in_proportion_to_the_active_segment() {
+        let mut thrift = Thrift::default();
+        let mut prepared_mib = |had: u64, written: u64| {
+            (had..64).find(|mib| thrift.is_enough(mib << 20, written)).unwrap_or(64)
+        };
+        assert_eq!(prepared_mib(0, 100), 1);
+        assert_eq!(prepared_mib(1, 100 + (3 << 20)), 7);
+        assert_eq!(prepared_mib(7, 40 << 20), 64);
+        assert_eq!(prepared_mib(0, 41 << 20), 1);
     }
 }

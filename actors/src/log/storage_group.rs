@@ -347,10 +347,11 @@ impl StorageGroup {
             )
         };
         let (fatal, faults) = (parts.fatal.clone(), parts.faults.clone());
+        let seals_by_age = parts.settings.seal_interval.is_some();
         let keeper = parts.supervisor.spawn_once(
             member(segment_keeper::NAME, "SegmentKeeper"),
             &self.threads[1].handle(),
-            move || SegmentKeeper::new(keeper, written, fatal, faults),
+            move || SegmentKeeper::new(keeper, written, seals_by_age, fatal, faults),
         );
         let consensus_parts = ConsensusParts {
             generation,
