@@ -4,7 +4,7 @@
 //! Keeps:  `committed` never sinks, and never passes what consensus handed out (S16).
 //! Never:  decides; consensus publishes, the others look.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -68,6 +68,7 @@ pub struct LogView {
     peers: Mutex<Vec<PeerStatus>>,
     waits_for: Mutex<Option<String>>,
     hold: Mutex<Option<Hold>>,
+    is_overdue: AtomicBool,
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
     cursors: Mutex<Option<Arc<CursorSnapshot>>>,
@@ -195,7 +196,13 @@ impl LogView {
         lock(&self.hold).clone()
     }
 
-    pub(crate) fn publish_hold(&self, hold: Option<Hold>) {
+    /// Whether the last entries stay beyond `keep.age_max`, while this node leads.
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.is_overdue.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn publish_retention(&self, hold: Option<Hold>, is_overdue: bool) {
+        self.is_overdue.store(is_overdue, Ordering::Relaxed);
         *lock(&self.hold) = hold;
     }
 

@@ -57,3 +57,30 @@ fn s43_entries_of_a_quiet_log_go_on_time_under_any_leader() {
     assert!(run.panics.is_empty(), "{:?}", run.panics);
     run.result.expect("the story comes to its end");
 }
+
+#[test]
+fn s43_health_tells_of_entries_that_stay_and_its_advice_works() {
+    let save_and_watch = async || {
+        let log = Client::builder().endpoints(endpoints(1..=1)).connect().await.unwrap();
+        for _ in 0..40 {
+            let end = log.append("personal").await.unwrap().end;
+            log.set_cursor("worker", end).await.unwrap();
+        }
+        sleep(AGE_AT_MOST).await;
+        let trouble = log.status().await.unwrap().trouble.unwrap();
+        assert!(trouble.contains("stay beyond keep.age_max"), "{trouble}");
+        let end = log.append("").await.unwrap().end;
+        log.set_cursor("worker", end).await.unwrap();
+        sleep(AGE_AT_MOST).await;
+        assert_eq!(log.ends().await.unwrap().start, end);
+        assert_eq!(log.status().await.unwrap().trouble, None);
+    };
+    let run = run(Seed(1), Detail::Hash, move |world| async move {
+        let mut node = SimulatedNode::new(&world, 1, 1, |it| it.settings.keep.age_max = Some(AGE));
+        node.start();
+        sleep(STEP).await;
+        client_machine(&world, 1).run(save_and_watch()).await.expect("nobody killed it");
+    });
+    assert!(run.panics.is_empty(), "{:?}", run.panics);
+    run.result.expect("the story comes to its end");
+}

@@ -45,7 +45,7 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     // A certificate that ends next month must not hide a full disk.
     let worst = || {
         // A hold can still be ended without a loss, so it comes first.
-        let cursor = hold(state).or_else(|| lost_cursor(state));
+        let cursor = hold(state).or_else(|| lost_cursor(state)).or_else(|| overdue(state));
         let troubles = trouble().into_iter().chain(cursor).chain(state.access.trouble());
         troubles.min_by_key(|(severity, _)| *severity != Severity::Error)
     };
@@ -70,6 +70,12 @@ fn lost_cursor(state: &NodeState) -> Option<(Severity, String)> {
         state.view.lost_cursor()?.0.escape_debug()
     );
     Some((Severity::Warning, why))
+}
+
+fn overdue(state: &NodeState) -> Option<(Severity, String)> {
+    let why = "the last entries stay beyond keep.age_max, since readers continue inside their \
+        segment: append any entry, and they are trimmed when that one expires";
+    state.view.is_overdue().then(|| (Severity::Warning, why.to_owned()))
 }
 
 /// What stands in the way, the root of it first.

@@ -30,8 +30,6 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 const NEEDS_UPGRADE: &str = "below cluster level 3, a quiet log keeps entries beyond keep.age_max \
     until their segment is full: update all nodes, then run `loglog upgrade`";
-const OVERDUE: &str = "the last entries stay beyond keep.age_max, since readers continue inside \
-    their segment: append any entry, and they are trimmed together with it";
 
 pub(super) struct Trimmer {
     keep: Keep,
@@ -80,14 +78,14 @@ impl Handler<Fault> for Trimmer {
 async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
     let (mut retention, view) = (None, &services.state.view);
     let started = Instant::now();
-    let mut advised = None;
+    let mut advised = false;
     loop {
         match trim(&mut retention, &mut advised, keep, started, &services, &log).await {
             Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),
             Ok(None) => sleep(INTERVAL).await,
             Err(refusal) => {
                 debug!(log, "this node does not trim now"; "reason" => %refusal);
-                view.publish_hold(None);
+                view.publish_retention(None, false);
                 // A node that begins to lead must trim before the log has grown much.
                 let grown = view.committed() + services.identity.segment_bytes_max;
                 drop(timeout(INTERVAL, view.committed_beyond(grown)).await);
@@ -99,7 +97,7 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
 /// Trims what is due, and returns [`Plan::full_at`].
 async fn trim(
     remembered: &mut Option<Retention>,
-    advised: &mut Option<&'static str>,
+    advised: &mut bool,
     keep: Keep,
     started: Instant,
     services: &Services,
@@ -118,13 +116,10 @@ async fn trim(
     let (Plan { trim, hold, full_at, is_overdue }, retention) =
         services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
-    view.publish_hold(hold);
     let needs_upgrade = keep.age_max.is_some() && known.level < SEALS;
-    let advice = needs_upgrade.then_some(NEEDS_UPGRADE).or(is_overdue.then_some(OVERDUE));
-    if std::mem::replace(advised, advice) != advice
-        && let Some(advice) = advice
-    {
-        warn!(log, "{advice}");
+    view.publish_retention(hold, is_overdue && !needs_upgrade);
+    if needs_upgrade && !std::mem::replace(advised, true) {
+        warn!(log, "{NEEDS_UPGRADE}");
     }
     if let Some(order) = trim {
         let trimmed = known.start..services.order(order).await?.start;
