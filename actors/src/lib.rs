@@ -20,7 +20,6 @@ mod messages;
 pub mod node;
 pub mod peer;
 mod repair;
-pub mod runtime;
 pub mod settings;
 pub mod state;
 pub mod ticket;
@@ -30,12 +29,10 @@ pub mod view;
 pub use access::AUDIT_TAG;
 pub use admin::health::Health;
 pub use connection::local_port::{LocalChannels, LocalPort};
+pub use loglog_runtime::thread::start_system;
 pub use node::{Node, NodeError, NodeOptions};
-pub use runtime::thread::start_system;
 pub use state::LogControl;
 
 // The gateway for streams checks its callers, and shares its thread, as a node does.
-pub use access::{Lobby, Rights, Word, Words};
-pub use admin::guard::names_an_address;
+pub use access::Lobby;
 pub use budget::kernel::{KernelBudget, WatchedSendHalf, unsent_bytes_max};
-pub use runtime::fair::FairQueue;

@@ -11,11 +11,10 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use loglog_platform::clock::{now_us, unix_ms};
 use loglog_proto::RaftId;
+use loglog_runtime::histogram::{Histogram, Snapshot};
 use serde::Serialize;
-
-use crate::runtime::clock::{now_us, unix_ms};
-use crate::runtime::histogram::{Histogram, Snapshot};
 
 /// Seconds that are remembered.
 pub const SAMPLES_MAX: usize = 120;

@@ -14,10 +14,10 @@ use loglog_core::payloads::Want;
 use loglog_proto::error::Refusal;
 use loglog_proto::peer::{PeerAccepted, PeerStanding, RaftMessage, Seek};
 use loglog_proto::{Index, LogId, RaftId};
+use loglog_runtime::handle::Tell;
 use loglog_storage::NewBatch;
 use tokio::sync::oneshot;
 
-use crate::runtime::handle::Tell;
 use crate::ticket::Ticket;
 
 /// The consensus actor, as those see it who speak to it.

@@ -11,13 +11,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use loglog_proto::NodeId;
+use loglog_runtime::faults::Faults;
+use loglog_runtime::registry::Registry;
 
 use crate::access::SharedAccess;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::peer::traffic::PeerTraffic;
-use crate::runtime::faults::Faults;
-use crate::runtime::registry::Registry;
 use crate::settings::KeepSettings;
 use crate::view::LogView;
 

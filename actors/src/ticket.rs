@@ -16,13 +16,13 @@ use loglog_core::payloads::{OwnUploads, Payer};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::{RequestId, Sequence, WriterId};
+use loglog_runtime::handle::{Closed, Tell};
+use loglog_runtime::stats::lock;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
 use crate::budget::credits::Credit;
 use crate::connection::admission::Held;
-use crate::runtime::handle::{Closed, Tell};
-use crate::runtime::stats::lock;
 use crate::state::NodeState;
 
 /// Replies to this client.

@@ -12,11 +12,10 @@
 
 use std::time::Duration;
 
+use loglog_runtime::backoff::{Limits, Restart};
+use loglog_runtime::family::{Family, Strategy};
+use loglog_runtime::supervisor::Child;
 use rand::rngs::StdRng;
-
-use crate::runtime::backoff::{Limits, Restart};
-use crate::runtime::family::{Family, Strategy};
-use crate::runtime::supervisor::Child;
 
 /// The name of the root.
 pub(crate) const NAME: &str = "node";
@@ -56,9 +55,9 @@ mod tests {
     use rand::SeedableRng;
 
     use super::*;
-    use crate::runtime::catch::Panic;
-    use crate::runtime::family::Verdict;
-    use crate::runtime::handle::{ChildEvent, ChildEventKind};
+    use loglog_runtime::catch::Panic;
+    use loglog_runtime::family::Verdict;
+    use loglog_runtime::handle::{ChildEvent, ChildEventKind};
 
     fn event(name: &str, parent: &str, kind: fn(Panic) -> ChildEventKind) -> ChildEvent {
         let panic = Panic { text: "x".into(), location: None, unix_ms: 1 };

@@ -4,6 +4,7 @@
 //! This crate is internal and makes no promise: any version may change it. Use `loglog-client`, or
 //! `loglog-sim` to simulate a machine.
 
+pub mod clock;
 mod dial;
 #[cfg(target_os = "linux")]
 mod linux;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use hyper::{HeaderMap, StatusCode};
-use loglog_actors::{Rights, Word, names_an_address};
+use loglog_ingress::rights::{AccessFile, Right, names_an_address};
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::owner;
@@ -19,7 +19,7 @@ use crate::reply::Failure;
 
 pub(crate) struct Access {
     pub(crate) tls: Option<CredentialsDir>,
-    rights: Option<Watched<Rights>>,
+    rights: Option<Watched<AccessFile>>,
     origins: Vec<String>,
     is_open: bool,
     /// Why newer files are not used.
@@ -29,7 +29,7 @@ pub(crate) struct Access {
 /// What a request needs, and what it has shown. A long request checks it again and again.
 pub(crate) struct Permit {
     access: Arc<Access>,
-    needs: Option<Word>,
+    needs: Option<Right>,
     certificate: Option<Arc<Certificate>>,
     token: Option<String>,
     pub(crate) place: Arc<Place>,
@@ -45,7 +45,7 @@ impl Access {
             rights: options
                 .access
                 .as_deref()
-                .map(|file| Watched::open(file, &[], Rights::read))
+                .map(|file| Watched::open(file, &[], AccessFile::read))
                 .transpose()?,
             origins: options.allow_origin.clone(),
             is_open: options.open,
@@ -119,7 +119,7 @@ impl Access {
     /// Checks that the caller is known, and has the word that it `needs`.
     pub(crate) fn permit(
         self: &Arc<Self>,
-        needs: Option<Word>,
+        needs: Option<Right>,
         certificate: Option<Arc<Certificate>>,
         headers: &HeaderMap,
         place: &Arc<Place>,
@@ -159,7 +159,7 @@ impl Permit {
         };
         let (name, words) =
             name.and_then(|name| Some((name, rights.of(name)?))).ok_or_else(unknown)?;
-        let checked = self.needs.map_or(Ok(()), |word| words.check_word(&name, word));
+        let checked = self.needs.map_or(Ok(()), |word| words.check_right(&name, word));
         checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))
     }
 }

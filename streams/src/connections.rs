@@ -8,8 +8,9 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use loglog_actors::{FairQueue, KernelBudget, WatchedSendHalf, unsent_bytes_max};
+use loglog_actors::{KernelBudget, WatchedSendHalf, unsent_bytes_max};
 use loglog_core::places::Places;
+use loglog_ingress::{Owner, Scheduler};
 use loglog_platform::{SendHalf, Socket};
 use loglog_proto::marks::millis;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -40,7 +41,7 @@ const CREDIT_WAIT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Connections {
     tasks: JoinSet<()>,
-    turns: Arc<FairQueue>,
+    turns: Arc<Scheduler>,
     table: Arc<Mutex<PlaceTable>>,
     sources: HashMap<IpAddr, Weak<AddressShare>>,
     opened: u64,
@@ -59,8 +60,8 @@ struct OpenConnection {
 
 /// What the connections of one address share.
 struct AddressShare {
-    turns: Arc<FairQueue>,
-    owner: u64,
+    turns: Arc<Scheduler>,
+    owner: Owner,
     handshakes: Semaphore,
     credits: [Arc<Semaphore>; 2],
 }
@@ -89,7 +90,7 @@ pub(crate) struct Place {
 
 impl Connections {
     /// No connections yet. It raises the process's limit of open files.
-    pub(crate) fn new(turns: Arc<FairQueue>, kernel: Arc<KernelBudget>) -> Self {
+    pub(crate) fn new(turns: Arc<Scheduler>, kernel: Arc<KernelBudget>) -> Self {
         let places = Places::new(connections_max());
         let table = PlaceTable { places, kernel, open: HashMap::new() };
         let table = Arc::new(Mutex::new(table));
@@ -133,7 +134,7 @@ impl Connections {
             let credits = [(); 2].map(|()| Arc::new(Semaphore::new(CREDIT_BYTES as usize)));
             Arc::new(AddressShare {
                 turns: Arc::clone(&self.turns),
-                owner: self.opened,
+                owner: Owner::address(address),
                 handshakes: Semaphore::new(1),
                 credits,
             })
@@ -156,7 +157,7 @@ impl Place {
 
     /// Counts the socket for the kernel budget, as at a node.
     pub(crate) fn watch(&self, send: SendHalf) -> Arc<WatchedSendHalf> {
-        lock(&self.table).kernel.watch(send, Arc::new(self.source.owner.into()))
+        lock(&self.table).kernel.watch(send, Arc::new(self.source.owner.get().into()))
     }
 
     /// Limits what the kernel holds unsent, and what it holds before the connection is watched.

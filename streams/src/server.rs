@@ -14,8 +14,10 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_actors::{FairQueue, KernelBudget, Lobby, Word};
+use loglog_actors::{KernelBudget, Lobby};
 use loglog_client::Client;
+use loglog_ingress::Scheduler;
+use loglog_ingress::rights::Right;
 use loglog_platform::tls::{Certificate, ClientAuth};
 use loglog_platform::{Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
@@ -124,7 +126,7 @@ impl Server {
     }
 
     async fn serve_until(mut self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let (gateway, turns) = (&self.routes.gateway, Arc::<FairQueue>::default());
+        let (gateway, turns) = (&self.routes.gateway, Arc::<Scheduler>::default());
         let kernel = Arc::<KernelBudget>::default();
         let serving = async {
             let mut connections = Connections::new(Arc::clone(&turns), Arc::clone(&kernel));
@@ -301,24 +303,25 @@ impl Routes {
                     format!("streams lie at /v1/stream/NAME, with up to {TEXT_BYTES_MAX} bytes");
                 Err(Failure::new(StatusCode::NOT_FOUND, message))
             }
-            ("GET", _) => read::get(gateway, head, permit(Some(Word::Read))?).await,
+            ("GET", _) => read::get(gateway, head, permit(Some(Right::Read))?).await,
             ("HEAD", _) => read::head(gateway, path, &permit(None)?).await,
             ("PUT", _) => {
                 if head.headers.contains_key("stream-forked-from") {
-                    permit(Some(Word::Read))?;
+                    permit(Some(Right::Read))?;
                 }
                 let location = headers::location(head, self.access.scheme())?;
-                let reply = write::create(gateway, head, permit(Some(Word::Append))?, body).await?;
+                let reply =
+                    write::create(gateway, head, permit(Some(Right::Append))?, body).await?;
                 let is_new = reply.0.status() == StatusCode::CREATED;
                 Ok(reply.with_some("location", is_new.then_some(location)))
             }
             ("POST", _) => {
                 let began = Instant::now();
-                let reply = write::append(gateway, head, permit(Some(Word::Append))?, body).await;
+                let reply = write::append(gateway, head, permit(Some(Right::Append))?, body).await;
                 self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
                 reply
             }
-            ("DELETE", _) => write::delete(gateway, head, permit(Some(Word::Trim))?).await,
+            ("DELETE", _) => write::delete(gateway, head, permit(Some(Right::Trim))?).await,
             _ => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED).with("allow", METHODS)),
         }
     }

@@ -7,10 +7,10 @@
 use std::fmt::{self, Display, Write as _};
 use std::time::Duration;
 
+use loglog_runtime::seldom::Seldom;
 use slog::{Logger, info, o};
 
 use super::who::{Caller, Who};
-use crate::runtime::seldom::Seldom;
 
 /// The `slog` tag of audit records that a flood of other records must not push out of a queue.
 pub const AUDIT_TAG: &str = "audit";

@@ -1,11 +1,11 @@
 //! Finds out who a client is, and what it may do now.
 
+use loglog_ingress::rights::{Rights, hash};
 use loglog_platform::Socket;
 use loglog_proto::certificates::{Token, is_of_a_node, member_of, owner};
 use loglog_proto::error::{Code, Refusal};
 
 use super::Access;
-use super::rights::{Words, hash};
 use super::who::{Caller, Who};
 
 /// The longest token, in bytes. Ours have under 100.
@@ -34,10 +34,11 @@ impl Access {
     /// # Errors
     /// It is not known. That is in the audit log.
     pub(crate) fn identify(&self, caller: &Caller, token: Option<&Token>) -> Result<Who, Refusal> {
-        let known = self.with_token(&caller.who, token).and_then(|who| match self.words(&who) {
-            Some(_) => Ok(who),
-            None => Err(Refusal::new(Code::Unknown, why_unknown(&who))),
-        });
+        let known =
+            self.with_token(&caller.who, token).and_then(|who| match self.rights_of(&who) {
+                Some(_) => Ok(who),
+                None => Err(Refusal::new(Code::Unknown, why_unknown(&who))),
+            });
         known.inspect_err(|refusal| self.audit.refused(caller, "to connect", &refusal.message))
     }
 
@@ -49,7 +50,7 @@ impl Access {
         }
         let unknown = |message: &str| Err(Refusal::new(Code::Unknown, message));
         let hash = hash(token);
-        let rights = self.rights();
+        let rights = self.access_file();
         match (who, rights.as_ref().and_then(|rights| rights.holder(&hash))) {
             (Who::Anyone | Who::Plain | Who::User(_), _) => Ok(who.clone()),
             (_, None) if token.is_empty() => unknown("the token is empty: check its file"),
@@ -72,19 +73,19 @@ impl Access {
     }
 
     /// What a client may do now. `None` if it is not known, or not any more.
-    pub(crate) fn words(&self, who: &Who) -> Option<Words> {
+    pub(crate) fn rights_of(&self, who: &Who) -> Option<Rights> {
         let is_root_or_own = |user| user == 0 || user == rustix::process::getuid().as_raw();
-        match (who, self.rights()) {
-            (Who::Anyone, _) => Some(Words::ALL),
-            (Who::Plain, _) => self.is_open().then_some(Words::ALL),
-            (Who::Node(node), _) => self.is_member(*node).then_some(Words::ALL),
+        match (who, self.access_file()) {
+            (Who::Anyone, _) => Some(Rights::ALL),
+            (Who::Plain, _) => self.is_open().then_some(Rights::ALL),
+            (Who::Node(node), _) => self.is_member(*node).then_some(Rights::ALL),
             (Who::User(user), Some(rights)) if !is_root_or_own(*user) => {
-                Some(rights.of(&who.to_string()).unwrap_or(Words::NONE))
+                Some(rights.of(&who.to_string()).unwrap_or(Rights::NONE))
             }
-            (Who::User(_), _) => Some(Words::ALL),
+            (Who::User(_), _) => Some(Rights::ALL),
             (Who::Certificate(name), Some(rights)) => rights.of(name),
             // Staging and production may share an authority.
-            (Who::Certificate(name), None) => (!is_of_a_node(name)).then_some(Words::ALL),
+            (Who::Certificate(name), None) => (!is_of_a_node(name)).then_some(Rights::ALL),
             // The name may have another token by now.
             (Who::Token(name, hash), Some(rights)) if rights.has_token(name, hash) => {
                 rights.of(name)
@@ -95,7 +96,7 @@ impl Access {
 
     /// The answer to a client that was welcome, and is not any more.
     pub(crate) fn dismissal(&self, who: &Who) -> Refusal {
-        let is_listed = |name| self.rights().is_some_and(|rights| rights.of(name).is_some());
+        let is_listed = |name| self.access_file().is_some_and(|rights| rights.of(name).is_some());
         let code = match who {
             // It may have its new token, and show that on its next connection.
             Who::Token(name, _) if is_listed(name) => Code::Unavailable,
@@ -111,7 +112,7 @@ impl Access {
 
     /// Whether a client without the word `manage` may use the writer or cursor `name` (S42).
     pub(crate) fn owns(&self, who: &Who, name: &str) -> bool {
-        self.rights().is_some_and(|rights| rights.owns(&who.to_string(), name))
+        self.access_file().is_some_and(|rights| rights.owns(&who.to_string(), name))
     }
 }
 
@@ -136,8 +137,8 @@ mod tests {
     use loglog_platform::Watched;
     use loglog_proto::NodeId;
 
-    use super::super::rights::{Rights, Word};
     use super::*;
+    use loglog_ingress::rights::{AccessFile, Right};
 
     #[test]
     fn a_removed_node_and_a_replaced_token_have_no_rights_left() {
@@ -145,14 +146,14 @@ mod tests {
         let digits: String = hash("new").iter().map(|byte| format!("{byte:02x}")).collect();
         let text = format!("[reports]\nmay = [\"read\"]\ntoken = \"sha256:{digits}\"\n");
         fs::write(file.path(), text).unwrap();
-        let rights = Watched::open(file.path(), &[], Rights::read).unwrap();
+        let rights = Watched::open(file.path(), &[], AccessFile::read).unwrap();
         let access = Access { rights: Some(rights), ..Access::unprotected() };
         let [here, gone] = [1, 2].map(|node| Who::Node(NodeId::new(node).unwrap()));
         access.set_members(vec![NodeId::new(1).unwrap()]);
-        assert_eq!((access.words(&here), access.words(&gone)), (Some(Words::ALL), None));
+        assert_eq!((access.rights_of(&here), access.rights_of(&gone)), (Some(Rights::ALL), None));
         let [new, old] = ["new", "old"].map(|token| Who::Token("reports".into(), hash(token)));
-        let words = access.words(&new).unwrap();
-        assert!(words.has(Word::Read) && !words.has(Word::Append));
-        assert_eq!(access.words(&old), None);
+        let words = access.rights_of(&new).unwrap();
+        assert!(words.has(Right::Read) && !words.has(Right::Append));
+        assert_eq!(access.rights_of(&old), None);
     }
 }

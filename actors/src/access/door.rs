@@ -17,6 +17,7 @@ use loglog_proto::certificates::{
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_runtime::thread::{Thread, spawn_here};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::AsyncWriteExt as _;
 use tokio::sync::mpsc;
@@ -29,7 +30,6 @@ use super::lobby::Lobby;
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
-use crate::runtime::thread::{Thread, spawn_here};
 
 /// Enough for a slow network. A silent socket holds its descriptor no longer.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -172,7 +172,7 @@ impl Access {
         if !socket.is_encrypted() {
             return if self.is_open() { Ok(()) } else { Err(unknown(why_unknown(&Who::Plain))) };
         }
-        let takes_tokens = || self.rights().is_some_and(|rights| rights.has_tokens());
+        let takes_tokens = || self.access_file().is_some_and(|rights| rights.has_tokens());
         match (socket.certificate(), port, self.cluster.get()) {
             (Some(_), Port::Peers, Some(cluster)) => Proven::by(socket, *cluster).map(drop),
             (Some(certificate), ..) => check_one_identity(&certificate.names).map_err(unknown),

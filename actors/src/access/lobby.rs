@@ -18,9 +18,8 @@ use std::net::{IpAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
 use loglog_platform::{Socket, network, reset_on_close};
+use loglog_runtime::stats::lock;
 use tokio::task::yield_now;
-
-use crate::runtime::stats::lock;
 
 /// After so much work, in accepts, the thread's other tasks have a turn: a few milliseconds.
 const WORK_PER_TURN: usize = 512;

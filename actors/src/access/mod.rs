@@ -10,7 +10,6 @@ mod files;
 mod handshakes;
 mod lobby;
 mod peers;
-mod rights;
 mod start;
 mod who;
 
@@ -20,10 +19,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
 use loglog_proto::{ClusterId, NodeId};
+use loglog_runtime::thread::ThreadHandle;
 use slog::Logger;
 use tokio::sync::watch;
-
-use crate::runtime::thread::ThreadHandle;
 
 pub use audit::AUDIT_TAG;
 use audit::Audit;
@@ -31,9 +29,8 @@ pub(crate) use audit::{AuditedChange, Usage};
 pub(crate) use door::{Arrivals, Port};
 pub use lobby::Lobby;
 pub(crate) use lobby::oldest_of_most;
+pub(crate) use loglog_ingress::rights::{AccessFile, Right, Rights, writer_prefix};
 pub(crate) use peers::Proven;
-pub(crate) use rights::writer_prefix;
-pub use rights::{Rights, Word, Words};
 pub(crate) use who::{Caller, Who};
 
 /// How this node protects its ports.
@@ -45,7 +42,7 @@ pub(crate) struct Access {
     /// `None`: no connection is encrypted.
     tls: Option<CredentialsDir>,
     /// `None`: every known client may do everything.
-    rights: Option<Watched<Rights>>,
+    rights: Option<Watched<AccessFile>>,
     /// Runs handshakes, and watches the files. `None` if there are no files.
     door: Option<ThreadHandle>,
     /// The setting `access.open`.
@@ -102,7 +99,7 @@ impl Access {
         self.door.as_ref().map(|_| self.changes.subscribe())
     }
 
-    fn rights(&self) -> Option<Arc<Rights>> {
+    fn access_file(&self) -> Option<Arc<AccessFile>> {
         self.rights.as_ref().map(Watched::current)
     }
 

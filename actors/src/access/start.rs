@@ -3,14 +3,14 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use loglog_ingress::rights::AccessFile;
 use loglog_platform::Watched;
+use loglog_runtime::thread::Thread;
 use slog::{Logger, warn};
 use tokio::sync::watch;
 
 use super::audit::Audit;
-use super::rights::Rights;
 use super::{Access, AccessError, door, files};
-use crate::runtime::thread::Thread;
 use crate::settings::NodeSettings;
 
 impl Access {
@@ -32,7 +32,8 @@ impl Access {
         }
         let tls = settings.tls.dir.as_deref().map(files::open_tls).transpose();
         let tls = tls.map_err(|error| AccessError(error.to_string()))?;
-        let rights = settings.access.file.as_ref().map(|it| Watched::open(it, &[], Rights::read));
+        let rights =
+            settings.access.file.as_ref().map(|it| Watched::open(it, &[], AccessFile::read));
         let rights = rights.transpose().map_err(|error| AccessError(error.to_string()))?;
         let door = (tls.is_some() || rights.is_some()).then(door::start).transpose();
         let door = door.map_err(|error| AccessError(format!("no thread for access: {error}")))?;

@@ -3,9 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use loglog_ingress::rights::TokenHash;
 use loglog_proto::NodeId;
-
-use super::rights::TokenHash;
 
 /// The identity of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,16 +3,16 @@
 //! Owns:   the shapes of the answers; `openapi.json` describes them.
 //! Never:  waits.
 
+use loglog_platform::clock::unix_ms;
 use loglog_proto::Length;
 use loglog_proto::response::Hold;
+use loglog_runtime::report::ActorReport;
 use loglog_storage::Member;
 use serde::Serialize;
 
 use crate::admin::watch::INTERVAL;
 use crate::connection::services;
 use crate::measures::Sample;
-use crate::runtime::clock::unix_ms;
-use crate::runtime::report::ActorReport;
 use crate::state::NodeState;
 
 /// The answer of `/api/actors`.

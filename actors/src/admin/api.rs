@@ -15,8 +15,10 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
+use loglog_ingress::rights::names_an_address;
 use loglog_platform::network;
 use loglog_proto::certificates::Token;
+use loglog_runtime::faults::How;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -27,9 +29,8 @@ use super::metrics::{self, Metrics};
 use super::newest::Turn;
 use super::reply::{Refused, Reply, json, text};
 use super::{answers, guard, health, legacy, page};
-use crate::access::{Caller, Who, Word, Words};
+use crate::access::{Caller, Right, Rights, Who};
 use crate::budget::owners::ByOwner;
-use crate::runtime::faults::How;
 use crate::state::NodeState;
 
 /// More than any request here needs.
@@ -84,7 +85,7 @@ impl Api {
     }
 
     /// Everybody gets the node's health, and the files of the page, which asks for a token. What
-    /// changes something takes the word `manage`.
+    /// changes something takes the right `manage`.
     fn check_rights(&self, caller: Caller, head: &Parts) -> Result<Caller, Refused> {
         let path = head.uri.path();
         if path.starts_with("/health/") || page::file(path).is_some() {
@@ -97,12 +98,12 @@ impl Api {
         let who = who.map_err(|refusal| Refused::new(StatusCode::UNAUTHORIZED, refusal.message))?;
         let caller = Caller { who, ..caller };
         let needed = match (path, &head.method) {
-            ("/api/entries", _) => Word::Read,
+            ("/api/entries", _) => Right::Read,
             (_, &Method::GET | &Method::HEAD) => return Ok(caller),
-            _ => Word::Manage,
+            _ => Right::Manage,
         };
-        let words = access.words(&caller.who).unwrap_or(Words::NONE);
-        if let Err(refusal) = words.check_word(&caller.who, needed) {
+        let rights = access.rights_of(&caller.who).unwrap_or(Rights::NONE);
+        if let Err(refusal) = rights.check_right(&caller.who, needed) {
             access.audit.refused(&caller, format_args!("{} {path}", head.method), &refusal.message);
             return Err(Refused::forbidden(refusal.message));
         }
@@ -192,7 +193,7 @@ impl Api {
     /// Answers only requests by IP address. Otherwise a web page whose name is made to point here
     /// could read the log through a browser that reaches this port.
     async fn entries(&self, from: SocketAddr, head: &Parts) -> Answer {
-        if !guard::names_an_address(head.headers.get(HOST)) {
+        if !names_an_address(head.headers.get(HOST)) {
             let message = "entries are shown only if you open this endpoint by its IP address";
             return Err(Refused::forbidden(message));
         }
@@ -300,8 +301,8 @@ async fn read<T: DeserializeOwned>(mut body: Incoming) -> Result<T, Refused> {
             let frame = frame.map_err(|error| Refused::bad(error.to_string()))?;
             bytes.extend_from_slice(frame.data_ref().map_or(&[], |part| part));
             if bytes.len() > BODY_BYTES_MAX {
-                let words = format!("the body is larger than {BODY_BYTES_MAX} bytes");
-                return Err(Refused::new(StatusCode::PAYLOAD_TOO_LARGE, words));
+                let rights = format!("the body is larger than {BODY_BYTES_MAX} bytes");
+                return Err(Refused::new(StatusCode::PAYLOAD_TOO_LARGE, rights));
             }
         }
         Ok(())

@@ -10,11 +10,12 @@
 //! Owns:   the checks of `Host` and `Content-Type`; the headers that every answer carries.
 //! Never:  trusts a certificate in place of them: a browser sends it for any page.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use hyper::header::{CONTENT_TYPE, HOST, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
+use loglog_ingress::rights::names_an_address;
 
 use super::reply::{Refused, Reply};
 
@@ -54,24 +55,6 @@ pub(super) fn add_headers(reply: &mut Reply) {
     for (name, value) in HEADERS {
         reply.headers_mut().insert(name, HeaderValue::from_static(value));
     }
-}
-
-/// Whether `Host` is a literal address, or `localhost`, with or without a port. (Where we listen is
-/// a literal address, too.)
-pub fn names_an_address(host: Option<&HeaderValue>) -> bool {
-    let Some(host) = host.and_then(|host| host.to_str().ok()) else { return false };
-    let is_port = |port: &str| port.parse::<u16>().is_ok();
-    let name = match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-        Some((name, "")) => name,
-        Some((name, port)) if port.strip_prefix(':').is_some_and(is_port) => name,
-        Some(_) => return false,
-        None => match host.split_once(':') {
-            Some((name, port)) if is_port(port) => name,
-            Some(_) => return false,
-            None => host,
-        },
-    };
-    name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
 }
 
 fn is_json(content_type: Option<&HeaderValue>) -> bool {

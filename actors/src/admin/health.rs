@@ -8,9 +8,9 @@ use std::net::SocketAddr;
 
 use loglog_core::consensus::MemberRole;
 use loglog_proto::response::Severity;
+use loglog_runtime::backoff::Restart;
 use serde::Serialize;
 
-use crate::runtime::backoff::Restart;
 use crate::state::NodeState;
 
 /// The answer of `/health/live`.

@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::SystemTime;
 
 use loglog_core::{ConsensusStatus, Role};
+use loglog_runtime::histogram::Snapshot;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{
@@ -23,7 +24,6 @@ use super::answers::{self, MemberReport};
 use super::described::{self as metric, Metric};
 use super::health::{self, Health};
 use crate::admin::process;
-use crate::runtime::histogram::Snapshot;
 use crate::state::NodeState;
 
 /// What [`Metrics::text`] is.

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use loglog_proto::entry::{Kind, PREFIX, Prefix};
 use loglog_proto::{Length, Offset};
+use loglog_runtime::workers;
 use loglog_storage::LogReader;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::reply::Refused;
-use crate::runtime::workers;
 
 const ENTRIES_MAX: usize = 8;
 /// Payload bytes that are shown of each entry.

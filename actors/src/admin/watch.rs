@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_proto::response::Severity;
+use loglog_runtime::thread::spawn_here;
 use slog::{Logger, error, info, warn};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use super::health::{self, Health};
-use crate::runtime::thread::spawn_here;
 use crate::state::NodeState;
 
 /// Time between two looks.

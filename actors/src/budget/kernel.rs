@@ -14,11 +14,10 @@ use std::time::Duration;
 
 use loglog_core::holders::{Backlog, worst_beyond};
 use loglog_platform::{SendHalf, machine, tcp_bytes};
+use loglog_runtime::stats::lock;
+use loglog_runtime::workers;
 use tokio::io::AsyncWrite;
 use tokio::sync::Notify;
-
-use crate::runtime::stats::lock;
-use crate::runtime::workers;
 
 /// Beyond this, the worst holders get small buffers. Memory falls as they drain.
 const SHRINK_BYTES: usize = 256 << 20;

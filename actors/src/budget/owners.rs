@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex};
 
-use crate::runtime::stats::lock;
+use loglog_runtime::stats::lock;
 
 #[derive(Debug, Default)]
 pub(crate) struct ByOwner<T>(Arc<Mutex<HashMap<u64, Arc<T>>>>);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::runtime::handle::Life;
-use crate::runtime::stats::lock;
+use loglog_runtime::handle::Life;
+use loglog_runtime::stats::lock;
 
 /// An owner that holds more than one in so many units is the only one that is evicted.
 const MUCH_SHARE: usize = 8;

@@ -8,13 +8,13 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, stream};
+use loglog_runtime::thread::spawn_here;
+use loglog_runtime::workers::{self, Panicked};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 use tokio::task::unconstrained;
 
 use crate::budget::owners::ByOwner;
-use crate::runtime::thread::spawn_here;
-use crate::runtime::workers::{self, Panicked};
 
 /// Jobs in flight. A disk gains little from more.
 const JOBS_MAX: usize = 32;

@@ -7,24 +7,21 @@ use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::ResponseBody;
+use loglog_runtime::context::Ctx;
 use slog::info;
 
 use super::admission::Batch;
 use super::{Connection, services};
-use crate::access::Word;
+use crate::access::Right;
 use crate::log::upload_buffer::{Offer, Uploads};
 use crate::messages::AskEnd;
-use crate::runtime::context::Ctx;
 use crate::ticket::{Route, Ticket, answer_all};
 
 impl Connection {
     pub(super) fn dispatch(&mut self, batch: Batch, ctx: &mut Ctx<Self>) {
-        let Batch { requests, refused, last, mut held, is_full, is_flood, .. } = batch;
+        let Batch { requests, refused, last, mut held, is_full, .. } = batch;
         if is_full {
             ctx.give_way();
-        }
-        if is_flood {
-            ctx.note_flood();
         }
         self.place.heard();
         for (id, refusal) in refused {
@@ -52,10 +49,10 @@ impl Connection {
             _ => {}
         }
         let access = Arc::clone(&self.services.state.access);
-        let mut words = access.words(&self.caller.who);
+        let mut rights = access.rights_of(&self.caller.who);
         for Request { id, body } in requests {
             if self.is_greeted()
-                && let Err(refusal) = self.permit(words, &body)
+                && let Err(refusal) = self.permit(rights, &body)
             {
                 self.refuse(id, refusal);
                 continue;
@@ -69,7 +66,7 @@ impl Connection {
                         }
                         Err(refusal) => self.refuse(id, refusal),
                     }
-                    words = access.words(&self.caller.who);
+                    rights = access.rights_of(&self.caller.who);
                 }
                 _ if !self.is_greeted() => {
                     let message = "a connection begins with a hello";
@@ -99,7 +96,7 @@ impl Connection {
                 }
                 RequestBody::Status => {
                     let mut status = self.services.status();
-                    if !words.is_some_and(|words| words.has(Word::Manage)) {
+                    if !rights.is_some_and(|rights| rights.has(Right::Manage)) {
                         status.data_dir.clear();
                         status.actors.clear();
                     }
@@ -130,7 +127,7 @@ impl Connection {
             self.is_draining = true;
         }
         // A client that is not known, or not any more, gets no second try on this connection.
-        self.is_draining |= words.is_none();
+        self.is_draining |= rights.is_none();
         self.set_alarm(ctx);
         self.go_on(ctx);
     }

@@ -4,17 +4,18 @@ use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
 use actix::AsyncContext;
+use loglog_ingress::Owner;
 use loglog_platform::Socket;
 use loglog_proto::ClusterId;
 use loglog_proto::certificates::Token;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::Welcome;
 use loglog_proto::versions::{PROTOCOL, Versions};
+use loglog_runtime::context::Ctx;
 
-use super::Connection;
 use super::places::Holder;
-use crate::access::{Who, Words, writer_prefix};
-use crate::runtime::context::Ctx;
+use super::{Connection, Scheduled};
+use crate::access::{Rights, Who, writer_prefix};
 
 impl Connection {
     /// Notes what the socket proves of the client.
@@ -51,7 +52,7 @@ impl Connection {
         self.is_draining |= who.is_err();
         self.caller.who = who?;
         let name = access.name(&self.caller.who);
-        let may = name.as_ref().and(access.words(&self.caller.who)).map(Words::names);
+        let may = name.as_ref().and(access.rights_of(&self.caller.who)).map(Rights::names);
         // Also if the hello is refused below: the connection goes on, and may hold memory.
         if let Some(name) = name.as_ref().filter(|_| self.writer_prefix.is_none()) {
             self.count_for(name, ctx);
@@ -75,7 +76,7 @@ impl Connection {
         let budgets = self.services.budgets.join(name);
         self.place.greeted_as(budgets.number);
         self.owner.store(Holder::Name(budgets.number).owner(), Ordering::Relaxed);
-        ctx.take_turns(self.services.turns.share(self.owner()));
+        ctx.take_turns(Scheduled(self.services.scheduler.turns(Owner::name(name))));
         self.reads.limit_by(&budgets.waiting_reads);
         let owner = self.owner();
         if let Some(outbox) = &mut self.outbox {

@@ -16,6 +16,13 @@ use actix::{Actor, AsyncContext, Handler, StreamHandler};
 use futures_util::Stream;
 use loglog_core::places::AllInUse;
 use loglog_platform::Socket;
+use loglog_platform::clock::now_us;
+use loglog_runtime::backoff::Restart;
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, fail_as_told};
+use loglog_runtime::handle::Handle;
+use loglog_runtime::supervisor::{Child, Supervisor};
+use loglog_runtime::thread::ThreadHandle;
 use serde_json::json;
 use slog::warn;
 use tokio::sync::watch;
@@ -26,13 +33,6 @@ use crate::connection::permission::RightsChanged;
 use crate::connection::places::{ClientPlace, ClientPlaces, Heard, Holder, lock};
 use crate::connection::services::{CONNECTION, Services};
 use crate::connection::{Connection, Drain};
-use crate::runtime::backoff::Restart;
-use crate::runtime::clock::now_us;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::handle::Handle;
-use crate::runtime::supervisor::{Child, Supervisor};
-use crate::runtime::thread::ThreadHandle;
 
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "listener";

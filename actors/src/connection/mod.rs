@@ -33,6 +33,7 @@ mod since;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use actix::ActorFutureExt;
@@ -41,9 +42,14 @@ use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, St
 use futures_util::stream::unfold;
 use loglog_core::payloads::OwnUploads;
 use loglog_core::payloads::upload::ClientId;
+use loglog_ingress::{Owner, Turns};
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
+use loglog_runtime::context::{Ctx, Pacer, SHORT_TURN_US};
+use loglog_runtime::faults::{Fault, fail_as_told};
+use loglog_runtime::handle::Handle;
+use loglog_runtime::portions;
 use serde_json::{Value, json};
 use slog::debug;
 use tokio::sync::watch;
@@ -64,11 +70,6 @@ use crate::budget::owners::OfOwner;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
-use crate::runtime::context::Ctx;
-use crate::runtime::fair::SHORT_TURN_US;
-use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::handle::Handle;
-use crate::runtime::portions;
 use crate::ticket::Replies;
 
 /// Silent sockets hold a place that others may want.
@@ -127,6 +128,19 @@ pub struct Connection {
 #[rtype(result = "()")]
 pub struct Drain;
 
+/// Lets a connection's actor wait at the scheduler.
+struct Scheduled(Turns);
+
+impl Pacer for Scheduled {
+    fn poll_turn(&mut self, task: &Context<'_>) -> Poll<()> {
+        self.0.poll_turn(task)
+    }
+
+    fn used(&mut self, took_us: u64) {
+        self.0.used(took_us);
+    }
+}
+
 impl Connection {
     /// A connection over `socket`. `count` is how many there are.
     pub(crate) fn new(
@@ -178,7 +192,7 @@ impl Connection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        ctx.take_turns(self.services.turns.share(self.owner()));
+        ctx.take_turns(Scheduled(self.services.scheduler.turns(Owner::address(socket.source()))));
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);

@@ -12,6 +12,8 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, How};
 
 use super::admission::Held;
 use super::services::unavailable;
@@ -19,8 +21,6 @@ use super::{Connection, manage};
 use crate::access::AuditedChange;
 use crate::budget::credits::{Credit, SLOW_REQUEST_COST};
 use crate::messages::Ordered;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, How};
 use crate::ticket::{Route, Ticket};
 
 impl Connection {

@@ -7,10 +7,10 @@ use loglog_proto::WriterId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, NameChange};
 use loglog_proto::request::RequestBody;
+use loglog_runtime::context::Ctx;
 
 use super::Connection;
-use crate::access::{Word, Words};
-use crate::runtime::context::Ctx;
+use crate::access::{Right, Rights};
 
 /// How long a connection lives on without rights: enough to get its answers, and to be told why.
 const LAST_ANSWERS_WAIT: Duration = Duration::from_secs(3);
@@ -21,16 +21,16 @@ const LAST_ANSWERS_WAIT: Duration = Duration::from_secs(3);
 pub struct RightsChanged;
 
 impl Connection {
-    /// Checks that a client with these `words` may ask for this.
+    /// Checks that a client with these `rights` may ask for this.
     ///
     /// # Errors
     /// Why not. That is in the audit log.
-    pub(super) fn permit(&self, words: Option<Words>, body: &RequestBody) -> Result<(), Refusal> {
+    pub(super) fn permit(&self, rights: Option<Rights>, body: &RequestBody) -> Result<(), Refusal> {
         let who = &self.caller.who;
-        let checked = match words {
+        let checked = match rights {
             None => Err(self.services.state.access.dismissal(who)),
-            Some(words) if words.has(Word::Manage) => words.check(who, body),
-            Some(words) => words.check(who, body).and_then(|()| self.check_owner(body)),
+            Some(rights) if rights.has(Right::Manage) => rights.check(who, body),
+            Some(rights) => rights.check(who, body).and_then(|()| self.check_owner(body)),
         };
         let audit = &self.services.state.access.audit;
         checked.inspect_err(|Refusal { message, .. }| match body {
@@ -102,15 +102,15 @@ impl Handler<RightsChanged> for Connection {
             return;
         }
         let (access, who) = (&self.services.state.access, &self.caller.who);
-        let words = access.words(who);
-        let may_read = words
+        let rights = access.rights_of(who);
+        let may_read = rights
             .ok_or_else(|| access.dismissal(who))
-            .and_then(|it| it.check_word(who, Word::Read));
+            .and_then(|it| it.check_right(who, Right::Read));
         let Err(refusal) = may_read else { return };
         for id in self.reads.close_waiting() {
             self.refuse(id, refusal.clone());
         }
-        if words.is_none() || self.reads.len() > 0 {
+        if rights.is_none() || self.reads.len() > 0 {
             self.close_soon(ctx);
         }
         self.go_on(ctx);

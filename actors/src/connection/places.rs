@@ -6,8 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use loglog_core::Places;
-
-use crate::runtime::clock::now_us;
+use loglog_platform::clock::now_us;
 
 /// What a place counts for. One client may have many addresses, and many clients one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -15,6 +15,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Read;
 use loglog_proto::response::{Data, ResponseBody};
 use loglog_proto::{Offset, RequestId};
+use loglog_runtime::context::Ctx;
 use loglog_storage::{Located, LogReader, ReadError, is_unreadable};
 
 use super::Connection;
@@ -23,7 +24,6 @@ use super::reads::{Alarm, Step};
 use super::services::unavailable;
 use crate::budget::OWN_BYTES;
 use crate::log::read_waiters::Wait;
-use crate::runtime::context::Ctx;
 
 /// Bytes of the log's end that are copied on this thread at most.
 const COPIED_BYTES: usize = 64 << 10;

@@ -13,12 +13,16 @@ use loglog_core::consensus::{MemberRole, Order};
 use loglog_core::membership::Reached;
 use loglog_core::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
+use loglog_ingress::Scheduler;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
 use loglog_proto::response::{
     ActorStatus, MemberAddress, ResponseBody, Status, Welcome, WireLimits,
 };
+use loglog_runtime::handle::Handle;
+use loglog_runtime::seldom::Seldom;
+use loglog_runtime::workers;
 use loglog_storage::Member;
 
 use super::disk_turns::{DiskTurns, SearchTurns};
@@ -30,10 +34,6 @@ use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
 use crate::peer::SharedIdentity;
 use crate::repair::check::DamageCheck;
-use crate::runtime::fair::FairQueue;
-use crate::runtime::handle::Handle;
-use crate::runtime::seldom::Seldom;
-use crate::runtime::workers;
 use crate::state::NodeState;
 use crate::ticket::Ticket;
 
@@ -97,7 +97,7 @@ pub struct Services {
     /// What clients may hold of the node's memory.
     pub budgets: Budgets,
     /// Where connections wait while more of them have work than the thread can do.
-    pub(crate) turns: Arc<FairQueue>,
+    pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) disk_turns: Arc<DiskTurns>,
     /// One connection's byte budget.
     pub connection_bytes_max: u32,

@@ -10,10 +10,10 @@ use loglog_core::retention::CommittedLog;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
+use loglog_runtime::context::Ctx;
 
 use super::Connection;
 use super::services::Services;
-use crate::runtime::context::Ctx;
 use crate::ticket::Ticket;
 
 impl Connection {

@@ -13,11 +13,11 @@ use actix::{Actor, AsyncContext, Handler, Message, SpawnHandle};
 use loglog_core::Waiters;
 use loglog_core::payloads::upload::ClientId;
 use loglog_proto::Offset;
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
+use loglog_runtime::handle::Tell;
 use serde_json::json;
 
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
-use crate::runtime::handle::Tell;
 use crate::view::LogView;
 
 /// The name of the one actor of this kind in a node.

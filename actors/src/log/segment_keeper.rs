@@ -12,14 +12,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, Message};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
 use loglog_storage::{KeeperError, LogStart, OnlineRepair, Prepared, SegmentKeeper as Keeper};
 use serde_json::json;
 use slog::{debug, info};
 use tokio::sync::oneshot;
 
 use crate::failure::Fatal;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
 
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "segment-keeper";

@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 use actix::{Actor, AsyncContext, Handler, Message};
 use loglog_core::{Truncation, WriteGroup};
 use loglog_proto::Offset;
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
 use loglog_storage::{LogReader, LogWriter, WriteError};
 use serde_json::{Value, json};
 use slog::{Logger, info, warn};
@@ -26,8 +28,6 @@ use slog::{Logger, info, warn};
 use crate::failure::Fatal;
 use crate::measures::Measures;
 use crate::messages::{Available, ConsensusSlot, Synced};
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
 use crate::view::LogView;
 
 /// The name of the one actor of this kind in a node.

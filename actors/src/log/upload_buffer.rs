@@ -15,6 +15,8 @@ use loglog_core::payloads::{Appender, Delivery, Join, Joined, LoggedPayload, Wan
 use loglog_core::{Answer, Role};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{peer, request};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
 use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -22,8 +24,6 @@ use tokio::time::timeout;
 use crate::messages::{
     Appends, ConsensusSlot, FetchPayloads, FetcherSlot, Payloads, Refusals, SeekUpload,
 };
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
 use crate::ticket::{Ticket, answer_all};
 use crate::view::LogView;
 

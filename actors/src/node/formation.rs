@@ -28,6 +28,7 @@ use loglog_proto::request::Request;
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{ClusterId, Index, NodeId, RaftId};
+use loglog_runtime::seldom::Seldom;
 use loglog_storage::{Member, Membership};
 use slog::{Logger, info, warn};
 use tokio_util::codec::Framed;
@@ -35,7 +36,6 @@ use tokio_util::codec::Framed;
 use crate::access::{Arrivals, Port, SharedAccess};
 use crate::connection::client_socket::ClientSockets;
 use crate::peer::{PeerIdentity, socket};
-use crate::runtime::seldom::Seldom;
 use crate::settings::ClusterNode;
 use crate::view::LogView;
 

@@ -44,13 +44,13 @@ use crate::messages::{HandOver, InstallFailed};
 use crate::peer::{PeerIdentity, SharedIdentity};
 use crate::repair::check::{Lease, Suspected};
 use crate::repair::snapshot::Received;
-use crate::runtime::family::{Failure, Family, Verdict};
-use crate::runtime::handle::{ChildEvent, Handle};
-use crate::runtime::stats::{ActorStats, State};
-use crate::runtime::thread::{Thread, spawn_here};
-use crate::runtime::workers;
 use crate::state::NodeState;
 use crate::tree::STORAGE_GROUP;
+use loglog_runtime::family::{Failure, Family, Verdict};
+use loglog_runtime::handle::{ChildEvent, Handle};
+use loglog_runtime::stats::{ActorStats, State};
+use loglog_runtime::thread::{Thread, spawn_here};
+use loglog_runtime::workers;
 
 /// How long a leader that stops waits for another to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);

@@ -12,6 +12,14 @@ use loglog_core::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_platform::Listener;
 use loglog_proto::{Index, RaftId};
+use loglog_runtime::backoff::Restart;
+use loglog_runtime::faults::Faults;
+use loglog_runtime::registry::Registry;
+use loglog_runtime::seldom::Seldom;
+use loglog_runtime::stats::State;
+use loglog_runtime::supervisor::Supervisor;
+use loglog_runtime::thread::Thread;
+use loglog_runtime::workers;
 use loglog_storage::DataDir;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -44,14 +52,6 @@ use crate::peer::port::PeerPort;
 use crate::peer::{PeerIdentity, SharedIdentity, socket};
 use crate::repair::check::DamageCheck;
 use crate::repair::snapshot::ReceiverParts;
-use crate::runtime::backoff::Restart;
-use crate::runtime::faults::Faults;
-use crate::runtime::registry::Registry;
-use crate::runtime::seldom::Seldom;
-use crate::runtime::stats::State;
-use crate::runtime::supervisor::Supervisor;
-use crate::runtime::thread::Thread;
-use crate::runtime::workers;
 use crate::settings::NodeSettings;
 use crate::state::NodeState;
 use crate::tree::{self, permanent};
@@ -391,7 +391,7 @@ impl Node {
                 connection_bytes_max,
                 2 * settings.connection.max as usize,
             ),
-            turns: Arc::default(),
+            scheduler: Arc::default(),
             disk_turns: Arc::default(),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
@@ -403,7 +403,7 @@ impl Node {
             never_before: settings.keep.never_before,
             data_dir: settings.data.dir.clone(),
         });
-        net.handle().spawn(Arc::clone(&services.turns).run());
+        net.handle().spawn(Arc::clone(&services.scheduler).run());
         let connections = Connections::new(supervisor.clone(), net.handle(), connections_max);
         let listener = {
             let (services, connections, sockets) =

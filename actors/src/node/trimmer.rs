@@ -10,16 +10,16 @@ use loglog_core::retention::{Keep, Plan, Retention};
 use loglog_proto::Offset;
 use loglog_proto::error::Refusal;
 use loglog_proto::versions::SEALS;
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, fail_as_told};
+use loglog_runtime::handle::Handle;
+use loglog_runtime::supervisor::Supervisor;
+use loglog_runtime::thread::Thread;
 use serde_json::json;
 use slog::{Logger, debug, warn};
 use tokio::time::{sleep, timeout};
 
 use crate::connection::services::Services;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::handle::Handle;
-use crate::runtime::supervisor::Supervisor;
-use crate::runtime::thread::Thread;
 use crate::settings::KeepSettings;
 use crate::tree::permanent;
 

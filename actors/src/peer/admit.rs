@@ -14,6 +14,8 @@ use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
+use loglog_runtime::stats::lock;
+use loglog_runtime::thread::spawn_here;
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
 use slog::warn;
 
@@ -21,8 +23,6 @@ use super::notes::Notes;
 use super::receipts::Receipts;
 use super::{PeerIdentity, digest, socket};
 use crate::access::Proven;
-use crate::runtime::stats::lock;
-use crate::runtime::thread::spawn_here;
 
 /// The members are asked who the members are no more often than this: any stranger may
 /// be the reason.

@@ -9,6 +9,9 @@
 mod copies;
 
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, ActorFutureExt, AsyncContext, StreamHandler};
@@ -22,11 +25,11 @@ use loglog_proto::peer::{
     RaftMessage,
 };
 use loglog_proto::{Index, NodeId, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::handle::Handle;
+use loglog_runtime::seldom::Seldom;
 use serde_json::json;
 use slog::{debug, info};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 
@@ -39,9 +42,6 @@ use super::traffic::PeerTraffic;
 use crate::access::{Caller, Proven};
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, PeerSays};
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::Handle;
-use crate::runtime::seldom::Seldom;
 use crate::view::LogView;
 
 /// Read from the socket at a time, bytes.

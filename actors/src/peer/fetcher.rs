@@ -24,6 +24,9 @@ use loglog_core::transfer::Transfers;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Copied, Copy, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, fail_as_told};
+use loglog_runtime::handle::Handle;
 use loglog_storage::Member;
 use serde_json::json;
 use slog::debug;
@@ -34,9 +37,6 @@ use super::pool::{Heard, Pool};
 use super::search::search;
 use super::{pool, socket};
 use crate::messages::{FetchPayloads, Payloads, SeekUpload, ToFetcher};
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::handle::Handle;
 use crate::view::LogView;
 
 /// The name of the one actor of this kind in a node.

@@ -26,6 +26,8 @@ use loglog_proto::peer::{
     PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage, PeerStanding, RaftKind, RaftMessage,
 };
 use loglog_proto::{Index, NodeId, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
 use loglog_storage::Member;
 use serde_json::{Value, json};
 use slog::{debug, info, warn};
@@ -34,8 +36,6 @@ use tokio_util::codec::FramedRead;
 use super::traffic::PeerTraffic;
 use super::{SharedIdentity, socket};
 use crate::messages::{ConsensusSlot, PeerAccepts, PeerLives, Unreachable};
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
 use crate::view::LogView;
 
 /// Bytes of batches that may wait for a slow peer.

@@ -18,16 +18,16 @@ use loglog_core::admission::Admission;
 use loglog_core::control::MEMBERS_MAX;
 use loglog_proto::peer::PeerStanding;
 use loglog_proto::{Index, NodeId, RaftId};
+use loglog_runtime::faults::Faults;
+use loglog_runtime::handle::Handle;
+use loglog_runtime::supervisor::Supervisor;
+use loglog_runtime::thread::ThreadHandle;
 use loglog_storage::{Member, Membership};
 
 use super::SharedIdentity;
 use super::link::{Aim, Greet, Outgoing, PeerLink, Retarget};
 use super::traffic::PeerTraffic;
 use crate::messages::ConsensusSlot;
-use crate::runtime::faults::Faults;
-use crate::runtime::handle::Handle;
-use crate::runtime::supervisor::Supervisor;
-use crate::runtime::thread::ThreadHandle;
 use crate::tree::permanent;
 use crate::view::LogView;
 

@@ -11,6 +11,10 @@ use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
 use loglog_platform::{Listener, Socket};
+use loglog_runtime::backoff::Restart;
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, fail_as_told};
+use loglog_runtime::supervisor::Child;
 use serde_json::json;
 use slog::warn;
 
@@ -18,10 +22,6 @@ use super::connection::PeerConnection;
 use super::parts::PeerParts;
 use super::places::{CONNECTIONS_MAX, PeerPlace, STRANGERS_MAX};
 use crate::access::Port;
-use crate::runtime::backoff::Restart;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, fail_as_told};
-use crate::runtime::supervisor::Child;
 
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "peer-listener";

@@ -44,11 +44,11 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId};
+use loglog_runtime::stats::lock;
 use loglog_storage::{Member, Membership};
 
 use self::receipts::{Receipts, keyed_hash};
 use crate::access::{Access, SharedAccess};
-use crate::runtime::stats::lock;
 
 /// Who we are to our peers, and who they are.
 #[derive(Debug)]

@@ -3,10 +3,9 @@
 use std::sync::{Arc, Mutex, Weak};
 
 use loglog_proto::error::{Code, Refusal};
+use loglog_runtime::stats::lock;
+use loglog_runtime::workers;
 use loglog_storage::{DataDir, Note};
-
-use crate::runtime::stats::lock;
-use crate::runtime::workers;
 
 /// What the data directory holds of a node's notes.
 #[derive(Clone, Debug, Default)]

@@ -5,6 +5,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use loglog_core::turns::Turns;
+use loglog_runtime::faults::Faults;
+use loglog_runtime::handle::Handle;
+use loglog_runtime::seldom::Seldom;
+use loglog_runtime::supervisor::Supervisor;
+use loglog_runtime::thread::ThreadHandle;
 
 use super::SharedIdentity;
 use super::lending::Lending;
@@ -14,11 +19,6 @@ use super::places::PeerPlaces;
 use super::traffic::PeerTraffic;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, FetcherSlot};
-use crate::runtime::faults::Faults;
-use crate::runtime::handle::Handle;
-use crate::runtime::seldom::Seldom;
-use crate::runtime::supervisor::Supervisor;
-use crate::runtime::thread::ThreadHandle;
 use crate::view::LogView;
 
 /// What peer connections work with.

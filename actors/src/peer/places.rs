@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use loglog_core::control::MEMBERS_MAX;
 use loglog_platform::network;
 use loglog_proto::RaftId;
+use loglog_runtime::handle::Life;
 
 use crate::access::oldest_of_most;
-use crate::runtime::handle::Life;
 
 /// All connections together.
 pub(super) const CONNECTIONS_MAX: usize =

@@ -19,12 +19,12 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{
     Copied, PEER_ANSWER_BYTES_MAX, PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage,
 };
+use loglog_runtime::stats::lock;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::{Decoder as _, Framed};
 
 use super::PeerIdentity;
 use crate::access::Proven;
-use crate::runtime::stats::lock;
 
 /// How long a member has to answer at one address before the next one is tried beside it.
 const NEXT_ADDRESS: Duration = Duration::from_millis(250);

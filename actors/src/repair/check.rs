@@ -20,6 +20,8 @@ use std::time::Duration;
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{LogId, Offset};
+use loglog_runtime::thread::spawn_here;
+use loglog_runtime::workers::{self, Panicked};
 use loglog_storage::{DamagedBatch, LogReader, ReadError, SegmentCheck};
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
@@ -29,8 +31,6 @@ use crate::budget::owners::ByOwner;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::repair::source::BulkSource;
-use crate::runtime::thread::spawn_here;
-use crate::runtime::workers::{self, Panicked};
 use crate::view::LogView;
 
 /// So long no repair is begun after one that found nothing to repair: then something else is wrong,

@@ -13,6 +13,8 @@ use loglog_core::chunk::Chunk;
 use loglog_core::sources::Rounds;
 use loglog_core::transfer::Transfer;
 use loglog_proto::{Index, LogId, Offset};
+use loglog_runtime::handle::Handle;
+use loglog_runtime::workers::{self, Panicked};
 use loglog_storage::{DataDir, LogReader, OnlineRepair, RepairError};
 use slog::{Logger, error, info, warn};
 use tokio::sync::oneshot;
@@ -23,8 +25,6 @@ use crate::failure::Fatal;
 use crate::log::segment_keeper::{PutInPlace, SegmentKeeper};
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
-use crate::runtime::handle::Handle;
-use crate::runtime::workers::{self, Panicked};
 
 /// What an online repair works with.
 pub(crate) struct OnlineRepairer {

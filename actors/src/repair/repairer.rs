@@ -24,6 +24,7 @@ use loglog_core::transfer::Transfer;
 use loglog_core::witnesses::Witnesses;
 use loglog_proto::error::Code;
 use loglog_proto::{Index, LogId, Offset, RaftId};
+use loglog_runtime::workers;
 use loglog_storage::{
     DataDir, Gap, IoFailure, OpenError, OpenOptions, Repair, RepairError, ScanError,
 };
@@ -35,7 +36,6 @@ use crate::failure::RecoveryError;
 use crate::log::storage_group::log_migration;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
-use crate::runtime::workers;
 use crate::view::LogView;
 
 const REPAIRING: &str = "the log is damaged: repairing it from the other nodes; until that is done \

@@ -22,6 +22,9 @@ use loglog_core::effects::Install;
 use loglog_core::sources::{self, Failure, Rounds};
 use loglog_core::transfer::Transfer;
 use loglog_proto::{LogId, Offset, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
+use loglog_runtime::workers::{self, Panicked};
 use loglog_storage::{DataDir, InstallError, Installer, MetaState};
 use serde_json::json;
 use slog::{Logger, debug, info, warn};
@@ -34,9 +37,6 @@ use crate::messages::{ConsensusSlot, InstallFailed};
 use crate::peer::SharedIdentity;
 use crate::peer::pace::Pace;
 use crate::peer::traffic::PeerTraffic;
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
-use crate::runtime::workers::{self, Panicked};
 
 /// The name of the one actor of this kind in a node.
 pub(crate) const NAME: &str = "snapshot-receiver";

@@ -11,6 +11,8 @@ use loglog_core::effects::Fetch;
 use loglog_core::{Effect, WriteGroup, old_batches};
 use loglog_proto::peer::RaftMessage;
 use loglog_proto::{Offset, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::workers;
 use loglog_storage::{LogStart, Member, Meta, MetaError, ScanError};
 use slog::{info, warn};
 
@@ -21,8 +23,6 @@ use crate::log::segment_writer::Write;
 use crate::log::upload_buffer::{CutPayloads, Unneeded, Wanted};
 use crate::peer::link::Outgoing;
 use crate::repair::snapshot::Receive;
-use crate::runtime::context::Ctx;
-use crate::runtime::workers;
 use crate::ticket::{Ticket, answer_all};
 
 impl Consensus {

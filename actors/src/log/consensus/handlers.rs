@@ -1,6 +1,7 @@
 //! Handlers: what the rest of the node tells consensus.
 
 use actix::Handler;
+use loglog_runtime::handle::Handle;
 use slog::warn;
 
 use super::{Consensus, moment};
@@ -8,7 +9,6 @@ use crate::messages::{
     Appends, AskEnd, Available, HandOver, InstallFailed, Ordered, Payloads, PeerAccepts, PeerLives,
     PeerSays, Refusals, Synced, ToConsensus, Unreachable, Unsynced,
 };
-use crate::runtime::handle::Handle;
 
 impl ToConsensus for Handle<Consensus> {}
 

@@ -18,7 +18,11 @@ use std::time::Duration;
 use actix::{Actor, AsyncContext, Handler, Message, SpawnHandle};
 use loglog_core::payloads::Want;
 use loglog_core::{Consensus as Core, Effect, Moment, Role, old_batches};
+use loglog_platform::clock::{since_boot_ms, unix_ms};
 use loglog_proto::{Index, RaftId, Term};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::faults::{Fault, Faults, fail_as_told};
+use loglog_runtime::handle::Handle;
 use loglog_storage::{LogReader, Meta};
 use serde_json::{Value, json};
 
@@ -34,10 +38,6 @@ use crate::peer::links::Links;
 use crate::peer::pace::Pace;
 use crate::repair::check::DamageCheck;
 use crate::repair::snapshot::SnapshotReceiver;
-use crate::runtime::clock::{since_boot_ms, unix_ms};
-use crate::runtime::context::Ctx;
-use crate::runtime::faults::{Fault, Faults, fail_as_told};
-use crate::runtime::handle::Handle;
 use crate::ticket::Ticket;
 use crate::view::{LogView, PeerStatus};
 

@@ -13,6 +13,8 @@ use loglog_core::turns::Turns;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, PeerMessage, Seek};
 use loglog_proto::{Index, LogId, RaftId};
+use loglog_runtime::context::Ctx;
+use loglog_runtime::workers;
 use loglog_storage::NewBatch;
 use slog::warn;
 use tokio::io::AsyncWriteExt;
@@ -21,8 +23,6 @@ use tokio::sync::oneshot;
 use super::{ENCODED_HERE_MAX, Peer, PeerConnection};
 use crate::log::upload_buffer::Lend;
 use crate::messages::{ConsensusSlot, PeerLives, Unsynced};
-use crate::runtime::context::Ctx;
-use crate::runtime::workers;
 
 /// A copy is written in pieces, so that its progress shows: two seconds at 1 Mbit/s.
 const PIECE_BYTES: usize = 256 << 10;

@@ -32,17 +32,17 @@ impl Default for Seldom {
 }
 
 impl Seldom {
-    pub(crate) fn within(window: Duration) -> Self {
+    pub fn within(window: Duration) -> Self {
         Self { window, state: Mutex::default() }
     }
 
     /// How many lines were left out that no later line has counted.
-    pub(crate) fn take_left_out(&self) -> u64 {
+    pub fn take_left_out(&self) -> u64 {
         std::mem::take(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner).left_out)
     }
 
     /// Whether to log a line that says `text`; and how many were left out before it.
-    pub(crate) fn may_log(&self, text: &str) -> Option<u64> {
+    pub fn may_log(&self, text: &str) -> Option<u64> {
         self.may_log_at(text, Instant::now())
     }
 

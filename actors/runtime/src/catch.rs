@@ -9,9 +9,8 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
+use loglog_platform::clock::unix_ms;
 use serde::Serialize;
-
-use crate::runtime::clock::unix_ms;
 
 /// One panic, as far as it could be told.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -43,7 +42,7 @@ thread_local! {
 ///
 /// Only a hook sees the location. A hook set later that does not chain costs us the
 /// location, no more.
-pub(crate) fn note_locations() {
+pub fn note_locations() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let previous = std::panic::take_hook();
@@ -60,7 +59,7 @@ pub(crate) fn note_locations() {
 /// Runs `f`, turning a panic into a value.
 ///
 /// Unwind safety is the caller's: every caller here drops what `f` may have left half done.
-pub(crate) fn catch<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
+pub fn catch<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     let (mut f, mut value) = (Some(f), None);
     catch_any(&mut || value = f.take().map(|f| f()))?;
     Ok(value.expect("it was called, and has returned"))

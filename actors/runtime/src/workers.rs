@@ -13,7 +13,7 @@ use loglog_platform::machine::{self, BlockingWork};
 use nix::sys::signal::{SigSet, Signal};
 use tokio::sync::oneshot;
 
-use crate::runtime::catch::catch;
+use crate::catch::catch;
 
 /// Slow clients keep a worker each while a file is sent to them.
 const WORKERS_MAX: usize = 512;
@@ -23,7 +23,7 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The work panicked.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("it panicked: {0}")]
-pub(crate) struct Panicked(pub(crate) String);
+pub struct Panicked(pub String);
 
 impl From<Panicked> for io::Error {
     fn from(error: Panicked) -> Self {
@@ -49,13 +49,13 @@ static WORKERS: Workers = Workers::new(WORKERS_MAX);
 ///
 /// # Errors
 /// The system allows no further thread.
-pub(crate) fn start() -> io::Result<()> {
+pub fn start() -> io::Result<()> {
     let mut queue = WORKERS.lock();
     if queue.workers == 0 && machine::here().is_none() { WORKERS.add(&mut queue) } else { Ok(()) }
 }
 
 /// Runs `work` in a worker, at once or when one is free; also if the answer is not waited for.
-pub(crate) fn run<T: Send + 'static>(
+pub fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, Panicked>> + Send {
     WORKERS.run_with(Workers::push, work)
@@ -63,7 +63,7 @@ pub(crate) fn run<T: Send + 'static>(
 
 /// As [`run`], for work that must not wait behind a disk. Without a free worker, it runs on
 /// the caller's thread.
-pub(crate) fn run_at_once<T: Send + 'static>(
+pub fn run_at_once<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, Panicked>> + Send {
     WORKERS.run_with(Workers::push_first, work)
@@ -71,7 +71,7 @@ pub(crate) fn run_at_once<T: Send + 'static>(
 
 /// As [`run`], for work that is limited by a `turn`. That lasts until the work has ended and its
 /// result is taken or dropped. So a client gains no turn by hanging up.
-pub(crate) async fn run_in_turn<T: Send + 'static>(
+pub async fn run_in_turn<T: Send + 'static>(
     turn: impl Send + 'static,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Panicked> {

@@ -7,11 +7,11 @@ use slog::{Logger, o};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::runtime::backoff::{Limits, Restart};
-use crate::runtime::catch::Panic;
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::{ChildEvent, ChildEventKind, Handle, Life, stop_all};
-use crate::runtime::supervisor::{Child, Supervisor};
+use crate::backoff::{Limits, Restart};
+use crate::catch::Panic;
+use crate::context::Ctx;
+use crate::handle::{ChildEvent, ChildEventKind, Handle, Life, stop_all};
+use crate::supervisor::{Child, Supervisor};
 
 const NONE: Limits = Limits { restarts_max: 0, ..ONCE };
 const ONCE: Limits = Limits {

@@ -29,21 +29,22 @@ use actix::fut::ActorFuture;
 use actix::{Actor, ActorContext, ActorState, Addr, AsyncContext, Handler, Message, SpawnHandle};
 use actix_rt::time::Sleep;
 use futures_util::StreamExt;
+use loglog_platform::clock::now_us;
 use serde_json::Value;
 use slog::Logger;
 use tokio::sync::oneshot;
 
-use crate::runtime::clock::now_us;
-use crate::runtime::fair::{FairShare, SHORT_TURN_US, SLICE_US};
-use crate::runtime::handle::{self, Handle, Shared};
-use crate::runtime::stats::MessageStats;
+use crate::handle::{self, Handle, Shared};
+use crate::stats::MessageStats;
 
 /// Messages an actor handles before its neighbours on the thread get a turn.
 /// tokio's own budget does not help: actix's mailbox knows nothing of it.
 pub const MESSAGES_PER_TURN: u32 = 2048;
 /// The same in time, since a message may hold thousands of requests. It is enough for all that
-/// connections bring in one slice, so that no mailbox grows.
-pub(crate) const TURN_US: u64 = 2 * SLICE_US;
+/// the thread's other actors send meanwhile, so that no mailbox grows.
+pub(crate) const TURN_US: u64 = 10_000;
+/// The same for an actor that waits for its turns, since there may be thousands of these.
+pub const SHORT_TURN_US: u64 = 100;
 
 /// How soon a change of an actor's own state is shown.
 pub const SHOWN_WITHIN: Duration = Duration::from_millis(250);
@@ -69,7 +70,7 @@ pub struct Ctx<A: Actor<Context = Self>> {
     turn: u64,
     turn_began: u64,
     gives_way: bool,
-    share: Option<FairShare>,
+    pacer: Option<Box<dyn Pacer>>,
     /// Whether times are taken.
     is_timed: bool,
     /// The last look at the clock.
@@ -80,6 +81,15 @@ pub struct Ctx<A: Actor<Context = Self>> {
     kinds: Vec<Kind>,
     /// How the actor shows its state, and how soon a change of it.
     show: Option<Show<A>>,
+}
+
+/// Decides when an actor has a turn. A kill does not wait for it.
+pub trait Pacer {
+    /// Ready if the actor may have a turn now.
+    fn poll_turn(&mut self, task: &TaskContext<'_>) -> Poll<()>;
+
+    /// That turn is over, and took so many microseconds.
+    fn used(&mut self, took_us: u64);
 }
 
 /// Tells an actor's own state.
@@ -117,7 +127,7 @@ impl<A: Actor<Context = Self>> Ctx<A> {
             turn: 0,
             turn_began: 0,
             gives_way: false,
-            share: None,
+            pacer: None,
             is_timed: shared.stats.is_timed(),
             clock: 0,
             is_clock_fresh: false,
@@ -138,40 +148,35 @@ impl<A: Actor<Context = Self>> Ctx<A> {
         &self.log
     }
 
-    /// The actor waits for its turns in a fair queue from now on.
-    pub(crate) fn take_turns(&mut self, share: FairShare) {
-        self.share = Some(share);
+    /// From now on `pacer` says when the actor has a turn.
+    pub fn take_turns(&mut self, pacer: impl Pacer + 'static) {
+        self.pacer = Some(Box::new(pacer));
     }
 
     /// Ready if the actor may have a turn.
-    pub(super) fn poll_turn(&mut self, task: &TaskContext<'_>) -> Poll<()> {
-        self.share.as_mut().map_or(Poll::Ready(()), |share| share.poll_turn(task))
+    pub(crate) fn poll_turn(&mut self, task: &TaskContext<'_>) -> Poll<()> {
+        self.pacer.as_mut().map_or(Poll::Ready(()), |pacer| pacer.poll_turn(task))
     }
 
-    pub(super) const fn turn(&self) -> u64 {
+    pub(crate) const fn turn(&self) -> u64 {
         self.turn
     }
 
     /// The actor has done enough for this turn, whatever the clock says.
-    pub(crate) const fn give_way(&mut self) {
+    pub const fn give_way(&mut self) {
         self.gives_way = true;
     }
 
-    /// The actor has taken many requests. Its turn ends, unless it was noted as a flood lately.
-    pub(crate) fn note_flood(&mut self) {
-        self.gives_way |= self.share.as_mut().is_some_and(FairShare::note_flood);
-    }
-
     /// To be asked right after something was handled.
-    pub(super) fn is_turn_over(&self) -> bool {
+    pub(crate) fn is_turn_over(&self) -> bool {
         let now = if self.is_timed { self.clock } else { now_us() };
-        let turn_us = if self.share.is_some() { SHORT_TURN_US } else { TURN_US };
+        let turn_us = if self.pacer.is_some() { SHORT_TURN_US } else { TURN_US };
         self.gives_way || now >= self.turn_began + turn_us
     }
 
-    pub(super) fn end_turn(&mut self) {
-        if let Some(share) = &mut self.share {
-            share.used(now_us().saturating_sub(self.turn_began), self.gives_way);
+    pub(crate) fn end_turn(&mut self) {
+        if let Some(pacer) = &mut self.pacer {
+            pacer.used(now_us().saturating_sub(self.turn_began));
         }
     }
 
@@ -423,7 +428,7 @@ impl<A: Actor<Context = Ctx<A>>> ActorFuture<A> for Feed {
 }
 
 /// Asks for another turn.
-pub(super) fn come_back(task: &mut TaskContext<'_>) -> Poll<()> {
+pub(crate) fn come_back(task: &mut TaskContext<'_>) -> Poll<()> {
     // Not `wake_by_ref`: tokio runs 61 tasks so woken before it looks for I/O again. This wakes
     // the actor after it has looked.
     let _ = pin!(tokio::task::yield_now()).poll(task);

@@ -2,14 +2,14 @@
 //!
 //! Owns:   nothing: copies of one moment.
 
+use loglog_platform::clock::to_unix_ms;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::runtime::backoff::Restart;
-use crate::runtime::catch::Panic;
-use crate::runtime::clock::to_unix_ms;
-use crate::runtime::histogram::Histogram;
-use crate::runtime::stats::{ActorStats, MessageStats, State};
+use crate::backoff::Restart;
+use crate::catch::Panic;
+use crate::histogram::Histogram;
+use crate::stats::{ActorStats, MessageStats, State};
 
 /// One actor, or one part of a node that is none and has actors below it, in short.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -38,18 +38,18 @@ use actix::dev::channel::{AddressReceiver, channel};
 use actix::dev::{ContextFut, Mailbox};
 use actix::{Actor, ActorContext, ActorState, Addr};
 use futures_util::future::{Either, select};
+use loglog_platform::clock::unix_ms;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use slog::{Logger, debug, error, warn};
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::runtime::backoff::{Backoff, Decision, Restart};
-use crate::runtime::catch::{Panic, catch, note_locations};
-use crate::runtime::clock::unix_ms;
-use crate::runtime::context::{Ctx, begin_turn};
-use crate::runtime::handle::{ChildEvent, ChildEventKind, Shared, Stop};
-use crate::runtime::registry::Registry;
-use crate::runtime::stats::State;
+use crate::backoff::{Backoff, Decision, Restart};
+use crate::catch::{Panic, catch, note_locations};
+use crate::context::{Ctx, begin_turn};
+use crate::handle::{ChildEvent, ChildEventKind, Shared, Stop};
+use crate::registry::Registry;
+use crate::stats::State;
 
 // --- One instance
 // ------------------------------------------------------------------------------------------------

@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
-use crate::runtime::backoff::Restart;
-use crate::runtime::clock::now_us;
-use crate::runtime::report::{ActorDetail, ActorReport};
-use crate::runtime::stats::{ActorStats, Legacy, MessageKinds, Stall, lock};
+use loglog_platform::clock::now_us;
+
+use crate::backoff::Restart;
+use crate::report::{ActorDetail, ActorReport};
+use crate::stats::{ActorStats, Legacy, MessageKinds, Stall, lock};
 
 /// All supervised actors of a node, by name.
 #[derive(Debug, Clone)]
@@ -100,7 +101,7 @@ impl Registry {
     }
 
     /// Stalls that were not there at the last look.
-    pub(crate) fn look(&self) -> Vec<Stall> {
+    pub fn look(&self) -> Vec<Stall> {
         let (all, now) = (self.all(), now_us());
         all.iter().filter_map(|stats| stats.look(now)).collect()
     }
@@ -124,7 +125,7 @@ impl Registry {
     ///
     /// # Panics
     /// As [`register`](Self::register).
-    pub(crate) fn part(
+    pub fn part(
         &self,
         name: &str,
         kind: &'static str,
@@ -166,7 +167,7 @@ impl Registry {
     }
 
     /// Counts the restart of a whole group: once for the node, and for each of its members.
-    pub(crate) fn count_group_restart(&self, parent: &str) {
+    pub fn count_group_restart(&self, parent: &str) {
         self.restarts.fetch_add(1, Relaxed);
         let actors = lock(&self.actors);
         actors
@@ -219,8 +220,8 @@ fn last_first(mut reports: Vec<ActorReport>) -> Vec<ActorReport> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runtime::catch::Panic;
-    use crate::runtime::stats::State;
+    use crate::catch::Panic;
+    use crate::stats::State;
 
     fn panic(text: &str) -> Panic {
         Panic { text: text.into(), location: None, unix_ms: 1 }

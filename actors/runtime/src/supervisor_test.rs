@@ -7,10 +7,10 @@ use actix::{AsyncContext, Handler, Message};
 use actix_rt::Arbiter;
 
 use super::*;
-use crate::runtime::backoff::Restart;
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::{ChildEvent, ChildEventKind, Closed, Handle};
-use crate::runtime::stats::State;
+use crate::backoff::Restart;
+use crate::context::Ctx;
+use crate::handle::{ChildEvent, ChildEventKind, Closed, Handle};
+use crate::stats::State;
 
 #[derive(Clone, Default)]
 struct Journal(Arc<Mutex<Vec<u32>>>);
@@ -63,7 +63,7 @@ fn stage() -> (Supervisor, UnboundedReceiver<ChildEvent>) {
 fn scribe(supervisor: &Supervisor, thread: &ThreadHandle) -> (Handle<Scribe>, Journal) {
     let journal = Journal::default();
     let inside = journal.clone();
-    let restart = Restart::Transient(crate::runtime::backoff::Limits::default());
+    let restart = Restart::Transient(crate::backoff::Limits::default());
     let child = Child { name: "scribe".into(), kind: "Scribe", parent: "node".into(), restart };
     (supervisor.spawn(child, thread, move || Scribe(inside.clone())), journal)
 }
@@ -99,7 +99,7 @@ async fn counters_follow_messages_in_and_out() {
 async fn stop_handles_what_is_queued_and_takes_no_more() {
     let (supervisor, mut events) = stage();
     let (scribe, journal) = scribe(&supervisor, &Arbiter::current().into());
-    let messages = crate::runtime::context::MESSAGES_PER_TURN * 3;
+    let messages = crate::context::MESSAGES_PER_TURN * 3;
     for number in 0..messages {
         scribe.tell(Write(number)).unwrap();
     }

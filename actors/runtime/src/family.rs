@@ -20,9 +20,9 @@ use std::time::{Duration, Instant};
 
 use rand::rngs::StdRng;
 
-use crate::runtime::backoff::{Backoff, Decision, Limits};
-use crate::runtime::catch::Panic;
-use crate::runtime::handle::{ChildEvent, ChildEventKind};
+use crate::backoff::{Backoff, Decision, Limits};
+use crate::catch::Panic;
+use crate::handle::{ChildEvent, ChildEventKind};
 
 /// Whom a parent restarts when one of its children has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,21 +1,21 @@
 //! What actors run on: supervision, threads, statistics. Nothing here knows of a log.
+//!
+//! This crate is internal and makes no promise: any version may change it.
 
 pub mod backoff;
-pub(crate) mod catch;
-pub(crate) mod clock;
+pub mod catch;
 pub mod context;
-pub(crate) mod fair;
 pub mod family;
 pub mod faults;
 pub mod guard;
 pub mod handle;
 pub mod histogram;
-pub(crate) mod portions;
+pub mod portions;
 pub mod registry;
 pub mod report;
-pub(crate) mod seldom;
+pub mod seldom;
 pub mod stats;
 pub mod supervisor;
-pub(crate) mod thread;
-pub(crate) mod waiting;
-pub(crate) mod workers;
+pub mod thread;
+mod waiting;
+pub mod workers;

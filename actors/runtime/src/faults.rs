@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, Message};
 
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::Handle;
+use crate::context::Ctx;
+use crate::handle::Handle;
 
 /// The longest stall that can be asked for, and the one that is meant where none is named.
 const STALL: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(5));
@@ -95,7 +95,7 @@ impl fmt::Debug for Faults {
 
 impl Faults {
     /// Makes an actor reachable under `name`.
-    pub(crate) fn enlist<A>(&self, name: &str, handle: &Handle<A>)
+    pub fn enlist<A>(&self, name: &str, handle: &Handle<A>)
     where
         A: Actor<Context = Ctx<A>> + Handler<Fault>,
     {
@@ -113,7 +113,7 @@ impl Faults {
     }
 
     /// Forgets an actor that has ended for good.
-    pub(crate) fn dismiss(&self, name: &str) {
+    pub fn dismiss(&self, name: &str) {
         self.lock().actors.remove(name);
     }
 
@@ -139,7 +139,7 @@ impl Faults {
     }
 
     /// For `started`: panics if that was asked for.
-    pub(crate) fn on_start(&self, name: &str) {
+    pub fn on_start(&self, name: &str) {
         let asked = self.lock().at_start.remove(name);
         assert!(!asked, "injected fault in started");
     }
@@ -150,7 +150,7 @@ impl Faults {
 }
 
 /// What every actor does about a [`Fault`].
-pub(crate) fn fail_as_told<A: Actor<Context = Ctx<A>>>(how: How, ctx: &mut Ctx<A>) {
+pub fn fail_as_told<A: Actor<Context = Ctx<A>>>(how: How, ctx: &mut Ctx<A>) {
     match how {
         How::Handler | How::Started => panic!("injected fault in a handler"),
         How::Async => {

@@ -11,14 +11,14 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering::
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use loglog_platform::clock::now_us;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::runtime::backoff::Restart;
-use crate::runtime::catch::Panic;
-use crate::runtime::clock::now_us;
-use crate::runtime::histogram::Histogram;
-use crate::runtime::waiting::Waiting;
+use crate::backoff::Restart;
+use crate::catch::Panic;
+use crate::histogram::Histogram;
+use crate::waiting::Waiting;
 
 /// An actor that makes no progress for so long, while it handles something or something waits for
 /// it, is stalled.
@@ -70,9 +70,9 @@ pub(crate) type MessageKinds = Mutex<Vec<Arc<MessageStats>>>;
 #[derive(Debug)]
 pub struct ActorStats {
     name: Arc<str>,
-    pub(crate) kind: &'static str,
+    pub kind: &'static str,
     pub(crate) parent: Option<String>,
-    pub(crate) restart: Restart,
+    pub restart: Restart,
     /// Whether times are taken.
     is_timed: bool,
     state: AtomicU8,
@@ -260,11 +260,11 @@ impl ActorStats {
         lock(&self.messages).clone()
     }
 
-    pub(crate) fn set_state(&self, state: State) {
+    pub fn set_state(&self, state: State) {
         self.state.store(state as u8, Relaxed);
     }
 
-    pub(crate) fn count_restart(&self) {
+    pub fn count_restart(&self) {
         self.restarts.fetch_add(1, Relaxed);
     }
 
@@ -274,7 +274,7 @@ impl ActorStats {
     }
 
     /// A panic of another is what it failed by.
-    pub(crate) fn show_panic(&self, panic: Panic) {
+    pub fn show_panic(&self, panic: Panic) {
         *lock(&self.last_panic) = Some(panic);
     }
 
@@ -367,7 +367,7 @@ fn short(name: &'static str) -> &'static str {
 
 /// Locks, whatever happened to an earlier holder: what these locks guard is valid
 /// after every statement.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -13,8 +13,8 @@ use actix::{Actor, Addr, Handler, Message};
 use futures_util::task::AtomicWaker;
 use tokio::sync::SetOnce;
 
-use crate::runtime::catch::Panic;
-use crate::runtime::stats::ActorStats;
+use crate::catch::Panic;
+use crate::stats::ActorStats;
 
 thread_local! {
     /// When the message that is just being told was told, for its envelope; 0: nobody knows.
@@ -30,7 +30,7 @@ fn told_at<T>(told: u64, send: impl FnOnce() -> T) -> T {
 }
 
 /// When the message that is being put into an envelope was told; 0: nobody knows.
-pub(super) fn told() -> u64 {
+pub(crate) fn told() -> u64 {
     TOLD.get()
 }
 

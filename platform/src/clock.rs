@@ -12,7 +12,8 @@ use nix::time::{ClockId, clock_gettime};
 static ANCHOR: LazyLock<(u64, u64)> = LazyLock::new(|| (now_us(), unix_ms()));
 
 /// Now, in microseconds on a clock that nobody sets. Never 0, which stands for *never*.
-pub(crate) fn now_us() -> u64 {
+#[must_use]
+pub fn now_us() -> u64 {
     // Linux has this clock; nothing about it can fail.
     let Ok(now) = clock_gettime(ClockId::CLOCK_MONOTONIC) else { return 1 };
     // Neither part is ever negative.
@@ -20,7 +21,8 @@ pub(crate) fn now_us() -> u64 {
 }
 
 /// Milliseconds on a clock that nobody sets, and that goes on while the machine sleeps.
-pub(crate) fn since_boot_ms() -> u64 {
+#[must_use]
+pub fn since_boot_ms() -> u64 {
     #[cfg(target_os = "linux")]
     let clock = ClockId::CLOCK_BOOTTIME;
     #[cfg(not(target_os = "linux"))]
@@ -30,14 +32,16 @@ pub(crate) fn since_boot_ms() -> u64 {
 }
 
 /// The same moment in milliseconds since 1970, for people; `None` for 0.
-pub(crate) fn to_unix_ms(us: u64) -> Option<u64> {
+#[must_use]
+pub fn to_unix_ms(us: u64) -> Option<u64> {
     let (anchor_us, anchor_ms) = *ANCHOR;
     let moment = || (anchor_ms + us / 1000).saturating_sub(anchor_us / 1000);
     (us != 0).then(moment)
 }
 
 /// The wall clock in milliseconds since 1970; 0 where it is older.
-pub(crate) fn unix_ms() -> u64 {
+#[must_use]
+pub fn unix_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

@@ -1,7 +1,8 @@
-//! Rights: which requests need which word, and which client has it.
+//! Which request needs which right, which client has it, and the check of a browser's `Host`.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::net::IpAddr;
 use std::path::Path;
 
 use loglog_platform::{FileError, read_private};
@@ -15,45 +16,45 @@ use toml::de::{DeTable, DeValue};
 /// Limits an access file, which then has room for 100,000 clients with tokens.
 const FILE_BYTES_MAX: usize = 16 << 20;
 
-/// What a client may do. No word contains another.
+/// What a client may do. No right contains another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum Right {
     Read = 1,
     Append = 2,
     Trim = 4,
     Manage = 8,
 }
 
-/// The rights of a client, a bit for each [`Word`].
+/// The rights of a client, a bit for each [`Right`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Words(u8);
+pub struct Rights(u8);
 
 /// The content of an access file.
 #[derive(Debug)]
-pub struct Rights(BTreeMap<String, Client>);
+pub struct AccessFile(BTreeMap<String, Client>);
 
 #[derive(Debug)]
 struct Client {
-    may: Words,
+    may: Rights,
     token: Option<TokenHash>,
     /// Its writers and cursors, beside the one of its own name.
     names: Vec<String>,
 }
 
 /// SHA-256 of a token. A slow hash would add nothing to 256 random bits.
-pub(super) type TokenHash = [u8; 32];
+pub type TokenHash = [u8; 32];
 
-pub(super) fn hash(token: &str) -> TokenHash {
+pub fn hash(token: &str) -> TokenHash {
     Sha256::digest(token.as_bytes()).into()
 }
 
 /// The top 16 bits of the writer ids that belong to a client (S42). No client has 0.
-pub(crate) fn writer_prefix(client: &str) -> u16 {
+pub fn writer_prefix(client: &str) -> u16 {
     let [high, low, ..] = hash(client);
     u16::from_be_bytes([high, low]).max(1)
 }
 
-impl Word {
+impl Right {
     const ALL: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
 
     const fn name(self) -> &'static str {
@@ -77,60 +78,60 @@ impl Word {
 
 /// The word that a request needs. `None` means that every known client may send it. There is no
 /// default, so that a new kind of request needs a decision.
-fn needs(body: &RequestBody) -> Option<Word> {
+fn needs(body: &RequestBody) -> Option<Right> {
     match body {
         RequestBody::Hello { .. } | RequestBody::End { .. } | RequestBody::Status => None,
-        RequestBody::Read(_) | RequestBody::Check { .. } => Some(Word::Read),
-        RequestBody::Upload(_) | RequestBody::Append(_) => Some(Word::Append),
-        RequestBody::Fault { .. } => Some(Word::Manage),
+        RequestBody::Read(_) | RequestBody::Check { .. } => Some(Right::Read),
+        RequestBody::Upload(_) | RequestBody::Append(_) => Some(Right::Append),
+        RequestBody::Fault { .. } => Some(Right::Manage),
         RequestBody::Manage(manage) => needs_to_manage(manage),
     }
 }
 
-fn needs_to_manage(manage: &Manage) -> Option<Word> {
+fn needs_to_manage(manage: &Manage) -> Option<Right> {
     match &manage.what {
         Change::List | Change::Names | Change::Since { .. } => None,
-        Change::Trim(_) => Some(Word::Trim),
-        Change::Name(NameChange::Writer { .. }) => Some(Word::Append),
-        Change::Name(NameChange::Cursor { .. }) | Change::Segment(_) => Some(Word::Read),
+        Change::Trim(_) => Some(Right::Trim),
+        Change::Name(NameChange::Writer { .. }) => Some(Right::Append),
+        Change::Name(NameChange::Cursor { .. }) | Change::Segment(_) => Some(Right::Read),
         Change::Name(NameChange::Release(_))
         | Change::Add(_)
         | Change::Promote(_)
         | Change::Remove(_)
         | Change::Replace(_)
         | Change::Lead(_)
-        | Change::Upgrade => Some(Word::Manage),
+        | Change::Upgrade => Some(Right::Manage),
     }
 }
 
-impl Words {
-    pub(crate) const ALL: Self = Self(15);
-    pub(crate) const NONE: Self = Self(0);
+impl Rights {
+    pub const ALL: Self = Self(15);
+    pub const NONE: Self = Self(0);
 
-    pub(crate) const fn has(self, word: Word) -> bool {
+    pub const fn has(self, word: Right) -> bool {
         self.0 & word as u8 != 0
     }
 
-    pub(crate) fn names(self) -> Vec<String> {
-        Word::ALL.into_iter().filter(|word| self.has(*word)).map(|it| it.name().into()).collect()
+    pub fn names(self) -> Vec<String> {
+        Right::ALL.into_iter().filter(|word| self.has(*word)).map(|it| it.name().into()).collect()
     }
 
     /// Whether a client with these words may ask for this.
     ///
     /// # Errors
     /// Which word is missing.
-    pub(crate) fn check(self, who: &impl Display, body: &RequestBody) -> Result<(), Refusal> {
-        needs(body).map_or(Ok(()), |word| self.check_word(who, word))
+    pub fn check(self, who: &impl Display, body: &RequestBody) -> Result<(), Refusal> {
+        needs(body).map_or(Ok(()), |word| self.check_right(who, word))
     }
 
     /// # Errors
     /// The word is missing.
-    pub fn check_word(self, who: &impl Display, word: Word) -> Result<(), Refusal> {
+    pub fn check_right(self, who: &impl Display, word: Right) -> Result<(), Refusal> {
         if self.has(word) { Ok(()) } else { Err(self.refusal(who, word)) }
     }
 
     #[cold]
-    fn refusal(self, who: &impl Display, word: Word) -> Refusal {
+    fn refusal(self, who: &impl Display, word: Right) -> Refusal {
         let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
         let message =
             format!("'{who}' may {all}; {} takes the word {}", word.activity(), word.name());
@@ -152,9 +153,9 @@ impl Client {
         for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
             match &**key.get_ref() {
                 "may" => {
-                    let words = may.insert(Words::NONE);
+                    let words = may.insert(Rights::NONE);
                     for (at, word) in texts(value)? {
-                        let found = Word::ALL.into_iter().find(|it| it.name() == word);
+                        let found = Right::ALL.into_iter().find(|it| it.name() == word);
                         let why = "no such word; there are read, append, trim, manage";
                         words.0 |= found.ok_or((at, why))? as u8;
                     }
@@ -221,7 +222,7 @@ fn fits(pattern: &str, name: &str) -> bool {
     last.map_or(is_open || rest.is_empty(), |last| rest.ends_with(last))
 }
 
-impl Rights {
+impl AccessFile {
     /// # Errors
     /// The file and the line at fault, without quoting the file.
     pub fn read(path: &Path) -> Result<Self, FileError> {
@@ -259,7 +260,7 @@ impl Rights {
     }
 
     /// What a client may do. `None` if it is not known.
-    pub fn of(&self, name: &str) -> Option<Words> {
+    pub fn of(&self, name: &str) -> Option<Rights> {
         self.0.get(name).map(|client| client.may)
     }
 
@@ -269,7 +270,7 @@ impl Rights {
     }
 
     /// The client whose token has this hash.
-    pub(super) fn holder(&self, hash: &TokenHash) -> Option<&str> {
+    pub fn holder(&self, hash: &TokenHash) -> Option<&str> {
         // All are compared, and each whole, so that the time tells nothing. What is compared is a
         // hash, which nobody can choose byte by byte.
         let mut holder = None;
@@ -285,16 +286,16 @@ impl Rights {
     }
 
     /// Whether clients may come without a certificate.
-    pub(super) fn has_tokens(&self) -> bool {
+    pub fn has_tokens(&self) -> bool {
         self.0.values().any(|client| client.token.is_some())
     }
 
-    pub(super) fn has_token(&self, client: &str, hash: &TokenHash) -> bool {
+    pub fn has_token(&self, client: &str, hash: &TokenHash) -> bool {
         self.0.get(client).is_some_and(|client| client.token == Some(*hash))
     }
 
     /// Whether the writer or cursor `name` belongs to `client`.
-    pub(super) fn owns(&self, client: &str, name: &str) -> bool {
+    pub fn owns(&self, client: &str, name: &str) -> bool {
         let covers = |own: &String| fits(own, name);
         name == client || self.0.get(client).is_some_and(|it| it.names.iter().any(covers))
     }
@@ -312,6 +313,26 @@ fn from_hex(text: &str) -> Option<TokenHash> {
     Some(bytes)
 }
 
+/// Whether `Host` is a literal address, or `localhost`, with or without a port. (Where we listen is
+/// a literal address, too.)
+pub fn names_an_address(host: Option<impl AsRef<[u8]>>) -> bool {
+    let Some(host) = host.as_ref().and_then(|it| str::from_utf8(it.as_ref()).ok()) else {
+        return false;
+    };
+    let is_port = |port: &str| port.parse::<u16>().is_ok();
+    let name = match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((name, "")) => name,
+        Some((name, port)) if port.strip_prefix(':').is_some_and(is_port) => name,
+        Some(_) => return false,
+        None => match host.split_once(':') {
+            Some((name, port)) if is_port(port) => name,
+            Some(_) => return false,
+            None => host,
+        },
+    };
+    name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
@@ -320,7 +341,8 @@ mod tests {
 
     #[test]
     fn s42_a_client_owns_its_own_name_and_those_that_are_listed() {
-        let rights = Rights::parse("[mailer]\nmay = []\nnames = [\"news\", \"jobs/\"]").unwrap();
+        let rights =
+            AccessFile::parse("[mailer]\nmay = []\nnames = [\"news\", \"jobs/\"]").unwrap();
         let names = ["mailer", "news", "jobs/1", "mailer/1", "newsletter", "jobs"];
         let owned = names.map(|name| rights.owns("mailer", name));
         assert_eq!(owned, [true, true, true, false, false, false]);
@@ -337,7 +359,8 @@ mod tests {
             ("jobs*jobs", [false; 5]),
             ("*", [true; 5]),
         ] {
-            let rights = Rights::parse(&format!("[a]\nmay = []\nnames = ['{pattern}']")).unwrap();
+            let rights =
+                AccessFile::parse(&format!("[a]\nmay = []\nnames = ['{pattern}']")).unwrap();
             assert_eq!(names.map(|name| rights.owns("a", name)), owned, "{pattern}");
         }
     }
@@ -345,10 +368,10 @@ mod tests {
     #[test]
     fn a_name_with_dots_needs_no_quotes() {
         let text = "[app.example.org]\nmay = ['read']\n[app]\nmay = ['trim']\n['a.b']\nmay = []";
-        let rights = Rights::parse(text).unwrap();
+        let rights = AccessFile::parse(text).unwrap();
         assert_eq!(
             ["app.example.org", "app.example", "app", "a.b"].map(|name| rights.of(name)),
-            [Some(Words(1)), None, Some(Words(4)), Some(Words::NONE)]
+            [Some(Rights(1)), None, Some(Rights(4)), Some(Rights::NONE)]
         );
     }
 
@@ -359,10 +382,10 @@ mod tests {
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.as_bytes(), &utf16] {
             fs::write(file.path(), bytes).unwrap();
-            assert_eq!(Rights::read(file.path()).unwrap().of("orders"), Some(Words(2)));
+            assert_eq!(AccessFile::read(file.path()).unwrap().of("orders"), Some(Rights(2)));
         }
         file.as_file().set_len(FILE_BYTES_MAX as u64 + 1).unwrap();
-        let why = Rights::read(file.path()).unwrap_err().why;
+        let why = AccessFile::read(file.path()).unwrap_err().why;
         assert!(why.contains("more than 16777216 bytes"), "{why}");
     }
 
@@ -374,8 +397,8 @@ mod tests {
         let good = format!(
             "[orders]\nmay = [\"append\"]\n[reports]\nmay = [\"read\"]\ntoken = \"sha256:{hash}\"\n"
         );
-        let rights = Rights::parse(&good).unwrap();
-        assert_eq!((rights.of("orders"), rights.of("other")), (Some(Words(2)), None));
+        let rights = AccessFile::parse(&good).unwrap();
+        assert_eq!((rights.of("orders"), rights.of("other")), (Some(Rights(2)), None));
         assert_eq!(
             (rights.holder(&super::hash(token)), rights.holder(&super::hash("other"))),
             (Some("reports"), None)
@@ -402,7 +425,7 @@ mod tests {
             fs::write(&path, text).unwrap();
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o600))
                 .unwrap();
-            let error = Rights::read(&path).unwrap_err().to_string();
+            let error = AccessFile::read(&path).unwrap_err().to_string();
             assert!(error.contains(wanted), "{error}");
             assert!(!["apend", "secret", "root"].iter().any(|it| error.contains(it)), "{error}");
         }

@@ -10,10 +10,10 @@ use actix::fut::ActorFuture;
 use actix::{Actor, AsyncContext, StreamHandler};
 use futures_util::{Stream, StreamExt};
 
-use crate::runtime::context::{Ctx, come_back};
+use crate::context::{Ctx, come_back};
 
 /// As `add_stream`, but when the actor's turn is over, the next item waits for the next turn.
-pub(crate) fn add_stream<A, S>(ctx: &mut Ctx<A>, stream: S)
+pub fn add_stream<A, S>(ctx: &mut Ctx<A>, stream: S)
 where
     A: Actor<Context = Ctx<A>> + StreamHandler<S::Item>,
     S: Stream + 'static,
@@ -22,7 +22,7 @@ where
 }
 
 /// Ready in the actor's next turn.
-pub(crate) fn next_turn<A: Actor<Context = Ctx<A>>>(ctx: &Ctx<A>) -> NextTurn {
+pub fn next_turn<A: Actor<Context = Ctx<A>>>(ctx: &Ctx<A>) -> NextTurn {
     NextTurn { after: ctx.turn() }
 }
 
@@ -33,7 +33,7 @@ struct Portions<S> {
     last_turn: u64,
 }
 
-pub(crate) struct NextTurn {
+pub struct NextTurn {
     after: u64,
 }
 

@@ -11,11 +11,11 @@ use slog::o;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::runtime::backoff::{Limits, Restart};
-use crate::runtime::context::{Ctx, MESSAGES_PER_TURN};
-use crate::runtime::handle::{ChildEvent, ChildEventKind, Handle};
-use crate::runtime::supervisor::{Child, Supervisor};
-use crate::runtime::thread::ThreadHandle;
+use crate::backoff::{Limits, Restart};
+use crate::context::{Ctx, MESSAGES_PER_TURN};
+use crate::handle::{ChildEvent, ChildEventKind, Handle};
+use crate::supervisor::{Child, Supervisor};
+use crate::thread::ThreadHandle;
 
 #[path = "stop_test.rs"]
 mod stop_tests;

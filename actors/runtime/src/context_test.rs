@@ -7,13 +7,13 @@ use serde_json::json;
 use slog::o;
 
 use super::*;
-use crate::runtime::backoff::Restart;
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::Handle;
-use crate::runtime::registry::Registry;
-use crate::runtime::report::ActorDetail;
-use crate::runtime::stats::State;
-use crate::runtime::supervisor::{Child, Supervisor};
+use crate::backoff::Restart;
+use crate::context::Ctx;
+use crate::handle::Handle;
+use crate::registry::Registry;
+use crate::report::ActorDetail;
+use crate::stats::State;
+use crate::supervisor::{Child, Supervisor};
 
 /// Counts what it is told.
 struct Counter {

@@ -69,7 +69,7 @@ impl Handler<TakeLong> for Flooded {
     type Result = ();
 
     fn handle(&mut self, _: TakeLong, _: &mut Ctx<Self>) {
-        std::thread::sleep(Duration::from_micros(crate::runtime::context::TURN_US));
+        std::thread::sleep(Duration::from_micros(crate::context::TURN_US));
         self.left.fetch_sub(1, SeqCst);
     }
 }
@@ -106,7 +106,7 @@ impl Handler<Flood> for Flooded {
 
     fn handle(&mut self, Flood(items): Flood, ctx: &mut Ctx<Self>) {
         let items = futures_util::stream::iter((0..items).map(|_| Again));
-        crate::runtime::portions::add_stream(ctx, items);
+        crate::portions::add_stream(ctx, items);
     }
 }
 

@@ -6,10 +6,10 @@ use slog::{Logger, o};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::runtime::backoff::{Limits, Restart};
-use crate::runtime::context::Ctx;
-use crate::runtime::handle::{ChildEvent, ChildEventKind, Handle};
-use crate::runtime::supervisor::{Child, Supervisor};
+use crate::backoff::{Limits, Restart};
+use crate::context::Ctx;
+use crate::handle::{ChildEvent, ChildEventKind, Handle};
+use crate::supervisor::{Child, Supervisor};
 
 const TWICE: Limits = Limits {
     restarts_max: 2,

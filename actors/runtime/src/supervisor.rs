@@ -17,12 +17,12 @@ use slog::{Logger, o};
 use tokio::sync::SetOnce;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use crate::runtime::backoff::Restart;
-use crate::runtime::context::Ctx;
-use crate::runtime::guard::Guard;
-use crate::runtime::handle::{ChildEvent, Handle, Shared, Stop};
-use crate::runtime::registry::Registry;
-use crate::runtime::thread::{ThreadHandle, spawn_here};
+use crate::backoff::Restart;
+use crate::context::Ctx;
+use crate::guard::Guard;
+use crate::handle::{ChildEvent, Handle, Shared, Stop};
+use crate::registry::Registry;
+use crate::thread::{ThreadHandle, spawn_here};
 
 /// Who a child is.
 #[derive(Debug, Clone)]

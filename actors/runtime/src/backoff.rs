@@ -53,7 +53,7 @@ pub enum Restart {
 }
 
 impl Restart {
-    pub(super) const fn limits(self) -> Option<Limits> {
+    pub(crate) const fn limits(self) -> Option<Limits> {
         match self {
             Self::Permanent(limits) | Self::Transient(limits) => Some(limits),
             Self::Never | Self::Group => None,
@@ -61,7 +61,7 @@ impl Restart {
     }
 
     /// Whether an end in peace that nobody asked for is a failure.
-    pub(super) const fn must_live(self) -> bool {
+    pub(crate) const fn must_live(self) -> bool {
         matches!(self, Self::Permanent(_) | Self::Group)
     }
 

@@ -38,7 +38,7 @@ fn new_runtime() -> io::Result<Runtime> {
 /// A thread for actors. Dropping it blocks until it ends, for `END_TIMEOUT` at most. Then the
 /// ports and files of its tasks are free for the next node.
 #[derive(Debug)]
-pub(crate) struct Thread {
+pub struct Thread {
     handle: ThreadHandle,
     /// A simulated thread has no sender: its machine could not run while we block.
     alive: mpsc::Receiver<()>,
@@ -62,7 +62,7 @@ enum Command {
 impl Thread {
     /// # Errors
     /// The system allows no further thread, or file descriptor.
-    pub(crate) fn start() -> io::Result<Self> {
+    pub fn start() -> io::Result<Self> {
         let (sender, alive) = mpsc::channel();
         let Some(machine) = machine::here() else {
             let arbiter = Arbiter::try_with_tokio_rt(|| {
@@ -76,12 +76,12 @@ impl Thread {
         Ok(Self { handle: ThreadHandle(Kind::Simulated(commands)), alive })
     }
 
-    pub(crate) fn handle(&self) -> ThreadHandle {
+    pub fn handle(&self) -> ThreadHandle {
         self.handle.clone()
     }
 
     /// Ends it after its current work, and does not wait.
-    pub(crate) fn stop(&self) {
+    pub fn stop(&self) {
         match &self.handle.0 {
             Kind::Arbiter(arbiter) => drop(arbiter.stop()),
             Kind::Simulated(commands) => drop(commands.send(Command::Stop)),
@@ -105,7 +105,7 @@ impl From<ArbiterHandle> for ThreadHandle {
 impl ThreadHandle {
     /// Runs `work` there, where it may start tasks that stay on that thread; `work` is dropped if
     /// the thread has ended.
-    pub(crate) fn run(&self, work: impl FnOnce() + Send + 'static) {
+    pub fn run(&self, work: impl FnOnce() + Send + 'static) {
         let work: Box<dyn FnOnce() + Send> = Box::new(work);
         match &self.0 {
             Kind::Arbiter(arbiter) => drop(arbiter.spawn_fn(work)),
@@ -114,14 +114,14 @@ impl ThreadHandle {
     }
 
     /// Starts a task there; it is dropped if the thread has ended.
-    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.run(|| drop(spawn_here(task)));
     }
 }
 
 /// Starts a task on this thread. It is boxed, since tokio's code for a task is compiled for each
 /// type of future.
-pub(crate) fn spawn_here<T: 'static>(task: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+pub fn spawn_here<T: 'static>(task: impl Future<Output = T> + 'static) -> JoinHandle<T> {
     let task: LocalBoxFuture<'static, T> = Box::pin(task);
     actix_rt::spawn(task)
 }
