@@ -11,7 +11,6 @@
 
 mod access;
 pub mod admin;
-pub mod budget;
 pub mod connection;
 mod failure;
 pub mod log;
@@ -32,7 +31,3 @@ pub use connection::local_port::{LocalChannels, LocalPort};
 pub use loglog_runtime::thread::start_system;
 pub use node::{Node, NodeError, NodeOptions};
 pub use state::LogControl;
-
-// The gateway for streams checks its callers, and shares its thread, as a node does.
-pub use access::Lobby;
-pub use budget::kernel::{KernelBudget, WatchedSendHalf, unsent_bytes_max};

@@ -13,6 +13,7 @@ use actix::Message;
 use loglog_core::Answer;
 use loglog_core::payloads::upload::ClientId;
 use loglog_core::payloads::{OwnUploads, Payer};
+use loglog_ingress::Owner;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::{RequestId, Sequence, WriterId};
@@ -21,8 +22,8 @@ use loglog_runtime::stats::lock;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
-use crate::budget::credits::Credit;
-use crate::connection::admission::Held;
+use crate::connection::batch::Held;
+use crate::connection::quotas::Credit;
 use crate::state::NodeState;
 
 /// Replies to this client.
@@ -40,8 +41,7 @@ impl Tell<Replies> for UnboundedSender<Replies> {
 #[derive(Debug)]
 pub struct Route {
     client: ClientId,
-    /// Stands for the client's name, or else for its address.
-    owner: u64,
+    owner: Owner,
     connection: Arc<dyn Tell<Replies>>,
     held: Held,
     /// What the connection has uploaded, this batch included.
@@ -66,7 +66,7 @@ pub struct Ticket {
 impl Route {
     pub(crate) fn new(
         client: ClientId,
-        owner: u64,
+        owner: Owner,
         connection: Arc<dyn Tell<Replies>>,
         held: Held,
         own_uploads: OwnUploads,
@@ -94,13 +94,19 @@ impl Ticket {
         static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
         let (to, replies) = unbounded_channel();
         let client = NEXT.fetch_sub(1, Ordering::Relaxed);
-        let route =
-            Route::new(client, 0, Arc::new(to), Held::default(), OwnUploads::default(), state);
+        let route = Route::new(
+            client,
+            Owner::SERVER,
+            Arc::new(to),
+            Held::default(),
+            OwnUploads::default(),
+            state,
+        );
         (Self::new(&route, RequestId::new(0)), replies)
     }
 
     pub(crate) fn owner(&self) -> u64 {
-        self.route.as_ref().map_or(0, |route| route.owner)
+        self.route.as_ref().map_or(0, |route| route.owner.get())
     }
 
     /// Answers this one request.
@@ -132,18 +138,8 @@ impl Ticket {
 impl Payer for Ticket {
     fn pay(&self, bytes: usize) -> bool {
         let Some(route) = &self.route else { return false };
-        let credit = route.held.credits.as_ref().and_then(|it| it.try_take_more(bytes));
+        let credit = route.held.allowance.as_ref().and_then(|it| it.try_take_payload(bytes));
         credit.map(|credit| lock(&route.paid).push(credit)).is_some()
-    }
-
-    fn held(&self) -> usize {
-        let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
-        credits.map_or(0, |it| it.held())
-    }
-
-    fn delays_others(&self) -> bool {
-        let credits = self.route.as_ref().and_then(|route| route.held.credits.as_ref());
-        credits.is_some_and(|it| it.delays_others())
     }
 
     fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool {

@@ -2,10 +2,16 @@
 //!
 //! This crate is internal and makes no promise: any version may change it.
 
+mod accept;
+mod connections;
 pub mod limits;
 mod owner;
+mod quota;
 pub mod rights;
 mod scheduler;
 
+pub use accept::{ConnectionTasks, Incoming};
+pub use connections::{ConnectionTable, Slot};
 pub use owner::Owner;
+pub use quota::{Permit, Quota, Recall};
 pub use scheduler::{Scheduler, Turns};

@@ -1,7 +1,173 @@
 //! Every limit and timeout of a listening port. docs/limits.md has them as a table for users.
 
+use std::time::Duration;
+
 /// The time that clients' tasks get between two turns of a thread's other tasks. It is enough for
 /// some hundred appends, which then share a sync.
-pub const SLICE_US: u64 = 5_000;
+pub(crate) const SLICE_US: u64 = 5_000;
 /// Tasks that are woken for one slice: about as many as it has time for.
 pub(crate) const SLICE_TASKS_MAX: usize = 256;
+
+/// How long an owner that holds nothing waits before unfinished requests of others are refused.
+pub(crate) const RECALL_AFTER: Duration = Duration::from_secs(1);
+
+/// A connection that was used within this time is evicted only for an owner that has fewer.
+pub(crate) const IN_USE_US: u64 = 100_000;
+/// Owners with up to so many connections count as equally busy: one program opens several.
+pub(crate) const FEW_CONNECTIONS: usize = 8;
+
+/// Connections that the kernel queues for a port. After a restart all clients come at once.
+pub const BACKLOG: i32 = 4096;
+/// Connections that are accepted in a row. A slice has time for all their first requests.
+pub const ACCEPTS_PER_TURN: usize = 32;
+/// The same where a TLS handshake follows, or the table is small. With more, a burst would evict
+/// connections before they are heard.
+pub const SLOW_ACCEPTS_PER_TURN: usize = 8;
+/// The wait after a failed accept: the process may be out of file descriptors.
+pub const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
+
+/// For a TLS handshake, and again for the hello. It is enough for a slow network.
+pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// TLS handshakes of one of a node's ports at a time, each of up to 100 KiB. The three ports
+/// together take at most an eighth of the process's file `descriptors`.
+#[must_use]
+pub fn handshakes_max(descriptors: u64) -> usize {
+    usize::try_from(descriptors / 24).unwrap_or(usize::MAX).clamp(1, 1024)
+}
+
+/// Limits a new connection's unsent bytes in the kernel, given the number of `connections`. The
+/// rest waits in the process, where a quota counts it.
+#[must_use]
+pub fn unsent_bytes_max(connections: u64) -> u32 {
+    ((32 << 20) / u32::try_from(connections.max(1)).unwrap_or(u32::MAX)).clamp(16 << 10, 4 << 20)
+}
+
+/// A node's port and Unix socket for clients.
+pub mod client {
+    use std::time::Duration;
+
+    use loglog_proto::frame::LENGTH;
+    use loglog_proto::limits::FRAME_BYTES_MAX;
+
+    /// Slots for connections that have not said hello, so that these cannot evict all idle clients.
+    #[must_use]
+    pub fn unidentified_max(connections_max: usize) -> usize {
+        (connections_max / 4).max(32)
+    }
+
+    /// A connection is closed if its client acknowledges nothing or reads nothing for so long. A
+    /// machine that has lost its power or its network would otherwise keep its slot for ever.
+    pub const GONE_AFTER: Duration = Duration::from_secs(90);
+    /// A connection is closed if nothing of a begun frame arrives for so long.
+    pub const FRAME_SILENCE_MAX: Duration = Duration::from_secs(30);
+
+    /// What a connection may receive, and may have of unsent answers, without any quota. It is
+    /// enough for a hello, for reads and for small appends.
+    pub const OWN_BYTES: usize = 4 << 10;
+    /// What its unanswered requests may cost without any quota: one append that fills those bytes.
+    pub const OWN_COST: usize = OWN_BYTES + APPEND_COST;
+
+    /// The quota for frames above [`OWN_BYTES`], given `upload.bytes_max`. With three of the
+    /// largest, one owner always leaves room for another's.
+    #[must_use]
+    pub fn frame_quota(upload_bytes_max: usize) -> usize {
+        upload_bytes_max.max(3 * (LENGTH + FRAME_BYTES_MAX))
+    }
+
+    /// A buffer that takes many small frames with one system call.
+    pub const PIPELINE_BUFFER_BYTES: usize = 256 << 10;
+
+    /// The quota for such buffers. It is not that of frames: a connection keeps its buffer while it
+    /// waits for a frame's bytes, so one owner's connections could wait for each other for ever.
+    #[must_use]
+    pub const fn pipeline_quota(upload_bytes_max: usize) -> usize {
+        upload_bytes_max / 4
+    }
+
+    /// The quota for the cost of unanswered requests, and that for unsent answers.
+    #[must_use]
+    pub const fn request_and_answer_quota(upload_bytes_max: usize) -> usize {
+        upload_bytes_max / 2
+    }
+
+    /// What an append costs beyond its payload, in bytes. It takes a quarter of that in memory, but
+    /// all may be in one queue, and a later request should wait less than a tenth of a second.
+    pub const APPEND_COST: usize = 1 << 10;
+    /// The same for uploads, and for other requests that consensus answers. Both take longer.
+    pub const SLOW_REQUEST_COST: usize = 3 << 10;
+    /// The same for each part of an upload, which is checked by itself even if it is empty.
+    pub const PART_COST: usize = 128;
+    /// What a request keeps in memory of a connection that has ended.
+    pub const CONNECTION_COST: usize = 8 << 10;
+
+    /// Open reads of all connections, beyond their own: some 10 MB.
+    pub const READS_QUOTA: usize = 1 << 16;
+    /// Open reads of one connection, so that it leaves most of its owner's to the others.
+    pub const CONNECTION_READS_MAX: usize = 1024;
+    /// Those that need no quota.
+    pub const OWN_READS: usize = 16;
+
+    /// Open `Manage` requests, beyond one for each connection. Appends wait behind them.
+    pub const MANAGE_QUOTA: usize = 512;
+    /// Those of one connection.
+    pub const CONNECTION_MANAGE_MAX: usize = 128;
+    /// Owners that may list the names at a time, or wait for a check. A list has up to 1 MiB.
+    pub const COSTLY_REQUESTS_QUOTA: usize = 32;
+    /// Reads of files at a time. A disk gains little from more.
+    pub const DISK_JOBS_QUOTA: usize = 16;
+}
+
+/// A node's port for other nodes.
+pub mod peer {
+    /// Connections that have said nothing. As many may wait for the answer to a hello in a name
+    /// that is no member's.
+    pub const UNIDENTIFIED_MAX: usize = 32;
+    /// Unexpected hellos in one member's name: its link and two copies. The member is asked about
+    /// each, so more would pass a flood on to it.
+    pub const HELLOS_MAX: usize = 4;
+    /// Of one member: a dozen for payloads, others for searches, and those that a broken network
+    /// has left behind.
+    pub const COPIES_MAX: usize = 32;
+    /// The two of its link, and those left behind.
+    pub const LINKS_MAX: usize = 8;
+    /// A member that asks back behind all connections that the kernel queues has two seconds.
+    pub const BACKLOG: i32 = 1024;
+}
+
+/// A node's admin endpoint.
+pub mod admin {
+    use std::time::Duration;
+
+    /// An answer takes milliseconds, so a connection that is older than so many is in no hurry.
+    pub const CONNECTIONS_MAX: usize = 64;
+    /// How long a request's head may take, or its body, or a client may leave the answer unread.
+    pub const TIMEOUT: Duration = Duration::from_secs(5);
+    /// A request's head. It is more than browsers send.
+    pub const HEAD_BYTES_MAX: usize = 128 << 10;
+    /// More than any request here needs.
+    pub const BODY_BYTES_MAX: usize = 4096;
+}
+
+/// The port of a gateway.
+pub mod gateway {
+    use std::time::Duration;
+
+    /// Connections at a time, given the process's file `descriptors`. 256 of these stay for the
+    /// store, the log, and evicted connections that are not closed yet.
+    #[must_use]
+    pub fn connections_max(descriptors: u64) -> usize {
+        usize::try_from(descriptors.saturating_sub(256)).unwrap_or(usize::MAX).clamp(16, 20_000)
+    }
+
+    /// How long a client may be silent between requests, or take nothing of a response.
+    pub const IDLE_MAX: Duration = Duration::from_secs(75);
+    /// The buffer of a connection in each direction, and so the limit for a request's head.
+    pub const BUFFER_BYTES_MAX: usize = 64 << 10;
+    /// Bytes in flight to the log, and as many from the store. A request waits behind no more.
+    pub const IN_FLIGHT_QUOTA: usize = 4 << 20;
+    /// What even the smallest request takes of that.
+    pub const REQUEST_COST: usize = 1 << 10;
+    /// How long a request waits for it: as long as the gateway tries an append.
+    pub const QUOTA_WAIT: Duration = Duration::from_secs(30);
+}

@@ -26,9 +26,8 @@ pub use dial::{connect, connect_and, connect_unix, find};
 use linux as system;
 pub use listener::{Acceptor, Listener};
 pub use names::{has_several, pass_over};
-pub use options::reset_on_close;
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};
-pub use system::{refuse_descriptors, tcp_bytes, unix_socket};
+pub use system::{refuse_descriptors, unix_socket};
 pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private, read_token};

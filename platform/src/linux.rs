@@ -5,7 +5,7 @@ use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, OwnedFd};
 use std::time::Duration;
 
-use nix::{getsockopt_impl, libc, setsockopt_impl, sockopt_impl};
+use nix::{libc, setsockopt_impl, sockopt_impl};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::net::{
     AddressFamily, SendAncillaryBuffer, SendFlags, SocketFlags, SocketType, sendmsg, socket_with,
@@ -43,53 +43,6 @@ pub(crate) fn give_up_sending_after(socket: impl AsFd, patience: Duration) -> io
 
 pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
     socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
-}
-
-/// The number of this option in the kernel's `asm-generic/socket.h`, since Linux 5.14.
-const SO_BUF_LOCK: libc::c_int = 72;
-/// Its value if only the receive buffer is fixed.
-const RECEIVE_BUFFER_LOCK: usize = 2;
-
-sockopt_impl!(BufferLock, Both, libc::SOL_SOCKET, SO_BUF_LOCK, usize);
-
-pub(crate) fn hold_receive_buffer(socket: impl AsFd) -> io::Result<()> {
-    Ok(nix::sys::socket::setsockopt(&socket, BufferLock, &RECEIVE_BUFFER_LOCK)?)
-}
-
-pub(crate) fn release_receive_buffer(socket: impl AsFd) -> io::Result<()> {
-    if nix::sys::socket::getsockopt(&socket, BufferLock)? == RECEIVE_BUFFER_LOCK {
-        nix::sys::socket::setsockopt(&socket, BufferLock, &0)?;
-    }
-    Ok(())
-}
-
-sockopt_impl!(MemoryInfo, GetOnly, libc::SOL_SOCKET, libc::SO_MEMINFO, [u32; 6]);
-
-pub(crate) fn kernel_bytes(socket: impl AsFd) -> io::Result<usize> {
-    // The order is that of the kernel's `linux/sock_diag.h`.
-    let [unread, .., unacknowledged] = nix::sys::socket::getsockopt(&socket, MemoryInfo)?;
-    Ok(unread as usize + unacknowledged as usize)
-}
-
-sockopt_impl!(TcpInfo, GetOnly, libc::IPPROTO_TCP, libc::TCP_INFO, [u64; 17]);
-
-pub(crate) fn passed_bytes(socket: impl AsFd) -> io::Result<u64> {
-    // `tcpi_bytes_acked` and `tcpi_bytes_received` of the kernel's `linux/tcp.h`.
-    let [.., acknowledged, received] = nix::sys::socket::getsockopt(&socket, TcpInfo)?;
-    Ok(acknowledged.saturating_add(received))
-}
-
-/// The memory of all TCP connections of the machine, in bytes. `None` if the system does not tell.
-#[must_use]
-pub fn tcp_bytes() -> Option<usize> {
-    let text = std::fs::read_to_string("/proc/self/net/sockstat").ok()?;
-    let line = text.lines().find(|line| line.starts_with("TCP:"))?;
-    let pages: usize = line.split_once(" mem ")?.1.split(' ').next()?.parse().ok()?;
-    pages.checked_mul(rustix::param::page_size())
-}
-
-pub(crate) fn reset(socket: impl AsFd) -> io::Result<()> {
-    Ok(rustix::net::connect_unspec(socket)?)
 }
 
 /// A Unix socket that does not wait, not yet connected.

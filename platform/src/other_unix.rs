@@ -50,34 +50,6 @@ pub(crate) fn limit_unsent(_: impl AsFd, _: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Only Linux tells.
-pub(crate) fn kernel_bytes(_: impl AsFd) -> io::Result<usize> {
-    Ok(0)
-}
-
-/// Only Linux tells.
-pub(crate) fn passed_bytes(_: impl AsFd) -> io::Result<u64> {
-    Ok(0)
-}
-
-/// Always `None`: only Linux tells the memory of all TCP connections.
-#[must_use]
-pub const fn tcp_bytes() -> Option<usize> {
-    None
-}
-
-pub(crate) fn hold_receive_buffer(_: impl AsFd) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
-pub(crate) fn release_receive_buffer(_: impl AsFd) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
-pub(crate) fn reset(_: impl AsFd) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
 /// A Unix socket that does not wait, not yet connected.
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let socket = socket(AddressFamily::UNIX, SocketType::STREAM, None)?;

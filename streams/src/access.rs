@@ -11,7 +11,7 @@ use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::owner;
 use tokio::time::sleep;
 
-use crate::connections::Place;
+use crate::connections::Connection;
 use crate::error::GatewayError;
 use crate::headers;
 use crate::options::Options;
@@ -32,7 +32,7 @@ pub(crate) struct Permit {
     needs: Option<Right>,
     certificate: Option<Arc<Certificate>>,
     token: Option<String>,
-    pub(crate) place: Arc<Place>,
+    pub(crate) connection: Arc<Connection>,
 }
 
 impl Access {
@@ -122,7 +122,7 @@ impl Access {
         needs: Option<Right>,
         certificate: Option<Arc<Certificate>>,
         headers: &HeaderMap,
-        place: &Arc<Place>,
+        connection: &Arc<Connection>,
     ) -> Result<Permit, Failure> {
         let header = headers::text(headers, "authorization")
             .ok()
@@ -133,15 +133,15 @@ impl Access {
         // A browser shows its certificate for any page, so '*' must not let all pages use it.
         let is_any_page = headers.contains_key("origin") && self.origins.iter().any(|it| it == "*");
         let certificate = certificate.filter(|_| !is_any_page);
-        let (access, place) = (Arc::clone(self), Arc::clone(place));
-        let permit = Permit { access, needs, certificate, token, place };
+        let (access, connection) = (Arc::clone(self), Arc::clone(connection));
+        let permit = Permit { access, needs, certificate, token, connection };
         permit.check().map(|()| permit)
     }
 }
 
 impl Permit {
     pub(crate) fn check(&self) -> Result<(), Failure> {
-        self.check_rights().inspect(|()| self.place.note_use())
+        self.check_rights().inspect(|()| self.connection.note_use())
     }
 
     fn check_rights(&self) -> Result<(), Failure> {

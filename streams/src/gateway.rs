@@ -14,7 +14,7 @@ use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::command::{Action, Command, RequestKey};
-use crate::connections::{Direction, Place};
+use crate::connections::{Connection, Direction};
 use crate::error::{GatewayError, StoreError};
 use crate::options::Options;
 use crate::reply::Failure;
@@ -247,12 +247,12 @@ impl Gateway {
     /// Submits a client's command, which counts for the client's address until it is carried out.
     pub(crate) async fn submit_for(
         self: &Arc<Self>,
-        place: &Place,
+        connection: &Connection,
         command: &Command,
         data: Vec<u8>,
     ) -> Result<Outcome, Failure> {
         let bytes = command.work_bytes() + data.len() as u64;
-        let credit = place.credit(Direction::ToLog, bytes).await?;
+        let credit = connection.credit(Direction::ToLog, bytes).await?;
         let (gateway, command) =
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
         let submitted = tokio::spawn(async move {

@@ -111,7 +111,7 @@ async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Str
     let path = &paths::stored(gateway, path)?;
     let mut found = gateway.store.read(|view| view.at_path(path))?;
     if found.as_ref().is_some_and(|stream| stream.is_expired(now_ms())) {
-        gateway.submit_for(&permit.place, &command(path, Action::Tick), Vec::new()).await?;
+        gateway.submit_for(&permit.connection, &command(path, Action::Tick), Vec::new()).await?;
         found = gateway.store.read(|view| view.at_path(path))?;
     }
     Ok(alive(found)?)
@@ -191,7 +191,7 @@ impl Reader {
         let page = if is_new {
             read(&self.gateway.store)
         } else {
-            let credit = self.permit.place.credit(Direction::FromStore, PAGE_BYTES).await?;
+            let credit = self.permit.connection.credit(Direction::FromStore, PAGE_BYTES).await?;
             self.gateway.with_store(move |store| read(store).inspect(|_| drop(credit))).await
         };
         Ok(page?.ok_or(Rejection::Missing)?)

@@ -14,21 +14,22 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_actors::{KernelBudget, Lobby};
 use loglog_client::Client;
-use loglog_ingress::Scheduler;
+use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
+use loglog_ingress::limits::{ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, unsent_bytes_max};
 use loglog_ingress::rights::Right;
+use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections};
 use loglog_platform::tls::{Certificate, ClientAuth};
 use loglog_platform::{Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
-use tokio::io::{AsyncWriteExt as _, copy, join, sink};
+use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use crate::access::Access;
 use crate::command::TEXT_BYTES_MAX;
-use crate::connections::{Connections, LOBBY_PLACES, Place};
+use crate::connections::{Connection, Port};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::headers;
@@ -37,18 +38,8 @@ use crate::options::Options;
 use crate::reply::{Failure, Reply};
 use crate::{read, upkeep, write};
 
-/// Connections that wait to be accepted: after a restart all readers come at once.
-const ARRIVING_MAX: i32 = 4096;
-/// How long a client may be silent between requests, or take nothing of a response.
-const IDLE_MAX: Duration = Duration::from_secs(75);
-/// Enough for a slow network.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long requests may finish at a stop, a client may take to close, and a health check waits.
 const GRACE: Duration = Duration::from_secs(2);
-/// Wait after a failed accept: the process may be out of file descriptors.
-const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
-/// The buffer of a connection in each direction, and so the limit for a request's head.
-const BUFFER_BYTES_MAX: usize = 64 << 10;
 
 const METHODS: &str = "GET, HEAD, PUT, POST, DELETE, OPTIONS";
 const REQUEST_HEADERS: &str = "authorization, content-type, if-none-match, last-event-id, \
@@ -67,13 +58,14 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
 ///
 /// Its futures are boxed, or each program that runs a gateway would compile all of it again.
 pub struct Server {
-    lobby: Lobby,
+    incoming: IncomingConnections,
     address: SocketAddr,
     cursor: Option<String>,
     routes: Arc<Routes>,
 }
 
 struct Routes {
+    port: Arc<Port>,
     gateway: Arc<Gateway>,
     access: Arc<Access>,
     metrics: Metrics,
@@ -81,7 +73,7 @@ struct Routes {
 }
 
 impl Server {
-    /// Prepares to serve the streams in `log`.
+    /// Prepares to serve the streams in `log`. It raises the process's limit of open files.
     ///
     /// # Errors
     /// [`GatewayError`] says what to change.
@@ -92,18 +84,20 @@ impl Server {
     async fn open(log: Client, options: Options) -> Result<Self, GatewayError> {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
-        let listener = Listener::bind(options.listen, ARRIVING_MAX).map_err(refused)?;
-        // Only the simulator binds another kind, and it runs no gateway.
-        let Listener::Tcp(tcp) = &listener else {
-            return Err(refused(io::ErrorKind::Unsupported.into()));
-        };
+        let listener = Listener::bind(options.listen, BACKLOG).map_err(refused)?;
         let gateway = Gateway::open(log, &options).await?;
         let is_stopping = watch::Sender::new(false);
         Ok(Self {
-            lobby: Lobby::without_peers(tcp, LOBBY_PLACES).map_err(refused)?,
+            incoming: IncomingConnections::new(&listener, ACCEPTS_PER_TURN).map_err(refused)?,
             address: listener.local_addr().unwrap_or(options.listen),
             cursor: options.cursor,
-            routes: Arc::new(Routes { gateway, access, metrics: Metrics::new(), is_stopping }),
+            routes: Arc::new(Routes {
+                port: Port::new(),
+                gateway,
+                access,
+                metrics: Metrics::new(),
+                is_stopping,
+            }),
         })
     }
 
@@ -113,7 +107,7 @@ impl Server {
         format!("{}://{}", self.routes.access.scheme(), self.address)
     }
 
-    /// Serves until `stop` is done. It raises the process's limit of open files.
+    /// Serves until `stop` is done.
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
@@ -126,19 +120,17 @@ impl Server {
     }
 
     async fn serve_until(mut self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let (gateway, turns) = (&self.routes.gateway, Arc::<Scheduler>::default());
-        let kernel = Arc::<KernelBudget>::default();
+        let Routes { gateway, port, .. } = &*self.routes;
         let serving = async {
-            let mut connections = Connections::new(Arc::clone(&turns), Arc::clone(&kernel));
+            let mut connections = ConnectionTasks::new(port.table.clone());
             tokio::select! {
-                never = self.routes.accept(&mut self.lobby, &mut connections) => match never {},
+                never = self.routes.accept(&mut self.incoming, &mut connections) => match never {},
                 () = stop => self.routes.is_stopping.send_replace(true),
             };
             let _ = timeout(GRACE, connections.ended()).await;
         };
         let mut helpers = JoinSet::new();
-        helpers.spawn(Arc::clone(&turns).run());
-        helpers.spawn(Arc::clone(&kernel).enforce());
+        helpers.spawn(Arc::clone(&port.scheduler).run());
         helpers.spawn(Arc::clone(&self.routes.access).watch());
         helpers.spawn(Arc::clone(gateway).ask_for_ends());
         helpers.spawn(Arc::clone(gateway).skip_own_entries());
@@ -161,36 +153,29 @@ impl Server {
 impl Routes {
     async fn accept(
         self: &Arc<Self>,
-        lobby: &mut Lobby,
-        connections: &mut Connections,
+        incoming: &mut IncomingConnections,
+        connections: &mut ConnectionTasks,
     ) -> Infallible {
         loop {
-            let Ok(socket) = lobby.next(connections.free()).await else {
-                sleep(ACCEPT_RETRY_WAIT).await;
-                continue;
-            };
+            let Ok(socket) = incoming.next().await else { continue };
             let routes = Arc::clone(self);
-            connections.open(socket.source(), |place| async move {
+            connections.spawn(socket, |socket, slot| async move {
                 // Errors concern this client alone, and it notices.
-                let _ = routes.connection(socket, place).await;
+                let _ = routes.serve(socket, routes.port.connection(slot)).await;
             });
         }
     }
 
-    async fn connection(&self, mut socket: Socket, place: Arc<Place>) -> io::Result<()> {
+    async fn serve(&self, mut socket: Socket, connection: Arc<Connection>) -> io::Result<()> {
         socket.give_up_after(IDLE_MAX)?;
-        place.limit_kernel_memory(&socket, self.access.tls.is_some())?;
+        socket.limit_unsent(unsent_bytes_max(self.port.table.count() as u64))?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.current()) {
-            let accepting =
-                tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional, place.handshakes(), drop);
-            socket = timeout(HANDSHAKE_TIMEOUT, accepting).await??;
+            let accepting = tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional);
+            socket = timeout(HANDSHAKE_TIMEOUT, connection.in_turns(Box::pin(accepting))).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);
-        let (receive, send) = socket.into_split();
-        let send = place.watch(send);
-        let mut socket = join(receive, &*send);
         let service = service_fn(|request| {
-            let answering = self.answer(request, certificate.clone(), &place);
+            let answering = self.answer(request, certificate.clone(), &connection);
             Box::pin(async { Ok::<_, Infallible>(answering.await.0) })
         });
         let mut serving = Box::pin(
@@ -201,7 +186,7 @@ impl Routes {
                 .serve_connection(TokioIo::new(&mut socket), service),
         );
         let mut is_stopping = self.is_stopping.subscribe();
-        let served = place.in_turns(async {
+        let served = connection.in_turns(async {
             tokio::select! {
                 served = &mut serving => served,
                 _ = is_stopping.changed() => {
@@ -218,14 +203,14 @@ impl Routes {
         )?;
         // If bytes are unread when a socket is closed, the client may lose the answer.
         socket.shutdown().await?;
-        timeout(GRACE, place.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
+        timeout(GRACE, connection.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
     }
 
     async fn answer(
         &self,
         request: Request<Incoming>,
         certificate: Option<Arc<Certificate>>,
-        place: &Arc<Place>,
+        connection: &Arc<Connection>,
     ) -> Reply {
         let (head, body) = request.into_parts();
         let origin = match self.access.origin(&head.headers) {
@@ -234,11 +219,12 @@ impl Routes {
             origin => origin,
         };
         let mut reply = match origin {
-            Ok(origin) => {
-                (self.route(&head, body, certificate, place).await.unwrap_or_else(Failure::reply))
-                    .with_some("access-control-allow-origin", origin)
-                    .with_some("access-control-expose-headers", origin.and(Some("*")))
-            }
+            Ok(origin) => (self
+                .route(&head, body, certificate, connection)
+                .await
+                .unwrap_or_else(Failure::reply))
+            .with_some("access-control-allow-origin", origin)
+            .with_some("access-control-expose-headers", origin.and(Some("*"))),
             Err(failure) => failure.reply(),
         };
         for (name, value) in DEFAULT_HEADERS {
@@ -253,10 +239,11 @@ impl Routes {
         head: &Parts,
         body: Incoming,
         certificate: Option<Arc<Certificate>>,
-        place: &Arc<Place>,
+        connection: &Arc<Connection>,
     ) -> Result<Reply, Failure> {
         let (gateway, path) = (&self.gateway, head.uri.path());
-        let permit = |needs| self.access.permit(needs, certificate.clone(), &head.headers, place);
+        let permit =
+            |needs| self.access.permit(needs, certificate.clone(), &head.headers, connection);
         let ok = Reply::new(StatusCode::OK);
         match (head.method.as_str(), path) {
             ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
@@ -293,7 +280,9 @@ impl Routes {
                     self.metrics.streams.set(count);
                 }
                 self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
-                self.metrics.connections.set(place.count().try_into().unwrap_or_default());
+                self.metrics
+                    .connections
+                    .set(self.port.table.count().try_into().unwrap_or_default());
                 self.metrics.applied_offset.set(gateway.applied().get());
                 self.metrics.note_files(&self.access);
                 Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics.text()))

@@ -162,6 +162,11 @@ impl<A: Actor<Context = Self>> Ctx<A> {
         self.turn
     }
 
+    /// When the present turn began, by [`now_us`].
+    pub const fn turn_began_us(&self) -> u64 {
+        self.turn_began
+    }
+
     /// The actor has done enough for this turn, whatever the clock says.
     pub const fn give_way(&mut self) {
         self.gives_way = true;

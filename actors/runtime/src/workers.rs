@@ -58,15 +58,7 @@ pub fn start() -> io::Result<()> {
 pub fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, Panicked>> + Send {
-    WORKERS.run_with(Workers::push, work)
-}
-
-/// As [`run`], for work that must not wait behind a disk. Without a free worker, it runs on
-/// the caller's thread.
-pub fn run_at_once<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> impl Future<Output = Result<T, Panicked>> + Send {
-    WORKERS.run_with(Workers::push_first, work)
+    WORKERS.run(work)
 }
 
 /// As [`run`], for work that is limited by a `turn`. That lasts until the work has ended and its
@@ -84,9 +76,8 @@ impl Workers {
         Self { most, queue: Mutex::new(queue), has_work: Condvar::new() }
     }
 
-    fn run_with<T: Send + 'static>(
+    fn run<T: Send + 'static>(
         &'static self,
-        push: fn(&'static Self, BlockingWork),
         work: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = Result<T, Panicked>> + Send {
         let (tell, told) = oneshot::channel();
@@ -96,7 +87,7 @@ impl Workers {
         });
         match machine::here() {
             Some(machine) => machine.run_blocking(job),
-            None => push(self, job),
+            None => self.push(job),
         }
         async {
             match told.await {
@@ -114,24 +105,11 @@ impl Workers {
     fn push(&'static self, job: BlockingWork) {
         let mut queue = self.lock();
         // Without a free worker, those that there are take the jobs one by one.
-        self.provide_worker(&mut queue);
+        if queue.idle <= queue.jobs.len() && queue.workers < self.most {
+            let _ = self.add(&mut queue);
+        }
         queue.jobs.push_back(job);
         self.has_work.notify_one();
-    }
-
-    fn push_first(&'static self, job: BlockingWork) {
-        let mut queue = self.lock();
-        if !self.provide_worker(&mut queue) {
-            drop(queue);
-            return job();
-        }
-        queue.jobs.push_front(job);
-        self.has_work.notify_one();
-    }
-
-    /// Adds a worker unless one is free for another job. Returns whether one is free now.
-    fn provide_worker(&'static self, queue: &mut Queue) -> bool {
-        queue.idle > queue.jobs.len() || queue.workers < self.most && self.add(queue).is_ok()
     }
 
     fn add(&'static self, queue: &mut Queue) -> io::Result<()> {
@@ -190,23 +168,10 @@ mod tests {
     #[actix::test]
     async fn one_worker_does_all_where_there_can_be_no_other() {
         static ONE: Workers = Workers::new(1);
-        let results: Vec<_> =
-            (0..100).map(|number| ONE.run_with(Workers::push, move || number)).collect();
+        let results: Vec<_> = (0..100).map(|number| ONE.run(move || number)).collect();
         for (number, result) in results.into_iter().enumerate() {
             assert_eq!(result.await.unwrap(), number);
         }
         assert_eq!(ONE.lock().workers, 1);
-    }
-
-    /// Found by an adversary: with few threads, slow reads kept the sockets' budget from running.
-    #[actix::test]
-    async fn urgent_work_does_not_wait_for_a_busy_worker() {
-        static ONE: Workers = Workers::new(1);
-        let (disk, answer) = std::sync::mpsc::channel::<()>();
-        let read = ONE.run_with(Workers::push, move || answer.recv());
-        let urgent = ONE.run_with(Workers::push_first, || 7);
-        assert!(matches!(futures_util::FutureExt::now_or_never(urgent), Some(Ok(7))));
-        disk.send(()).unwrap();
-        read.await.unwrap().unwrap();
     }
 }

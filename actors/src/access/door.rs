@@ -4,12 +4,16 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use futures_util::stream::{Stream, unfold};
+use loglog_ingress::limits::{
+    ACCEPTS_PER_TURN, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, handshakes_max,
+};
+use loglog_ingress::{ConnectionTable, ConnectionTasks, Incoming, Scheduler};
 use loglog_platform::tls::ClientAuth;
-use loglog_platform::{Acceptor, DetachedSocket, Listener, Socket, tls};
+use loglog_platform::{DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
 use loglog_proto::certificates::{
     CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity, owner,
@@ -17,38 +21,24 @@ use loglog_proto::certificates::{
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::response::{Response, ResponseBody};
-use loglog_runtime::thread::{Thread, spawn_here};
+use loglog_runtime::thread::Thread;
 use rustix::process::{Resource, getrlimit};
 use tokio::io::AsyncWriteExt as _;
 use tokio::sync::mpsc;
-use tokio::task::yield_now;
-use tokio::time::{sleep, timeout};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use super::clients::why_unknown;
-use super::handshakes::{Handshake, Handshakes};
-use super::lobby::Lobby;
 use super::peers::Proven;
 use super::who::{Caller, Who};
 use super::{Access, SharedAccess};
 
-/// Enough for a slow network. A silent socket holds its descriptor no longer.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Handshakes of one port at a time, each of up to 100 KiB. Without TLS, places of its lobby.
-const HANDSHAKES_MAX: usize = 1024;
-/// They take at most one in so many file descriptors: the log needs some, too.
-const DESCRIPTORS_SHARE: usize = 24;
-/// A lobby before handshakes is small, so that all ports together leave the log its descriptors.
-const HANDSHAKES_PER_LOBBY_PLACE: usize = 4;
 /// Connections that wait for the node after their handshake. Each holds a descriptor.
 const ARRIVALS_MAX: usize = 8;
-/// After so many accepts, handshakes get the thread.
-const ACCEPTS_PER_TURN: usize = 8;
 /// Bytes that are read of a refused caller: more than a hello or a browser's request has.
 const REFUSED_BYTES_MAX: u64 = 16 << 10;
 /// Less than a signature takes, and more than a system call.
 const COSTLY_STEP: Duration = Duration::from_micros(80);
-/// Wait after a failed accept: the process may be out of file descriptors.
-const ACCEPT_RETRY_WAIT: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Port {
@@ -72,29 +62,26 @@ pub(super) fn start() -> io::Result<Thread> {
 /// Connections of a port, as they come.
 #[derive(Debug)]
 pub(crate) enum Arrivals {
-    Direct(Acceptor),
-    Sorted(Lobby),
-    /// From the door, which is told how many places are free.
-    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>, Arc<AtomicUsize>),
+    Direct(Incoming),
+    /// From the thread for handshakes.
+    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>),
 }
 
 impl Arrivals {
     /// The next connection. This may fail because there is no file descriptor left.
-    ///
-    /// The caller has descriptors for `free` more connections. So many may wait without harm.
-    pub(crate) async fn next(&mut self, free: usize) -> io::Result<Socket> {
+    pub(crate) async fn next(&mut self) -> io::Result<Socket> {
         match self {
-            Self::Direct(acceptor) => acceptor.next().await,
-            Self::Sorted(lobby) => lobby.next(free).await,
-            Self::Admitted(arrivals, told) => {
-                told.store(free, Ordering::Relaxed);
-                match arrivals.recv().await {
-                    Some(arrival) => arrival?.attach(),
-                    // The node is ending.
-                    None => std::future::pending().await,
-                }
-            }
+            Self::Direct(incoming) => incoming.next().await,
+            Self::Admitted(arrivals) => match arrivals.recv().await {
+                Some(arrival) => arrival?.attach(),
+                // The node is ending.
+                None => std::future::pending().await,
+            },
         }
+    }
+
+    pub(crate) fn stream(self) -> impl Stream<Item = io::Result<Socket>> {
+        unfold(self, async |mut arrivals| Some((arrivals.next().await, arrivals)))
     }
 }
 
@@ -105,25 +92,25 @@ impl Access {
         listener: &Listener,
         port: Port,
     ) -> io::Result<Arrivals> {
-        let Listener::Tcp(tcp) = listener else { return listener.accept().map(Arrivals::Direct) };
-        let Some(door) = self.tls.as_ref().and(self.door.as_ref()) else {
-            return Lobby::new(tcp, waiting_max(), self.reached.clone()).map(Arrivals::Sorted);
+        let (Listener::Tcp(_), Some(_), Some(door)) = (listener, &self.tls, &self.door) else {
+            let per_turn =
+                if port == Port::Clients { ACCEPTS_PER_TURN } else { SLOW_ACCEPTS_PER_TURN };
+            return Incoming::new(listener, per_turn).map(Arrivals::Direct);
         };
-        let places = waiting_max().div_ceil(HANDSHAKES_PER_LOBBY_PLACE);
-        let lobby = Lobby::new(tcp, places, self.reached.clone())?;
-        let ((to, arrivals), free) = (mpsc::channel(ARRIVALS_MAX), Arc::default());
-        door.spawn(admit_all(Arc::clone(self), lobby, Arc::clone(&free), port, to));
-        Ok(Arrivals::Admitted(arrivals, free))
+        let incoming = Incoming::new(listener, SLOW_ACCEPTS_PER_TURN)?;
+        let (to, arrivals) = mpsc::channel(ARRIVALS_MAX);
+        door.spawn(admit_all(Arc::clone(self), incoming, port, to));
+        Ok(Arrivals::Admitted(arrivals))
     }
 
     /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
-    async fn admit(&self, socket: Socket, port: Port, handshake: &Handshake) -> Option<Socket> {
+    async fn admit(&self, socket: Socket, port: Port) -> Option<Socket> {
         let mut caller = Caller { who: Who::Unknown, from: socket.peer_addr()?.to_string() };
         let what = match port {
             Port::Clients | Port::Admin => "to connect",
             Port::Peers => "to connect as a node",
         };
-        let socket = match self.shake_hands(socket, port, handshake).await {
+        let socket = match self.shake_hands(socket, port).await {
             Ok(socket) => socket,
             Err(error) => {
                 // Errors of the socket itself have no text: a health check connects and hangs up.
@@ -145,12 +132,7 @@ impl Access {
         None
     }
 
-    async fn shake_hands(
-        &self,
-        socket: Socket,
-        port: Port,
-        handshake: &Handshake,
-    ) -> io::Result<Socket> {
+    async fn shake_hands(&self, socket: Socket, port: Port) -> io::Result<Socket> {
         let (protocol, callers) = match port {
             Port::Clients => (CLIENT_PROTOCOL, ClientAuth::Optional),
             Port::Peers => (PEER_PROTOCOL, ClientAuth::Required),
@@ -158,8 +140,7 @@ impl Access {
         };
         match &self.tls {
             Some(tls) if tls::begins(&socket).await? => {
-                let on_answer = |answer| handshake.note_answer(answer);
-                tls.current().accept(socket, protocol, callers, handshake.turn(), on_answer).await
+                tls.current().accept(socket, protocol, callers).await
             }
             _ => Ok(socket),
         }
@@ -219,51 +200,34 @@ async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
     .await
 }
 
-/// How many connections of a port may shake hands, or without TLS wait in its lobby.
-fn waiting_max() -> usize {
-    let descriptors = getrlimit(Resource::Nofile).current.and_then(|it| usize::try_from(it).ok());
-    (descriptors.unwrap_or(usize::MAX) / DESCRIPTORS_SHARE).clamp(1, HANDSHAKES_MAX)
-}
-
 /// Accepts until nobody wants the connections.
 async fn admit_all(
     access: SharedAccess,
-    mut lobby: Lobby,
-    free: Arc<AtomicUsize>,
+    mut incoming: Incoming,
     port: Port,
     to: mpsc::Sender<io::Result<DetachedSocket>>,
 ) {
-    let mut handshakes = Handshakes::default();
-    let max = waiting_max();
-    for accepted_before in (0..ACCEPTS_PER_TURN).cycle() {
-        if accepted_before == 0 {
-            yield_now().await;
-        }
+    let max = handshakes_max(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
+    let mut handshakes = ConnectionTasks::new(ConnectionTable::new(max, max));
+    let scheduler = Arc::<Scheduler>::default();
+    let mut scheduling = JoinSet::new();
+    scheduling.spawn(Arc::clone(&scheduler).run());
+    loop {
         let accepted = tokio::select! {
-            accepted = lobby.next(free.load(Ordering::Relaxed)) => accepted,
+            accepted = incoming.next() => accepted,
             () = to.closed() => return,
         };
-        let socket = match accepted {
-            Ok(socket) => socket,
-            Err(error) => {
-                if to.send(Err(error)).await.is_err() {
-                    return;
+        let (access, scheduler, to) = (Arc::clone(&access), Arc::clone(&scheduler), to.clone());
+        // Sending fails only once the node has ended.
+        match accepted {
+            Err(error) => drop(to.send(Err(error)).await),
+            Ok(socket) => handshakes.spawn(socket, |socket, slot| async move {
+                let admitting = with_pauses(access.admit(socket, port));
+                let admitting = scheduler.in_turns(slot.owner(), admitting);
+                if let Ok(Some(socket)) = timeout(HANDSHAKE_TIMEOUT, admitting).await {
+                    let _ = to.send(socket.detach()).await;
                 }
-                sleep(ACCEPT_RETRY_WAIT).await;
-                continue;
-            }
-        };
-        let (access, to) = (Arc::clone(&access), to.clone());
-        let handshake = Arc::new(handshakes.begin(socket.source()));
-        let own = Arc::clone(&handshake);
-        let task = spawn_here(async move {
-            let admitting = with_pauses(access.admit(socket, port, &own));
-            let admitted = timeout(HANDSHAKE_TIMEOUT, admitting).await;
-            if let Ok(Some(socket)) = admitted {
-                // The node may have ended meanwhile.
-                let _ = to.send(socket.detach()).await;
-            }
-        });
-        handshakes.add(handshake, task.abort_handle(), max);
+            }),
+        }
     }
 }

@@ -7,8 +7,6 @@ mod audit;
 mod clients;
 mod door;
 mod files;
-mod handshakes;
-mod lobby;
 mod peers;
 mod start;
 mod who;
@@ -27,8 +25,6 @@ pub use audit::AUDIT_TAG;
 use audit::Audit;
 pub(crate) use audit::{AuditedChange, Usage};
 pub(crate) use door::{Arrivals, Port};
-pub use lobby::Lobby;
-pub(crate) use lobby::oldest_of_most;
 pub(crate) use loglog_ingress::rights::{AccessFile, Right, Rights, writer_prefix};
 pub(crate) use peers::Proven;
 pub(crate) use who::{Caller, Who};
@@ -50,7 +46,6 @@ pub(crate) struct Access {
     /// The cluster whose certificates are those of nodes.
     cluster: OnceLock<ClusterId>,
     members: RwLock<Vec<NodeId>>,
-    reached: lobby::PeerAddresses,
     /// Signals that a client may have lost a right.
     changes: watch::Sender<()>,
     /// Why newer files are not used.
@@ -78,7 +73,6 @@ impl Access {
             is_open: AtomicBool::new(false),
             cluster: OnceLock::new(),
             members: RwLock::default(),
-            reached: lobby::PeerAddresses::default(),
             changes: watch::Sender::new(()),
             file_error: Mutex::default(),
             log,

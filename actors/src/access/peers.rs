@@ -65,7 +65,6 @@ impl Access {
             encrypted => encrypted?,
         };
         let proven = Proven::by(&socket, cluster).map_err(io::Error::other)?;
-        self.reached.note(socket.source());
         Ok((socket, proven))
     }
 

@@ -5,7 +5,6 @@
 //! Never:  waits for an actor, or long for a request's body.
 
 use std::future::poll_fn;
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,14 +14,14 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
+use loglog_ingress::limits::admin::{BODY_BYTES_MAX, TIMEOUT};
 use loglog_ingress::rights::names_an_address;
-use loglog_platform::network;
+use loglog_ingress::{Owner, Permit, Quota};
 use loglog_proto::certificates::Token;
 use loglog_runtime::faults::How;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{sleep, timeout};
 
 use super::metrics::{self, Metrics};
@@ -30,13 +29,8 @@ use super::newest::Turn;
 use super::reply::{Refused, Reply, json, text};
 use super::{answers, guard, health, legacy, page};
 use crate::access::{Caller, Right, Rights, Who};
-use crate::budget::owners::ByOwner;
 use crate::state::NodeState;
 
-/// More than any request here needs.
-const BODY_BYTES_MAX: usize = 4096;
-/// How long a body may take.
-const BODY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Before each list of all actors: enough to accept, read and answer other requests.
 const LISTING_PAUSE: Duration = Duration::from_millis(2);
 
@@ -53,16 +47,13 @@ pub(super) struct Api {
     turn: Turn,
     /// Held while all actors or cursors are listed: 60 ms beside 10,000 connections. Other
     /// requests, such as a probe of health, wait for one such list at most.
-    listing: Mutex<()>,
-    /// Lets only one request of each address wait for that.
-    listing_owners: ByOwner<Mutex<()>>,
+    listing: Quota,
 }
 
 impl Api {
     pub(super) fn new(address: SocketAddr, state: Arc<NodeState>) -> Self {
         let metrics = Metrics::new(Arc::clone(&state));
-        let (listing, listing_owners) = Default::default();
-        Self { address, state, metrics, turn: Turn::new(), listing, listing_owners }
+        Self { address, state, metrics, turn: Turn::new(), listing: Quota::new(1) }
     }
 
     /// `who` sends the request, as far as the connection tells.
@@ -151,11 +142,8 @@ impl Api {
         }
     }
 
-    async fn wait_to_list(&self, from: SocketAddr) -> MutexGuard<'_, ()> {
-        let owner = BuildHasherDefault::<DefaultHasher>::new().hash_one(network(from.ip()));
-        let of_owner = self.listing_owners.of(owner);
-        let _own_turn = of_owner.lock().await;
-        let listing = self.listing.lock().await;
+    async fn wait_to_list(&self, from: SocketAddr) -> Permit {
+        let listing = self.listing.take(Owner::address(from.ip()), 1).await;
         sleep(LISTING_PAUSE).await;
         listing
     }
@@ -308,7 +296,7 @@ async fn read<T: DeserializeOwned>(mut body: Incoming) -> Result<T, Refused> {
         Ok(())
     };
     let late = |_| Refused::new(StatusCode::REQUEST_TIMEOUT, "the body did not come");
-    timeout(BODY_TIMEOUT, all).await.map_err(late)??;
+    timeout(TIMEOUT, all).await.map_err(late)??;
     serde_json::from_slice(&bytes).map_err(|error| Refused::bad(format!("the body: {error}")))
 }
 

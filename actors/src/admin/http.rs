@@ -10,15 +10,12 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use loglog_ingress::limits::admin::{HEAD_BYTES_MAX, TIMEOUT};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
 use tokio::time::timeout;
 
 use super::reply::Reply;
 
-/// How long a request's head may take.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
-/// Bytes of a request's head. More than browsers send, and little for 64 connections.
-const HEAD_BYTES_MAX: usize = 128 << 10;
 const HEAD_IS_LATE: &[u8] =
     b"HTTP/1.1 408 Request Timeout\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
 /// How long a client may take to close after the answer.
@@ -38,7 +35,7 @@ pub(super) async fn serve<F: Future<Output = Reply>>(
         // Some clients close their side once they have asked.
         .half_close(true)
         .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIMEOUT)
+        .header_read_timeout(TIMEOUT)
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(&mut socket), service)
         .await;

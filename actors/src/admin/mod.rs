@@ -25,33 +25,22 @@ mod reply;
 pub(crate) mod watch;
 
 use std::io;
-use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use loglog_platform::{Listener, network};
+use loglog_ingress::limits::BACKLOG;
+use loglog_ingress::limits::admin::{CONNECTIONS_MAX, TIMEOUT};
+use loglog_ingress::{ConnectionTable, ConnectionTasks};
+use loglog_platform::Listener;
 use slog::{Logger, error};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
-use tokio::time::sleep;
 
 use self::api::Api;
-use crate::access::{Arrivals, Port, SharedAccess, oldest_of_most};
-use crate::budget::kernel::KernelBudget;
+use crate::access::{Arrivals, Port, SharedAccess};
 use crate::state::NodeState;
 
-/// Connections at a time. An answer takes milliseconds, so one that is older than so many others is
-/// in no hurry.
-const CONNECTIONS_MAX: usize = 64;
-/// Connections that may wait to be accepted. A flood must not fill them while an answer is made.
-const ARRIVING_MAX: i32 = 1024;
-/// Limits each kernel buffer of a connection. Most answers fit.
-const BUFFER_BYTES: usize = 256 << 10;
-/// Wait after a failed accept: the process may be out of file descriptors.
-const PAUSE: Duration = Duration::from_millis(50);
-/// How long a client may leave unread what it was sent.
-const UNREAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the end of the thread is waited for. It takes milliseconds, since no handler
 /// waits for anything.
 const END_TIMEOUT: Duration = Duration::from_secs(2);
@@ -75,7 +64,7 @@ impl Admin {
         log: Logger,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
-        rustix::net::listen(&listener, ARRIVING_MAX)?;
+        rustix::net::listen(&listener, BACKLOG)?;
         let address = listener.local_addr()?;
         let access = Arc::clone(&state.access);
         let api = Arc::new(Api::new(address, state));
@@ -124,34 +113,18 @@ fn run(
 }
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
-    let mut connections: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
-    // The buffers are too small to exceed this budget. It only decides whether a close resets.
-    let kernel = KernelBudget::default();
+    let table = ConnectionTable::new(CONNECTIONS_MAX, CONNECTIONS_MAX);
+    let mut connections = ConnectionTasks::new(table);
     loop {
-        let Ok(socket) = arrivals.next(0).await else {
-            sleep(PAUSE).await;
-            continue;
-        };
+        let Ok(socket) = arrivals.next().await else { continue };
         // One that is gone again has no address.
         let Some(address) = socket.peer_addr() else { continue };
         // Where it cannot be had, the client is waited for: no worse than without.
-        let _ = socket.give_up_after(UNREAD_TIMEOUT);
-        // This fails only if the client is gone.
-        let _ = socket.limit_buffers(BUFFER_BYTES);
-        connections.retain(|(_, connection)| !connection.is_finished());
-        if connections.len() >= CONNECTIONS_MAX
-            && let Some(at) = oldest_of_most(connections.iter().map(|(from, _)| *from))
-        {
-            connections.remove(at).1.abort();
-        }
-        let api = Arc::clone(&api);
-        let who = access.behind(&socket);
-        let (receive, send) = socket.into_split();
-        let send = kernel.watch(send, Arc::default());
-        let serving = async move {
-            let socket = tokio::io::join(receive, &*send);
+        let _ = socket.give_up_after(TIMEOUT);
+        let (api, who) = (Arc::clone(&api), access.behind(&socket));
+        connections.spawn(socket, |socket, slot| async move {
             http::serve(socket, |request| api.answer(address, &who, request)).await;
-        };
-        connections.push((network(address.ip()), tokio::spawn(serving)));
+            drop(slot);
+        });
     }
 }

@@ -10,7 +10,7 @@ use loglog_proto::response::ResponseBody;
 use loglog_runtime::context::Ctx;
 use slog::info;
 
-use super::admission::Batch;
+use super::batch::Batch;
 use super::{Connection, services};
 use crate::access::Right;
 use crate::log::upload_buffer::{Offer, Uploads};
@@ -23,7 +23,9 @@ impl Connection {
         if is_full {
             ctx.give_way();
         }
-        self.place.heard();
+        if let Some(slot) = &self.slot {
+            slot.note_use(ctx.turn_began_us());
+        }
         for (id, refusal) in refused {
             self.own_uploads.note_unknown();
             self.refuse(id, refusal);
@@ -33,10 +35,10 @@ impl Connection {
                 self.own_uploads.note(upload);
             }
         }
-        held.credits = Some(Arc::clone(&self.credits));
+        held.allowance = self.greeted.get().cloned();
         let state = Arc::clone(&self.services.state);
         let route =
-            Route::new(self.client, self.owner(), self.this(ctx), held, self.own_uploads, state);
+            Route::new(self.client, self.owner, self.this(ctx), held, self.own_uploads, state);
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         match requests.last() {

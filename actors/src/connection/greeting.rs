@@ -1,5 +1,6 @@
 //! Greeting: a client says hello, and who it is.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
@@ -13,7 +14,8 @@ use loglog_proto::response::Welcome;
 use loglog_proto::versions::{PROTOCOL, Versions};
 use loglog_runtime::context::Ctx;
 
-use super::places::Holder;
+use super::reads::Reads;
+use super::services::Services;
 use super::{Connection, Scheduled};
 use crate::access::{Rights, Who, writer_prefix};
 
@@ -53,37 +55,34 @@ impl Connection {
         self.caller.who = who?;
         let name = access.name(&self.caller.who);
         let may = name.as_ref().and(access.rights_of(&self.caller.who)).map(Rights::names);
-        // Also if the hello is refused below: the connection goes on, and may hold memory.
-        if let Some(name) = name.as_ref().filter(|_| self.writer_prefix.is_none()) {
-            self.count_for(name, ctx);
-        }
+        self.writer_prefix = name.as_deref().map(writer_prefix);
         let ours = self.services.identity.cluster;
         let version = PROTOCOL.agree(versions, "protocol version")?;
         if let Some(other) = cluster.filter(|cluster| *cluster != ours) {
             let message = format!("this is a node of cluster {ours}, not of {other}");
             return Err(Refusal::new(Code::WrongCluster, message));
         }
-        if !self.is_greeted.swap(true, Ordering::Relaxed) {
+        if !self.is_greeted() {
             ctx.cancel_future(self.hello_timer);
+            self.count_for(name.as_deref().map_or(self.owner, Owner::name), ctx);
         }
-        self.place.greeted();
         let writer_prefix = self.writer_prefix;
         Ok(Welcome { name, may, writer_prefix, ..self.services.welcome(version) })
     }
 
-    /// Counts what this connection holds for the client's name.
-    fn count_for(&mut self, name: &str, ctx: &mut Ctx<Self>) {
-        let budgets = self.services.budgets.join(name);
-        self.place.greeted_as(budgets.number);
-        self.owner.store(Holder::Name(budgets.number).owner(), Ordering::Relaxed);
-        ctx.take_turns(Scheduled(self.services.scheduler.turns(Owner::name(name))));
-        self.reads.limit_by(&budgets.waiting_reads);
-        let owner = self.owner();
-        if let Some(outbox) = &mut self.outbox {
-            outbox.count_for(owner);
-            outbox.limit_by(&budgets.answers);
+    /// Counts all that this connection holds from now on for `owner`.
+    fn count_for(&mut self, owner: Owner, ctx: &mut Ctx<Self>) {
+        let Services { quotas, scheduler, state, .. } = &*self.services;
+        self.owner = owner;
+        self.greeted.get_or_init(|| quotas.appends.allowance(owner));
+        self.reads = Reads::new(quotas.reads.empty_permit(owner), Arc::clone(&state.waiting_reads));
+        ctx.take_turns(Scheduled(scheduler.turns(owner)));
+        if let Some(slot) = &self.slot {
+            slot.identify(owner);
         }
-        self.writer_prefix = Some(writer_prefix(name));
+        if let Some(outbox) = &mut self.outbox {
+            outbox.pay_with(quotas.answers.empty_permit(owner));
+        }
     }
 
     /// Accounts for the end of the connection.

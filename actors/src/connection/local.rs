@@ -10,9 +10,8 @@ use loglog_proto::request::{BadRequest, Request};
 use loglog_proto::response::Response;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 
-use super::admission::{Admission, Batch, cost};
+use super::batch::{Backpressure, Batch, Greeted, cost};
 use super::reader::{BATCH_BYTES, BATCH_REQUESTS};
-use crate::budget::credits::Credits;
 
 /// The receiving side of a connection.
 pub(super) struct LocalReader {
@@ -21,26 +20,26 @@ pub(super) struct LocalReader {
     /// ran in is gone.
     responses: UnboundedSender<Vec<Response>>,
     waiting: Option<Vec<Request>>,
-    admission: Admission,
+    backpressure: Backpressure,
 }
 
 impl LocalReader {
     pub(super) fn new(
         requests: UnboundedReceiver<Vec<Request>>,
         responses: UnboundedSender<Vec<Response>>,
-        credits: Credits,
+        greeted: Greeted,
     ) -> Self {
-        Self { requests, responses, waiting: None, admission: Admission::new(credits) }
+        Self { requests, responses, waiting: None, backpressure: Backpressure::new(greeted) }
     }
 
     /// The next requests; `None` when the client is gone.
     pub(super) async fn next(&mut self) -> Option<Batch> {
         loop {
-            if let Some(waited) = self.admission.waited().await {
+            if let Some(waited) = self.backpressure.waited().await {
                 return Some(waited);
             }
             let batch = self.take_requests().await?;
-            if let Some(batch) = self.admission.admit(batch) {
+            if let Some(batch) = self.backpressure.admit(batch) {
                 return Some(batch);
             }
         }
@@ -63,7 +62,8 @@ impl LocalReader {
         }
         let (mut bytes, mut count) = (0, 0);
         for request in requests.iter().take(BATCH_REQUESTS) {
-            bytes += cost(request);
+            let (payload, overhead) = cost(request);
+            bytes += payload + overhead;
             count += 1;
             if bytes >= BATCH_BYTES {
                 break;

@@ -46,7 +46,7 @@ impl LocalPort {
         let ((to_node, requests), (responses, from_node)) =
             (unbounded_channel(), unbounded_channel());
         let socket = ClientSocket::Local(LocalSocket { requests, responses });
-        connections.open(socket, services).expect("these take no place");
+        connections.open(socket, None, services);
         Some(LocalChannels { requests: to_node, responses: from_node })
     }
 

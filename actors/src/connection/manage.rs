@@ -11,6 +11,7 @@ use loglog_core::Role;
 use loglog_core::consensus::Order;
 use loglog_core::membership::{self, MemberChange};
 use loglog_core::retention::CommittedLog;
+use loglog_ingress::Owner;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, Managed, NewMember, SegmentStatus};
 use loglog_proto::peer::PeerMessage;
@@ -32,7 +33,7 @@ use crate::view::LogView;
 /// Why it comes to none.
 pub(crate) async fn order(
     manage: Manage,
-    owner: u64,
+    owner: Owner,
     services: &Services,
     log: &Logger,
 ) -> Result<Order, Refusal> {
@@ -75,7 +76,7 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
 }
 
 /// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
-async fn trim(before: Offset, owner: u64, services: &Services) -> Result<Order, Refusal> {
+async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<Order, Refusal> {
     let turn = Some((&services.trim_searches, owner));
     let end = services.state.view.committed();
     let Some(age) = services.never_before else {

@@ -10,10 +10,10 @@
 //!         others, which have their turn after a bounded portion of work.
 //! Never:  is restarted: its end is the client's to notice. Never blocks its thread on a file.
 
-pub(crate) mod admission;
 mod awake;
+pub(crate) mod batch;
 pub(crate) mod client_socket;
-mod disk_turns;
+pub(crate) mod disk_jobs;
 mod dispatch;
 mod greeting;
 pub mod listener;
@@ -23,7 +23,7 @@ mod manage;
 mod orders;
 mod outbox;
 mod permission;
-mod places;
+pub(crate) mod quotas;
 mod reader;
 mod reading;
 mod reads;
@@ -32,7 +32,7 @@ mod since;
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -42,7 +42,10 @@ use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, St
 use futures_util::stream::unfold;
 use loglog_core::payloads::OwnUploads;
 use loglog_core::payloads::upload::ClientId;
-use loglog_ingress::{Owner, Turns};
+use loglog_ingress::limits::client::GONE_AFTER;
+use loglog_ingress::limits::{HANDSHAKE_TIMEOUT, unsent_bytes_max};
+use loglog_ingress::{Owner, Permit, Slot, Turns};
+use loglog_platform::SendHalf;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
@@ -55,29 +58,18 @@ use slog::debug;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::admission::Batch;
 use self::awake::Awake;
+use self::batch::{Batch, Greeted};
 use self::local::LocalReader;
 use self::outbox::{FileSend, Flushed, Outbox};
-use self::places::{ClientPlace, Holder};
+use self::quotas::Allowance;
 use self::reader::RequestReader;
 use self::reads::Reads;
 use crate::access::{Caller, Usage, Who};
-use crate::budget::OWN_BYTES;
-use crate::budget::credits::Credits;
-use crate::budget::kernel::{WatchedSendHalf, unsent_bytes_max};
-use crate::budget::owners::OfOwner;
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
 use crate::ticket::Replies;
-
-/// Silent sockets hold a place that others may want.
-const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// A connection is closed if its client acknowledges nothing or reads nothing for so long. A
-/// machine that has lost its power or its network would otherwise keep its place for ever.
-const GONE_AFTER: Duration = Duration::from_secs(90);
 
 const TURN: Duration = Duration::from_micros(SHORT_TURN_US);
 
@@ -88,8 +80,10 @@ pub struct Connection {
     client: ClientId,
     services: Arc<Services>,
     socket: Option<ClientSocket>,
-    credits: Arc<Credits>,
-    order_credits: Credits,
+    /// Its reader looks at this, too.
+    greeted: Greeted,
+    /// For `Manage` requests, once it has made one.
+    manage: Option<Arc<Allowance>>,
     outbox: Option<Outbox>,
     is_flushing: bool,
     awake: Arc<Awake>,
@@ -97,16 +91,13 @@ pub struct Connection {
     is_reading: bool,
     /// Others have their turn before it goes on.
     is_yielding: bool,
-    /// Whether a hello was accepted. Its reader looks at this, too.
-    is_greeted: Arc<AtomicBool>,
-    /// Whether that hello had the form of the first release.
+    /// Whether its hello had the form of the first release.
     is_legacy: bool,
     hello_timer: SpawnHandle,
     /// Kept, since a new address takes three allocations.
     this: Option<Arc<Handle<Self>>>,
     caller: Caller,
-    /// For whom it takes turns: its name, or else its address.
-    owner: Arc<AtomicU64>,
+    owner: Owner,
     /// The top bits of the client's writer ids, if it has a name.
     writer_prefix: Option<u16>,
     usage: Usage,
@@ -114,13 +105,14 @@ pub struct Connection {
     /// Ends its searches by time: a client that has hung up must not keep others waiting.
     searches: Option<CancellationToken>,
     /// Its open request for the names, which is the only one of its owner.
-    listing: Option<Box<(RequestId, OfOwner<()>)>>,
+    listing: Option<(RequestId, Arc<Permit>)>,
     /// Requests handed to others and not answered yet.
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
     is_draining: bool,
     count: Arc<AtomicU64>,
-    place: ClientPlace,
+    /// A client in this program needs none.
+    slot: Option<Slot>,
 }
 
 /// Take no more requests; end when what is in flight is answered.
@@ -146,31 +138,28 @@ impl Connection {
     pub(crate) fn new(
         client: ClientId,
         socket: ClientSocket,
-        place: ClientPlace,
+        slot: Option<Slot>,
         services: Arc<Services>,
         count: Arc<AtomicU64>,
     ) -> Self {
         let caller = Caller { who: Who::Anyone, from: socket.peer() };
-        let owner = Arc::new(Holder::Address(socket.source()).owner().into());
-        let credits = Arc::new(services.budgets.connection(&owner));
-        let order_credits = services.budgets.orders.connection(&owner);
-        let reads =
-            Reads::new(&services.budgets.waiting_reads, Arc::clone(&services.state.waiting_reads));
+        let owner = Owner::address(socket.source());
+        let permit = services.quotas.reads.empty_permit(owner);
+        let reads = Reads::new(permit, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
         count.fetch_add(1, Ordering::Relaxed);
         Self {
             client,
             services,
             socket: Some(socket),
-            credits,
-            order_credits,
+            greeted: Arc::default(),
+            manage: None,
             outbox: None,
             is_flushing: false,
             awake,
             reads,
             is_reading: false,
             is_yielding: false,
-            is_greeted: Arc::default(),
             is_legacy: false,
             hello_timer: SpawnHandle::default(),
             this: None,
@@ -184,7 +173,7 @@ impl Connection {
             in_flight: 0,
             is_draining: false,
             count,
-            place,
+            slot,
         }
     }
 
@@ -192,24 +181,19 @@ impl Connection {
         let Some(socket) = self.socket.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        ctx.take_turns(Scheduled(self.services.scheduler.turns(Owner::address(socket.source()))));
+        ctx.take_turns(Scheduled(self.services.scheduler.turns(self.owner)));
         match socket {
             ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
-                let budgets = &self.services.budgets;
+                let quotas = Arc::clone(&self.services.quotas);
                 let (receive, send) = socket.into_split();
                 receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
-                let send = budgets.kernel.watch(send, Arc::clone(&self.owner));
                 let (choke, is_choked) = watch::channel(false);
-                let mut share = budgets.answers.share(OWN_BYTES);
-                (share.owner, share.connection) = (self.owner(), Some(ctx.this().life()));
-                self.outbox = Some(Outbox::new(send, share, choke));
-                let memory = (Credits::clone(&self.credits), budgets.buffers.clone());
-                let (awake, owner) = (Arc::clone(&self.awake), Arc::clone(&self.owner));
-                let is_greeted = Arc::clone(&self.is_greeted);
-                let reader =
-                    RequestReader::new(receive, memory, is_choked, awake, owner, is_greeted);
+                let permit = quotas.answers.empty_permit(self.owner);
+                self.outbox = Some(Outbox::new(Arc::new(send), permit, choke));
+                let (greeted, awake) = (Arc::clone(&self.greeted), Arc::clone(&self.awake));
+                let reader = RequestReader::new(receive, quotas, greeted, is_choked, awake);
                 portions::add_stream(
                     ctx,
                     unfold(reader, |mut reader| async move {
@@ -219,7 +203,7 @@ impl Connection {
             }
             ClientSocket::Local(LocalSocket { requests, responses }) => {
                 let reader =
-                    LocalReader::new(requests, responses.clone(), Credits::clone(&self.credits));
+                    LocalReader::new(requests, responses.clone(), Arc::clone(&self.greeted));
                 self.outbox = Some(Outbox::Local(responses, Vec::new()));
                 portions::add_stream(
                     ctx,
@@ -233,11 +217,7 @@ impl Connection {
     }
 
     fn is_greeted(&self) -> bool {
-        self.is_greeted.load(Ordering::Relaxed)
-    }
-
-    fn owner(&self) -> u64 {
-        self.owner.load(Ordering::Relaxed)
+        self.greeted.get().is_some()
     }
 
     /// Where others send their answers.
@@ -249,7 +229,7 @@ impl Connection {
         json!({
             "peer": self.caller.from,
             "who": self.caller.who.to_string(),
-            "bytes_held": self.credits.held(),
+            "bytes_held": self.greeted.get().map_or(0, |it| it.held()),
             "requests_in_flight": self.in_flight + self.reads.len(),
             "unsent_bytes": self.outbox.as_ref().map_or(0, Outbox::len),
         })
@@ -303,7 +283,7 @@ impl Connection {
         }
     }
 
-    /// Keeps its place until the client has the last answer, which takes kernel memory until then.
+    /// Waits until the client has the last answer: closing with unread requests would drop it.
     fn end(&mut self, ctx: &mut Ctx<Self>) {
         match self.outbox.as_ref().and_then(Outbox::still_sending) {
             Some(socket) if !self.is_flushing => self.flush_later(socket, ctx),
@@ -339,7 +319,7 @@ impl Connection {
     }
 
     /// Goes on once the socket is writable.
-    fn flush_later(&mut self, socket: Arc<WatchedSendHalf>, ctx: &mut Ctx<Self>) {
+    fn flush_later(&mut self, socket: Arc<SendHalf>, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
         let writable = Box::pin(async move { socket.writable().await });
         ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
@@ -356,9 +336,9 @@ impl Connection {
         self.is_flushing = true;
         let reader = self.services.state.view.reader();
         let offset = send.offset();
-        let turns = Arc::clone(&self.services.disk_turns);
+        let turns = Arc::clone(&self.services.disk_jobs);
         let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?, || turns.are_free());
-        let sending = self.services.disk_turns.run(self.owner(), work);
+        let sending = self.services.disk_jobs.run(self.owner, work);
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;
             match result.map_err(io::Error::other).flatten() {
@@ -404,7 +384,7 @@ impl Actor for Connection {
             debug!(ctx.log(), "a connection was gone before it began"; "error" => %error);
             ctx.stop();
         }
-        self.hello_timer = ctx.run_later(HELLO_TIMEOUT, |_, ctx| {
+        self.hello_timer = ctx.run_later(HANDSHAKE_TIMEOUT, |_, ctx| {
             debug!(ctx.log(), "the client did not say hello in time");
             ctx.stop();
         });

@@ -8,6 +8,7 @@ use actix::ActorFutureExt;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
+use loglog_ingress::limits::client::SLOW_REQUEST_COST;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::response::ResponseBody;
@@ -15,11 +16,11 @@ use loglog_proto::{Offset, RequestId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, How};
 
-use super::admission::Held;
+use super::batch::Held;
+use super::quotas::{Cost, Credit};
 use super::services::unavailable;
 use super::{Connection, manage};
 use crate::access::AuditedChange;
-use crate::budget::credits::{Credit, SLOW_REQUEST_COST};
 use crate::messages::Ordered;
 use crate::ticket::{Route, Ticket};
 
@@ -65,7 +66,8 @@ impl Connection {
 
     /// Takes the credit that an order holds until it is answered, or refuses it.
     fn open_order(&mut self, id: RequestId) -> Option<Credit> {
-        let credit = self.order_credits.try_take(SLOW_REQUEST_COST);
+        let new = || self.services.quotas.manage.allowance(self.owner);
+        let credit = self.manage.get_or_insert_with(new).try_take(Cost::of(SLOW_REQUEST_COST));
         if credit.is_some() {
             self.in_flight += 1;
         } else {
@@ -84,20 +86,20 @@ impl Connection {
         }
         let mut listing = None;
         if manage.what == Change::Names {
-            let Some(alone) = self.services.listing_owners.alone(self.owner()) else {
+            let Some(alone) = self.services.quotas.listings.try_take_first(self.owner) else {
                 let message = "this client asks for the names already: try again";
                 return self.refuse(id, Refusal::new(Code::Busy, message));
             };
-            listing = Some(Box::new((id, alone)));
+            listing = Some((id, Arc::new(alone)));
         }
         let Some(credit) = self.open_order(id) else { return };
         // The route holds the turn, too: the answer to another request may have the same id.
-        let _listing = listing.is_some().then(|| self.services.listing_owners.of(self.owner()));
+        let _listing = listing.as_ref().map(|(_, permit)| Arc::clone(permit));
         let held = Held { _listing, ..credit.into() };
         self.listing = listing.or(self.listing.take());
         let state = Arc::clone(&self.services.state);
         let route =
-            Route::new(self.client, self.owner(), self.this(ctx), held, self.own_uploads, state);
+            Route::new(self.client, self.owner, self.this(ctx), held, self.own_uploads, state);
         let ticket = Ticket::new(&route, id);
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
@@ -107,7 +109,7 @@ impl Connection {
             route.audit(change);
         }
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
-        let (owner, log) = (self.owner(), ctx.log().clone());
+        let (owner, log) = (self.owner, ctx.log().clone());
         let looking = async move { manage::order(manage, owner, &services, &log).await };
         ctx.spawn(wrap_future::<_, Self>(looking).map(move |order, connection, _| {
             match (order, connection.services.consensus.get()) {
@@ -123,7 +125,7 @@ impl Connection {
 
     /// Has the bytes around `offset` looked at, off this thread.
     pub(super) fn check(&mut self, id: RequestId, offset: Offset, ctx: &mut Ctx<Self>) {
-        let checking = match self.services.damage_check.check(self.owner(), offset) {
+        let checking = match self.services.damage_check.check(self.owner, offset) {
             Ok(checking) => checking,
             Err(refusal) => return self.refuse(id, refusal),
         };

@@ -17,15 +17,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
+use loglog_ingress::Permit;
+use loglog_ingress::limits::client::OWN_BYTES;
+use loglog_platform::SendHalf;
 use loglog_proto::response::{Response, ResponseBody, data_head};
 use loglog_proto::{Length, Offset, RequestId, legacy};
 use loglog_storage::LogReader;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
-
-use crate::budget::OWN_BYTES;
-use crate::budget::kernel::WatchedSendHalf;
-use crate::budget::share::{Pool, Share};
 
 /// The largest empty buffer of a client that has nothing on its way: thousands may only wait.
 const KEEP_IDLE_BYTES: usize = 1 << 10;
@@ -47,7 +46,7 @@ pub(crate) enum Outbox {
 
 /// The sending side of a socket.
 pub(crate) struct SocketOutbox {
-    socket: Arc<WatchedSendHalf>,
+    socket: Arc<SendHalf>,
     pieces: VecDeque<Piece>,
     /// Bytes that the pieces keep in memory.
     waiting: usize,
@@ -57,8 +56,8 @@ pub(crate) struct SocketOutbox {
     open_allocation: usize,
     /// Bytes of an answer that another thread is reading.
     reserved: usize,
-    /// Pays for these, and for what the socket did not take.
-    share: Share,
+    /// Pays for these, and for what the socket did not take, beyond [`OWN_BYTES`].
+    permit: Permit,
     is_choked: watch::Sender<bool>,
     /// What was sent there last. To ask the channel would take its lock.
     was_choked: bool,
@@ -86,22 +85,22 @@ pub(crate) enum Flushed {
     /// Everything is sent.
     All,
     /// The rest waits until the socket is writable.
-    Waits(Arc<WatchedSendHalf>),
+    Waits(Arc<SendHalf>),
     /// What is next lies in a file: to be sent off this thread.
     File(FileSend),
 }
 
 /// A part of a file to be sent by a thread that may wait for the disk.
 pub(crate) struct FileSend {
-    socket: Arc<WatchedSendHalf>,
+    socket: Arc<SendHalf>,
     part: LogPart,
 }
 
 impl Outbox {
-    /// An empty one; `share` pays for answers that are not sent.
+    /// An empty one; `permit` pays for answers that are not sent.
     pub(crate) fn new(
-        socket: Arc<WatchedSendHalf>,
-        share: Share,
+        socket: Arc<SendHalf>,
+        permit: Permit,
         is_choked: watch::Sender<bool>,
     ) -> Self {
         let (pieces, open) = (VecDeque::new(), BytesMut::new());
@@ -112,42 +111,33 @@ impl Outbox {
             open,
             open_allocation: 0,
             reserved: 0,
-            share,
+            permit,
             is_choked,
             was_choked: false,
         })
     }
 
-    /// Unsent answers count for this owner from now on.
-    pub(crate) fn count_for(&mut self, owner: u64) {
+    /// Unsent answers are paid with `permit` from the next flush on.
+    pub(crate) fn pay_with(&mut self, permit: Permit) {
         if let Self::Socket(outbox) = self {
-            outbox.share.owner = owner;
+            outbox.permit = permit;
         }
     }
 
-    /// Unsent answers are also taken from `pool` from now on.
-    pub(crate) fn limit_by(&mut self, pool: &Pool) {
-        if let Self::Socket(outbox) = self {
-            outbox.share.limit_by(pool);
+    /// How many of the `wanted` bytes of the log it can take from memory.
+    pub(crate) fn room(&self, wanted: usize) -> usize {
+        let Self::Socket(outbox) = self else { return wanted };
+        let used = outbox.len() + outbox.reserved;
+        if used + wanted <= OWN_BYTES {
+            return wanted;
         }
-    }
-
-    /// How many bytes of the log it can take from memory.
-    pub(crate) fn room(&self) -> usize {
-        match self {
-            Self::Socket(outbox) => {
-                outbox.share.room().saturating_sub(outbox.len() + outbox.reserved)
-            }
-            Self::Local(..) => usize::MAX,
-        }
+        (OWN_BYTES + outbox.permit.modest_size()).saturating_sub(used).min(wanted)
     }
 
     /// Reserves memory for the answer that another thread reads; 0 once it has arrived.
     pub(crate) fn reserve(&mut self, bytes: usize) {
         if let Self::Socket(outbox) = self {
             outbox.reserved = bytes;
-            // There is as much as `room` said: all connections share this thread.
-            let _ = outbox.share.resize(outbox.len() + bytes);
         }
     }
 
@@ -213,7 +203,7 @@ impl Outbox {
     /// Pays for what the socket has not taken yet.
     ///
     /// # Errors
-    /// There is no memory left for it, or the connection was evicted.
+    /// There is no memory left for it in its owner's share.
     pub(crate) fn settle(&mut self) -> io::Result<()> {
         match self {
             Self::Socket(outbox) => outbox.settle(),
@@ -222,7 +212,7 @@ impl Outbox {
     }
 
     /// The socket, unless it is drained. It is writable once that is so.
-    pub(crate) fn still_sending(&self) -> Option<Arc<WatchedSendHalf>> {
+    pub(crate) fn still_sending(&self) -> Option<Arc<SendHalf>> {
         let Self::Socket(outbox) = self else { return None };
         // A socket that fails sends nothing more.
         outbox.socket.try_drain().is_ok_and(|it| !it).then(|| Arc::clone(&outbox.socket))
@@ -307,7 +297,7 @@ impl SocketOutbox {
 
     fn settle(&mut self) -> io::Result<()> {
         self.keep(OWN_BYTES);
-        if !self.share.insist(self.len() + self.reserved) {
+        if !self.permit.resize((self.len() + self.reserved).saturating_sub(OWN_BYTES)) {
             return Err(io::Error::other(
                 "the client does not read its answers, and there is no memory left for them",
             ));
@@ -417,23 +407,22 @@ impl FileSend {
 
 #[cfg(test)]
 mod tests {
+    use loglog_ingress::{Owner, Quota};
     use loglog_platform::Socket;
     use loglog_proto::error::{Code, Refusal};
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::budget::kernel::KernelBudget;
 
-    /// Found by an adversary: the last bytes of a large answer kept all its memory.
+    /// The last bytes of a large answer must not keep all its memory.
     #[tokio::test]
     async fn the_buffer_is_at_most_twice_what_is_paid_for() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
         let (_receive, send) = Socket::from(ours).into_split();
-        let send = KernelBudget::default().watch(send, Arc::default());
-        let share = Pool::new(64 << 20).share(OWN_BYTES);
-        let mut outbox = Outbox::new(send, share, watch::channel(false).0);
+        let permit = Quota::new(64 << 20).empty_permit(Owner::SERVER);
+        let mut outbox = Outbox::new(Arc::new(send), permit, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));
         outbox.push(Response { id: RequestId::new(1), body }, false);
         let (Outbox::Socket(outbox), mut taken) = (&mut outbox, vec![0; 1 << 20]) else { return };

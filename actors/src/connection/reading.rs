@@ -11,6 +11,7 @@ use actix::ActorFutureExt;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use bytes::Bytes;
+use loglog_ingress::limits::client::OWN_BYTES;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Read;
 use loglog_proto::response::{Data, ResponseBody};
@@ -19,10 +20,8 @@ use loglog_runtime::context::Ctx;
 use loglog_storage::{Located, LogReader, ReadError, is_unreadable};
 
 use super::Connection;
-use super::outbox::Outbox;
 use super::reads::{Alarm, Step};
 use super::services::unavailable;
-use crate::budget::OWN_BYTES;
 use crate::log::read_waiters::Wait;
 
 /// Bytes of the log's end that are copied on this thread at most.
@@ -104,12 +103,13 @@ impl Connection {
         let Some((id, offset, limit)) = self.reads.next() else { return false };
         let committed = self.services.state.view.committed();
         let there = usize::try_from((committed - offset).get()).unwrap_or(usize::MAX);
-        let (limit, room) = (limit.min(there), self.outbox.as_ref().map_or(0, Outbox::room));
+        let limit = limit.min(there);
+        let room = self.outbox.as_ref().map_or(0, |outbox| outbox.room(limit));
         let found = if limit > room && room < FILE_BYTES {
             // It is better sent from its file than in small pieces.
             Ok(None)
         } else {
-            reader.read_from_memory(offset, room.min(limit), committed, COPIED_BYTES)
+            reader.read_from_memory(offset, room, committed, COPIED_BYTES)
         };
         match found {
             Ok(Some(bytes)) => self.give(id, Data { offset, end: committed, bytes }),
@@ -138,9 +138,9 @@ impl Connection {
     ) {
         let Some(outbox) = &mut self.outbox else { return };
         self.is_reading = true;
-        let (takes_files, room) = (outbox.takes_files(), outbox.room().min(limit));
+        let (takes_files, room) = (outbox.takes_files(), outbox.room(limit));
         outbox.reserve(room);
-        let read = self.services.disk_turns.run(self.owner(), move || {
+        let read = self.services.disk_jobs.run(self.owner, move || {
             if takes_files {
                 if room >= limit.min(FILE_BYTES)
                     && let Some(bytes) =

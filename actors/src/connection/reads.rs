@@ -10,18 +10,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use loglog_ingress::Permit;
+use loglog_ingress::limits::client::{CONNECTION_READS_MAX, OWN_READS};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX};
 use loglog_proto::request::Read;
 use loglog_proto::{Offset, RequestId};
 
-use crate::budget::share::{Pool, Share};
-
-/// Reads a connection may have open.
-const READS_MAX: usize = 1024;
-/// Reads it may have open however many others have.
-const OWN_READS: usize = 16;
-/// A read that has waited so long ends early if the connection has no place for another. Many of
+/// A read that has waited so long ends early if the connection has no room for another. Many of
 /// these were cancelled: the client does not tell the node.
 const SHORTEST_WAIT: Duration = Duration::from_secs(1);
 
@@ -60,25 +56,24 @@ pub(crate) struct Reads {
     /// What was asked for last, until it has come.
     alarm: Option<Alarm>,
     /// Pays for those beyond its own.
-    share: Share,
+    permit: Permit,
     /// Of all connections, shown to others.
     waiting: Arc<AtomicUsize>,
 }
 
 impl Reads {
-    pub(crate) fn new(all: &Pool, waiting: Arc<AtomicUsize>) -> Self {
-        let (open, ready, share) = (HashMap::new(), VecDeque::new(), all.share(OWN_READS));
-        Self { open, ready, alarm: None, share, waiting }
+    pub(crate) fn new(permit: Permit, waiting: Arc<AtomicUsize>) -> Self {
+        Self { open: HashMap::new(), ready: VecDeque::new(), alarm: None, permit, waiting }
     }
 
-    /// Open reads are also taken from `pool` from now on.
-    pub(crate) fn limit_by(&mut self, pool: &Pool) {
-        self.share.limit_by(pool);
+    /// Holds quota for so many open reads. False if there is too little.
+    fn pay_for(&mut self, reads: usize) -> bool {
+        self.permit.resize(reads.saturating_sub(OWN_READS))
     }
 
-    /// If there is no place for a new read, ends the wait of the oldest, which is to be looked at.
+    /// If there is no room for a new read, ends the wait of the oldest, which is to be looked at.
     pub(crate) fn make_room(&mut self, now: Instant) -> Option<RequestId> {
-        if self.open.len() < READS_MAX && self.open.len() < self.share.room() {
+        if self.open.len() < CONNECTION_READS_MAX && self.pay_for(self.open.len() + 1) {
             return None;
         }
         let waiting = self.open.iter_mut().filter(|(_, open)| open.waits_for.is_some());
@@ -96,8 +91,9 @@ impl Reads {
         if read.limit == 0 {
             return Err(Refusal::new(Code::BadRequest, "a read of 0 bytes: ask for at least 1"));
         }
-        if self.open.len() >= READS_MAX {
-            let message = format!("{READS_MAX} reads are open on this connection already");
+        if self.open.len() >= CONNECTION_READS_MAX {
+            let message =
+                format!("{CONNECTION_READS_MAX} reads are open on this connection already");
             return Err(Refusal::new(Code::Busy, message));
         }
         if self.open.contains_key(&id) {
@@ -106,7 +102,7 @@ impl Reads {
                 "a read with this request id is open already",
             ));
         }
-        if !self.share.resize(self.open.len() + 1) {
+        if !self.pay_for(self.open.len() + 1) {
             let message = format!(
                 "{} reads are open on this connection, and as many as the node can keep on all of \
                  them",
@@ -212,8 +208,8 @@ impl Reads {
         let closed = self.open.remove(&id)?;
         self.waiting.fetch_sub(usize::from(closed.waits_for.is_some()), Relaxed);
         // It only shrinks.
-        let _ = self.share.resize(self.open.len());
-        // No budget covers unused capacity, so it is freed.
+        self.pay_for(self.open.len());
+        // No quota covers unused capacity, so it is freed.
         let kept = 2 * self.open.len().max(OWN_READS);
         if self.open.capacity() > 2 * kept {
             self.open.shrink_to(kept);
@@ -248,6 +244,8 @@ impl Alarm {
 
 #[cfg(test)]
 mod tests {
+    use loglog_ingress::{Owner, Quota};
+
     use super::*;
 
     const ID: RequestId = RequestId::new(1);
@@ -270,7 +268,7 @@ mod tests {
     }
 
     fn reads(pool: usize) -> Reads {
-        Reads::new(&Pool::new(pool), Arc::default())
+        Reads::new(Quota::new(2 * pool).empty_permit(Owner::SERVER), Arc::default())
     }
 
     fn read(offset: u64, wait_ms: u64, min_end: Option<u64>) -> Read {
@@ -360,15 +358,21 @@ mod tests {
 
     #[test]
     fn each_connection_may_have_some_reads_open_when_others_have_all_the_rest() {
-        let (pool, now) = (Pool::new(10), Instant::now());
+        let (pool, now) = (Quota::new(20), Instant::now());
         let open = |reads: &mut Reads| {
             let ids = (0..).map(RequestId::new);
             ids.take_while(|id| reads.open(*id, read(0, 0, None), now).is_ok()).count()
         };
-        let mut greedy = Reads::new(&pool, Arc::default());
+        let mut greedy = Reads::new(pool.empty_permit(Owner::SERVER), Arc::default());
         assert_eq!(open(&mut greedy), OWN_READS + 10);
-        assert_eq!(open(&mut Reads::new(&pool, Arc::default())), OWN_READS);
+        assert_eq!(
+            open(&mut Reads::new(pool.empty_permit(Owner::SERVER), Arc::default())),
+            OWN_READS
+        );
         drop(greedy);
-        assert_eq!(open(&mut Reads::new(&pool, Arc::default())), OWN_READS + 10);
+        assert_eq!(
+            open(&mut Reads::new(pool.empty_permit(Owner::SERVER), Arc::default())),
+            OWN_READS + 10
+        );
     }
 }

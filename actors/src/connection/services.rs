@@ -13,7 +13,7 @@ use loglog_core::consensus::{MemberRole, Order};
 use loglog_core::membership::Reached;
 use loglog_core::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
-use loglog_ingress::Scheduler;
+use loglog_ingress::{Owner, Scheduler};
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
@@ -25,10 +25,9 @@ use loglog_runtime::seldom::Seldom;
 use loglog_runtime::workers;
 use loglog_storage::Member;
 
-use super::disk_turns::{DiskTurns, SearchTurns};
+use super::disk_jobs::DiskJobs;
+use super::quotas::Quotas;
 use crate::admin::health::{self, Health};
-use crate::budget::Budgets;
-use crate::budget::owners::ByOwner;
 use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
@@ -95,21 +94,20 @@ pub struct Services {
     /// What the status shows of the actors.
     pub surveys: Surveys,
     /// What clients may hold of the node's memory.
-    pub budgets: Budgets,
+    pub(crate) quotas: Arc<Quotas>,
     /// Where connections wait while more of them have work than the thread can do.
     pub(crate) scheduler: Arc<Scheduler>,
-    pub(crate) disk_turns: Arc<DiskTurns>,
+    pub(crate) disk_jobs: Arc<DiskJobs>,
     /// One connection's byte budget.
     pub connection_bytes_max: u32,
     /// Who looks where a client says that bytes do not hold.
     pub(crate) damage_check: Arc<DamageCheck>,
     /// Which closed connections are logged.
     pub(crate) refusals: Seldom,
-    pub(crate) time_searches: SearchTurns,
+    /// One at a time, since each may read a whole segment.
+    pub(crate) time_searches: DiskJobs,
     /// Separate from the searches by time, so that no reader delays an operator's trim.
-    pub(crate) trim_searches: SearchTurns,
-    /// Owners with a list of names that their connection has not taken yet. Each may have 1 MiB.
-    pub(crate) listing_owners: ByOwner<()>,
+    pub(crate) trim_searches: DiskJobs,
     /// Younger entries are not trimmed.
     pub(crate) never_before: Option<Duration>,
     /// Where data lies.
@@ -134,7 +132,7 @@ impl Services {
     /// Work for a client waits for the `turn` of its owner.
     pub(crate) async fn with_log<T: Send + 'static>(
         &self,
-        turn: Option<(&SearchTurns, u64)>,
+        turn: Option<(&DiskJobs, Owner)>,
         end: Offset,
         work: impl FnOnce(CommittedLog) -> T + Send + 'static,
     ) -> Result<T, Refusal> {

@@ -7,6 +7,7 @@ use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
 use loglog_core::retention::CommittedLog;
+use loglog_ingress::Owner;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
@@ -26,7 +27,7 @@ impl Connection {
     ) {
         let services = Arc::clone(&self.services);
         let searches = self.searches.get_or_insert_default().clone();
-        let owner = self.owner();
+        let owner = self.owner;
         ctx.spawn(wrap_future::<_, Self>(async move {
             let searching = searches.run_until_cancelled(search(&services, owner, time, end));
             let ending = || Err(Refusal::new(Code::Unavailable, "the connection is ending"));
@@ -38,7 +39,7 @@ impl Connection {
 
 async fn search(
     services: &Services,
-    owner: u64,
+    owner: Owner,
     time: Duration,
     end: Offset,
 ) -> Result<Managed, Refusal> {

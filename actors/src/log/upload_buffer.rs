@@ -33,8 +33,9 @@ pub const NAME: &str = "upload-buffer";
 /// How often expired uploads are looked for.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often a search is checked against [`Join::extend_search`]. A near node answers sooner.
-const SEARCH_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long other nodes are asked for a payload. It is enough for 16 MiB at 30 Mbit/s. After that
+/// the client sends the payload itself.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct UploadBuffer {
     payloads: Join<Ticket>,
@@ -130,19 +131,11 @@ impl UploadBuffer {
             // A fetcher that is down finds nothing.
             let _ = fetcher.tell(SeekUpload { seek, found });
         }
-        Self::await_search(appender, finding, ctx);
-    }
-
-    /// Dropping `finding` ends the search.
-    fn await_search(
-        appender: Appender,
-        mut finding: oneshot::Receiver<(Bytes, u32)>,
-        ctx: &mut Ctx<Self>,
-    ) {
-        let waiting = async move { (timeout(SEARCH_CHECK_INTERVAL, &mut finding).await, finding) };
-        ctx.spawn(wrap_future::<_, Self>(waiting).map(move |(ended, finding), buffer, ctx| {
-            if ended.is_err() && buffer.payloads.extend_search(appender) {
-                return Self::await_search(appender, finding, ctx);
+        // Dropping `finding` ends the search.
+        let waiting = timeout(SEARCH_TIMEOUT, finding);
+        ctx.spawn(wrap_future::<_, Self>(waiting).map(move |ended, buffer, ctx| {
+            if ended.is_err() {
+                buffer.payloads.time_out_search(appender);
             }
             let found = ended.ok().and_then(Result::ok);
             let (may_seek, now_ms) = (buffer.may_seek(), buffer.now_ms());

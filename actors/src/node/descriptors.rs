@@ -8,10 +8,10 @@ use crate::settings::NodeSettings;
 
 /// For segments, threads, peers and the admin endpoint.
 const OWN: u64 = 80;
-/// What strangers may hold at the peer port and the admin endpoint.
-const STRANGERS: u64 = 128;
-/// The lobbies and handshakes of the three ports take one descriptor in so many.
-const LOBBIES_SHARE: u64 = 6;
+/// What unidentified connections may hold at the peer port and the admin endpoint.
+const UNIDENTIFIED: u64 = 128;
+/// The handshakes of the three ports take less than one descriptor in so many.
+const HANDSHAKES_SHARE: u64 = 6;
 
 /// The most connections that a node takes through each of its sockets.
 ///
@@ -38,7 +38,7 @@ pub(super) fn connections_max(settings: &NodeSettings) -> Result<u64, NodeError>
 fn share(descriptors: u64, sockets: u64) -> u64 {
     let left = descriptors - OWN;
     // A very low limit leaves clients a third all the same.
-    let free = left.saturating_sub(STRANGERS + descriptors / LOBBIES_SHARE).max(left / 3);
+    let free = left.saturating_sub(UNIDENTIFIED + descriptors / HANDSHAKES_SHARE).max(left / 3);
     (free.min(descriptors / 4 * 3) / sockets).max(1)
 }
 
@@ -53,7 +53,7 @@ mod tests {
                 let connections = share(descriptors, sockets) * sockets;
                 assert!(connections + OWN <= descriptors, "{descriptors} {sockets}");
                 assert!(connections + sockets > (descriptors - OWN) / 3, "{descriptors} {sockets}");
-                let others = OWN + STRANGERS + descriptors / LOBBIES_SHARE;
+                let others = OWN + UNIDENTIFIED + descriptors / HANDSHAKES_SHARE;
                 assert!(descriptors < 402 || connections + others <= descriptors, "{descriptors}");
             }
         }

@@ -33,7 +33,7 @@ use loglog_storage::{Member, Membership};
 use slog::{Logger, info, warn};
 use tokio_util::codec::Framed;
 
-use crate::access::{Arrivals, Port, SharedAccess};
+use crate::access::{Port, SharedAccess};
 use crate::connection::client_socket::ClientSockets;
 use crate::peer::{PeerIdentity, socket};
 use crate::settings::ClusterNode;
@@ -234,11 +234,11 @@ pub(crate) async fn turn_away(
         actix_rt::time::sleep(PAUSE).await;
     }
     let port = sockets.port.as_ref().map(|port| access.arrivals(port, Port::Clients));
-    let unix = sockets.unix.as_ref().map(|unix| unix.listener.accept().map(Arrivals::Direct));
+    let unix = sockets.unix.as_ref().map(|unix| access.arrivals(&unix.listener, Port::Clients));
     let each = port.into_iter().chain(unix).map(async |arrivals| {
         let Ok(mut clients) = arrivals else { return };
         loop {
-            match clients.next(0).await {
+            match clients.next().await {
                 Ok(client) => {
                     let _ = timeout(CLIENT_WAIT, refuse(client, view)).await;
                 }

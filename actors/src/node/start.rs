@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 use futures_util::future::LocalBoxFuture;
 use loglog_core::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
+use loglog_ingress::limits::BACKLOG;
+use loglog_ingress::limits::client::DISK_JOBS_QUOTA;
 use loglog_platform::Listener;
 use loglog_proto::{Index, RaftId};
 use loglog_runtime::backoff::Restart;
@@ -30,10 +32,11 @@ use super::{GROUP_TIMEOUT, Node, NodeError, NodeOptions, release};
 use crate::access::Access;
 use crate::admin::Admin;
 use crate::admin::watch::Watch;
-use crate::budget::Budgets;
 use crate::connection::client_socket::{ClientSockets, UnixSocket};
+use crate::connection::disk_jobs::DiskJobs;
 use crate::connection::listener::{self, Connections};
 use crate::connection::local_port::LocalPort;
+use crate::connection::quotas::Quotas;
 use crate::connection::services::{Services, Surveys};
 use crate::failure::{Fatal, RecoveryError};
 use crate::log::read_waiters::{self, ReadWaiters};
@@ -56,9 +59,6 @@ use crate::settings::NodeSettings;
 use crate::state::NodeState;
 use crate::tree::{self, permanent};
 use crate::view::LogView;
-
-/// Clients that may wait to be accepted: after a restart all of them come at once.
-const ARRIVING_MAX: i32 = 2048;
 
 /// How long an upload waits for its append.
 const UPLOAD_EXPIRY: Duration = Duration::from_secs(30);
@@ -115,8 +115,7 @@ impl Node {
         let dir = Arc::new(dir.with_group_bytes(consensus.group_bytes));
         *locked = Some(Arc::clone(&dir));
         let port = settings.listen.client.map(|address| {
-            Listener::bind(address, ARRIVING_MAX)
-                .map_err(|source| NodeError::Bind { address, source })
+            Listener::bind(address, BACKLOG).map_err(|source| NodeError::Bind { address, source })
         });
         let port = port.transpose()?;
         let address = port.as_ref().and_then(Listener::local_addr);
@@ -266,7 +265,7 @@ impl Node {
                 thread: net.handle(),
                 next: Arc::default(),
                 links,
-                places: Arc::default(),
+                slots: Arc::default(),
                 refusals: Arc::default(),
                 uploads: uploads.clone(),
                 fetcher: fetcher.clone(),
@@ -385,20 +384,18 @@ impl Node {
             waiters: waiters.clone(),
             consensus: slot,
             surveys: Surveys::default(),
-            // The port and the Unix socket have their own limits.
-            budgets: Budgets::new(
+            quotas: Arc::new(Quotas::new(
                 upload_bytes_max,
-                connection_bytes_max,
-                2 * settings.connection.max as usize,
-            ),
+                connection_bytes_max as usize,
+                settings.connection.max as usize,
+            )),
             scheduler: Arc::default(),
-            disk_turns: Arc::default(),
+            disk_jobs: Arc::new(DiskJobs::new(DISK_JOBS_QUOTA)),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
             damage_check,
-            time_searches: Default::default(),
-            trim_searches: Default::default(),
-            listing_owners: Default::default(),
+            time_searches: DiskJobs::new(1),
+            trim_searches: DiskJobs::new(1),
             refusals: Seldom::default(),
             never_before: settings.keep.never_before,
             data_dir: settings.data.dir.clone(),

@@ -17,6 +17,7 @@ use actix::fut::wrap_future;
 use actix::{Actor, ActorContext, ActorFutureExt, AsyncContext, StreamHandler};
 use bytes::{Bytes, BytesMut};
 use loglog_core::turns::Turns;
+use loglog_ingress::{Owner, Slot};
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::frame::{FrameError, split};
@@ -28,6 +29,7 @@ use loglog_proto::{Index, NodeId, RaftId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::handle::Handle;
 use loglog_runtime::seldom::Seldom;
+use loglog_runtime::thread::spawn_here;
 use serde_json::json;
 use slog::{debug, info};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -37,7 +39,7 @@ use super::SharedIdentity;
 use super::lending::Lending;
 use super::links::Links;
 use super::parts::PeerParts;
-use super::places::{PeerPlace, PeerPlaces, Row};
+use super::slots::{PeerSlots, Purpose};
 use super::traffic::PeerTraffic;
 use crate::access::{Caller, Proven};
 use crate::log::upload_buffer::UploadBuffer;
@@ -67,8 +69,9 @@ pub struct PeerConnection {
     turns: Arc<std::sync::Mutex<Turns>>,
     lending: Arc<Lending>,
     began: Instant,
-    places: Arc<PeerPlaces>,
-    place: PeerPlace,
+    slots: Arc<PeerSlots>,
+    address: Owner,
+    slot: Option<(Purpose, Slot)>,
     stage: Stage,
     gate: Arc<Gate>,
     refusals: Arc<Seldom>,
@@ -112,11 +115,12 @@ struct Peer {
 }
 
 impl PeerConnection {
-    /// A connection over `socket`, which has `place`.
-    pub(super) fn new(socket: Socket, parts: &PeerParts, place: PeerPlace) -> Self {
+    /// A connection over `socket`.
+    pub(super) fn new(socket: Socket, parts: &PeerParts) -> Self {
         let from = socket.peer_addr().map(|address| address.to_string()).unwrap_or_default();
         Self {
             caller: Caller { who: parts.identity.access.behind(&socket), from },
+            address: Owner::address(socket.source()),
             socket: Some(socket),
             send: None,
             proven: Proven::default(),
@@ -129,8 +133,8 @@ impl PeerConnection {
             turns: Arc::clone(&parts.turns),
             lending: Arc::clone(&parts.lending),
             began: parts.began,
-            places: Arc::clone(&parts.places),
-            place,
+            slots: Arc::clone(&parts.slots),
+            slot: None,
             stage: Stage::New,
             gate: Arc::new(Gate {
                 is_open: AtomicBool::new(false),
@@ -269,7 +273,7 @@ impl PeerConnection {
         if said.is_empty() && stood.is_none() {
             return;
         }
-        self.places.change(&self.place, Row::Link(peer.id));
+        self.take_slot(Purpose::Link(peer.id), ctx);
         if peer.generation != self.view.generation() {
             // S23: what our storage holds may be other than what was said at the hello.
             debug!(ctx.log(), "our log went through recovery: the peer is to say hello again");
@@ -286,14 +290,26 @@ impl PeerConnection {
         }
     }
 
+    /// Moves to the table of `purpose`, and ends if it is evicted there. False if that has no slot.
+    fn take_slot(&mut self, purpose: Purpose, ctx: &Ctx<Self>) -> bool {
+        if self.slot.as_ref().is_some_and(|(present, _)| *present == purpose) {
+            return true;
+        }
+        let Some(slot) = self.slots.admit(purpose, self.address) else { return false };
+        let (is_evicted, life) = (slot.is_evicted(), ctx.this().life());
+        spawn_here(async move { is_evicted.await.then(|| life.kill()) });
+        self.slot = Some((purpose, slot));
+        true
+    }
+
     /// Finds out whether the speaker is believed, and opens the link then.
     fn judge(&mut self, hello: PeerHello, ctx: &mut Ctx<Self>) {
         self.stage = Stage::Judged;
-        let row = match self.identity.member(hello.from) {
-            Some(member) if self.identity.expects(&hello) => Row::Copies(member.id),
-            member => Row::Greeted(member.map(|it| it.id)),
+        let purpose = match self.identity.member(hello.from) {
+            Some(member) if self.identity.expects(&hello) => Purpose::Copies(member.id),
+            member => Purpose::Greeted(member.map(|it| it.id)),
         };
-        if !self.places.change(&self.place, row) {
+        if !self.take_slot(purpose, ctx) {
             return ctx.stop();
         }
         let (identity, turn) = (Arc::clone(&self.identity), self.turn());
@@ -342,11 +358,8 @@ impl PeerConnection {
             (None, _) => return Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
         };
         self.stage = Stage::Open(Peer { id: from, secret, life, generation, free_min });
-        self.places.change(&self.place, Row::Copies(from));
+        self.take_slot(Purpose::Copies(from), ctx);
         self.gate.is_open.store(true, Ordering::Relaxed);
-        if let Some(send) = self.send.clone() {
-            ctx.spawn(wrap_future(async move { send.lock().await.release_receive_buffer() }));
-        }
         self.answer(PeerMessage::Accepted(accepted), false, ctx);
         Ok(())
     }
@@ -404,6 +417,7 @@ impl Actor for PeerConnection {
     type Context = Ctx<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
+        self.take_slot(Purpose::Silent, ctx);
         ctx.show(|it| json!({ "peer": it.peer().map(|peer| peer.id.node().get()) }));
         if let Err(error) = self.open(ctx) {
             debug!(ctx.log(), "a peer was gone before it began"; "error" => %error);

@@ -4,12 +4,11 @@
 //! Never:  reads a byte from a peer.
 
 use std::io;
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
+use loglog_ingress::limits::ACCEPT_RETRY_WAIT;
 use loglog_platform::{Listener, Socket};
 use loglog_runtime::backoff::Restart;
 use loglog_runtime::context::Ctx;
@@ -20,19 +19,11 @@ use slog::warn;
 
 use super::connection::PeerConnection;
 use super::parts::PeerParts;
-use super::places::{CONNECTIONS_MAX, PeerPlace, STRANGERS_MAX};
+use super::slots::CONNECTIONS_MAX;
 use crate::access::Port;
 
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "peer-listener";
-
-/// Wait after a failed accept.
-const PAUSE: Duration = Duration::from_millis(50);
-/// After so many accepted connections the node reads what they say. Otherwise a flood of silent
-/// ones would take a member's place before its hello is read.
-const TURN: u64 = STRANGERS_MAX as u64 / 4;
-/// Enough for that, and so short that a few thousand are still accepted in a second.
-const TURN_PAUSE: Duration = Duration::from_millis(1);
 
 pub struct PeerListener {
     socket: Arc<Listener>,
@@ -54,22 +45,14 @@ impl PeerListener {
             restart: Restart::Never,
         };
         let (supervisor, thread) = (parts.supervisor.clone(), parts.thread.clone());
-        // One that is gone again has no address.
-        let from = socket.peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |it| it.ip());
-        let place = PeerPlace::new(from);
-        let own = place.clone();
-        self.parts.places.enter(place, || {
-            supervisor
-                .spawn_once(child, &thread, move || PeerConnection::new(socket, &parts, own))
-                .life()
-        });
+        supervisor.spawn_once(child, &thread, move || PeerConnection::new(socket, &parts));
     }
 
     /// Starts to accept, and retries after any error: usually no file descriptor is free.
     fn listen(&mut self, ctx: &mut Ctx<Self>) {
         if let Err(error) = self.try_listen(ctx) {
             self.note_failure(&error, ctx);
-            ctx.run_later(PAUSE, Self::listen);
+            ctx.run_later(ACCEPT_RETRY_WAIT, Self::listen);
         }
     }
 
@@ -80,18 +63,7 @@ impl PeerListener {
     }
 
     fn try_listen(&self, ctx: &mut Ctx<Self>) -> io::Result<()> {
-        ctx.add_stream(futures_util::stream::unfold(
-            (self.parts.identity.access.arrivals(&self.socket, Port::Peers)?, 1),
-            |(mut arrivals, count)| async move {
-                let accepted = arrivals.next(0).await;
-                if accepted.is_err() {
-                    actix_rt::time::sleep(PAUSE).await;
-                } else if count % TURN == 0 {
-                    actix_rt::time::sleep(TURN_PAUSE).await;
-                }
-                Some((accepted, (arrivals, count + 1)))
-            },
-        ));
+        ctx.add_stream(self.parts.identity.access.arrivals(&self.socket, Port::Peers)?.stream());
         Ok(())
     }
 }
@@ -102,7 +74,7 @@ impl Actor for PeerListener {
     fn started(&mut self, ctx: &mut Self::Context) {
         self.parts.faults.on_start(NAME);
         ctx.show(|listener| {
-            let connections = listener.parts.places.count();
+            let connections = listener.parts.slots.count();
             json!({ "connections": connections, "connections_max": CONNECTIONS_MAX })
         });
         self.listen(ctx);

@@ -25,11 +25,11 @@ pub mod listener;
 mod notes;
 pub mod pace;
 pub mod parts;
-pub mod places;
 mod pool;
 pub(crate) mod port;
 mod receipts;
 mod search;
+pub mod slots;
 pub(crate) mod socket;
 pub mod traffic;
 

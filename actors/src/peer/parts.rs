@@ -15,7 +15,7 @@ use super::SharedIdentity;
 use super::lending::Lending;
 use super::links::Links;
 use super::pace::Pace;
-use super::places::PeerPlaces;
+use super::slots::PeerSlots;
 use super::traffic::PeerTraffic;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, FetcherSlot};
@@ -38,7 +38,7 @@ pub struct PeerParts {
     /// Answers to those who speak to us.
     pub links: Arc<Links>,
     /// How many there may be.
-    pub places: Arc<PeerPlaces>,
+    pub slots: Arc<PeerSlots>,
     /// Which refusals are logged.
     pub refusals: Arc<Seldom>,
     /// Counts the log bytes that go to and fro.

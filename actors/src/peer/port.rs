@@ -9,6 +9,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use loglog_ingress::limits::peer::BACKLOG;
 use loglog_platform::Listener;
 use loglog_storage::Membership;
 
@@ -19,10 +20,6 @@ use super::parts::PeerParts;
 use crate::log::consensus::Peers;
 use crate::repair::snapshot::{self as receiver, ReceiverParts, SnapshotReceiver};
 use crate::tree::permanent;
-
-/// Connections that may wait to be accepted. A flood must not fill them while the network's thread
-/// is busy, and a member that asks back behind all of them has two seconds.
-const ARRIVING_MAX: i32 = 1024;
 
 /// The port, open or not.
 pub(crate) struct PeerPort {
@@ -51,8 +48,7 @@ impl PeerPort {
         if self.is_open {
             return Ok(());
         }
-        let (socket, parts) =
-            (Arc::new(Listener::bind(address, ARRIVING_MAX)?), self.parts.clone());
+        let (socket, parts) = (Arc::new(Listener::bind(address, BACKLOG)?), self.parts.clone());
         let child = permanent(listener::NAME, "PeerListener");
         let handle = self.parts.supervisor.spawn(child, &self.parts.thread, move || {
             PeerListener::new(Arc::clone(&socket), parts.clone())

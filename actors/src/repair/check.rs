@@ -17,6 +17,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use loglog_ingress::limits::client::COSTLY_REQUESTS_QUOTA;
+use loglog_ingress::{Owner, Quota};
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{LogId, Offset};
@@ -27,7 +29,6 @@ use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::budget::owners::ByOwner;
 use crate::measures::Measures;
 use crate::peer::SharedIdentity;
 use crate::repair::source::BulkSource;
@@ -48,9 +49,6 @@ const REST_MAX: Duration = Duration::from_secs(30);
 /// How long a check waits for those of other owners: half of what a client waits for its answer.
 const TURN_WAIT: Duration = Duration::from_secs(5);
 
-/// The owner of checks that the node makes by itself.
-const NODE_AS_OWNER: u64 = 0;
-
 /// What checks work with.
 #[derive(Debug)]
 pub(crate) struct DamageCheck {
@@ -61,7 +59,7 @@ pub(crate) struct DamageCheck {
     node: UnboundedSender<Suspected>,
     running: Arc<tokio::sync::Mutex<()>>,
     /// Owners with a check that runs or waits. Each has at most one, so they take turns.
-    owners: ByOwner<()>,
+    owners: Quota,
     /// When the next check may read the disk.
     rested: Mutex<Instant>,
     /// When a repair came to nothing last.
@@ -110,7 +108,7 @@ impl DamageCheck {
             measures,
             node,
             running: Arc::default(),
-            owners: ByOwner::default(),
+            owners: Quota::new(COSTLY_REQUESTS_QUOTA),
             rested: Mutex::new(Instant::now()),
             fruitless: Mutex::default(),
             log,
@@ -124,11 +122,11 @@ impl DamageCheck {
     /// The refusal to answer with. One that is known at once costs no task, so floods are cheap.
     pub(crate) fn check(
         self: &Arc<Self>,
-        owner: u64,
+        owner: Owner,
         offset: Offset,
     ) -> Result<impl Future<Output = Result<Checked, Refusal>> + use<>, Refusal> {
         self.reader_of(offset)?;
-        let alone = self.owners.alone(owner).ok_or_else(busy)?;
+        let alone = self.owners.try_take_first(owner).ok_or_else(busy)?;
         let this = Arc::clone(self);
         let checking = spawn_here(async move {
             let _alone = alone;
@@ -145,7 +143,7 @@ impl DamageCheck {
     /// Checks damage that one of the node's own reads has met. If the check is refused now, the
     /// next such read starts it.
     pub(crate) fn check_unasked(self: &Arc<Self>, offset: Offset) {
-        drop(self.check(NODE_AS_OWNER, offset));
+        drop(self.check(Owner::SERVER, offset));
     }
 
     /// Checks bytes that the disk has failed to read for a client. The error may pass, so it is no

@@ -19,20 +19,10 @@ use crate::append::Append;
 /// chain of searches would hold its client's memory for minutes.
 const BEHIND_MS_MAX: u64 = 200;
 
-/// A connection that holds more memory does not wait for a long search. A far or thin line to one
-/// node would otherwise let it keep the shared memory from all others.
-const SEARCH_HELD_BYTES_MAX: usize = 256 << 10;
-
 /// The client of an append, as the one who accounts for its memory.
 pub trait Payer {
     /// Accounts for a payload that did not come with the append. False: there is no memory for it.
     fn pay(&self, bytes: usize) -> bool;
-
-    /// Bytes that all unanswered requests of its connection hold.
-    fn held(&self) -> usize;
-
-    /// Whether its connection holds shared memory while others wait for some.
-    fn delays_others(&self) -> bool;
 
     /// See [`OwnUploads::may_include`](super::OwnUploads::may_include), for its connection.
     fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool;
@@ -149,15 +139,12 @@ impl<T: Payer> Join<T> {
         joined
     }
 
-    /// Decides whether a long search for this writer's payload goes on. If not, it is to be ended
-    /// with [`Join::sought`].
-    pub fn extend_search(&mut self, appender: Appender) -> bool {
-        let Some(first) = self.seek.first(appender) else { return false };
-        let may_wait = first.token.held() <= SEARCH_HELD_BYTES_MAX && !first.token.delays_others();
-        if !may_wait {
+    /// The search for this writer's payload has taken too long, so its result proves nothing. It is
+    /// to be ended with [`Join::sought`].
+    pub fn time_out_search(&mut self, appender: Appender) {
+        if let Some(first) = self.seek.first(appender) {
             first.refusal = first.refusal.take().map(unsought);
         }
-        may_wait
     }
 
     /// The search for a payload has ended: with its bytes and their CRC-32C, or with nothing.

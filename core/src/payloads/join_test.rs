@@ -15,22 +15,12 @@ const WRITER: WriterId = WriterId::new(7);
 
 /// This token's client has no memory left.
 const POOR: u64 = 200;
-/// Others wait for the memory of this token's client.
-const IN_THE_WAY: u64 = 201;
 /// This token's connection has uploaded its payload.
 const UPLOADER: u64 = 202;
 
 impl Payer for u64 {
     fn pay(&self, _bytes: usize) -> bool {
         *self != POOR
-    }
-
-    fn held(&self) -> usize {
-        usize::from(*self == POOR) * 2 * SEARCH_HELD_BYTES_MAX
-    }
-
-    fn delays_others(&self) -> bool {
-        *self == IN_THE_WAY
     }
 
     fn may_have_uploaded(&self, _writer: WriterId, _sequence: Sequence) -> bool {
@@ -111,21 +101,14 @@ fn what_follows_a_payload_that_is_sought_waits_for_it() {
 }
 
 #[test]
-fn a_connection_that_holds_much_memory_waits_for_no_long_search() {
-    for (token, may_wait) in [(1, true), (POOR, false), (IN_THE_WAY, false)] {
-        let mut join = join();
-        join.offer(CLIENT, vec![append(token, None)], true);
-        assert_eq!(join.extend_search((CLIENT, WRITER)), may_wait);
-    }
-}
-
-#[test]
 fn s31_a_payload_is_damaged_only_after_a_whole_search() {
     for (token, code) in [(1, Code::Damaged), (POOR, Code::NotUploaded)] {
         let mut join = join();
         let damaged = |token| append(token, Some(payload(9)));
         join.offer(CLIENT, vec![damaged(token), damaged(token + 1)], true);
-        assert_eq!(join.extend_search((CLIENT, WRITER)), code == Code::Damaged);
+        if code != Code::Damaged {
+            join.time_out_search((CLIENT, WRITER));
+        }
         let refused = join.sought((CLIENT, WRITER), None, true, 0).refused;
         let codes: Vec<Code> = refused.iter().map(|(_, refusal)| refusal.code).collect();
         assert_eq!(codes, [code, Code::NotUploaded], "the second was not sought");

@@ -1,8 +1,8 @@
 //! Hostile clients: beside each of them a normal client is served within half a second, and the
-//! node's memory stays within what docs/protocol.md says, "What a client may hold".
+//! node's memory stays within what docs/limits.md says.
 //!
-//! `LOGLOG_HOSTILE=10000` has each attack made by so many connections, from an address of their
-//! own; it needs `ulimit -n` twice as high. `LOGLOG_ATTACK=checks` picks attacks by name.
+//! `LOGLOG_HOSTILE=10000` has each attack made by so many connections; it needs `ulimit -n` twice
+//! as high. `LOGLOG_ATTACK=checks` picks attacks by name.
 
 use std::io::{ErrorKind, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -29,11 +29,11 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Threads that make the connections of one attack.
 const THREADS: usize = 20;
 
-/// A node's memory by the table of docs/protocol.md: what it needs by itself, what all connections
+/// A node's memory by the table of docs/limits.md: what it needs by itself, what all connections
 /// share at this `upload.bytes_max`, and what each has of its own.
 const BASE_MIB: u64 = 30 + 32;
 const BUDGET: &str = "upload.bytes_max=64 MiB";
-const SHARED_MIB: u64 = (40 + 48 + 48) + 32 + 2 * 64 + 32 + 10;
+const SHARED_MIB: u64 = 64 + 16 + 32 + 2 * 64 + 2 * 32 + 10;
 const EACH_KIB: u64 = 32;
 
 /// One way to do harm.
@@ -105,9 +105,8 @@ fn attacks() -> Vec<Attack> {
     ]
 }
 
-/// A connection that has said hello, and sent what the node takes of `bytes` within a moment.
-/// `None` if it was turned away.
-fn begin(node: &Daemon, bytes: &[u8]) -> Option<TcpStream> {
+/// A connection from 127.0.0.`from`.
+fn connect_from(from: u8, node: &Daemon) -> Option<TcpStream> {
     let socket = rustix::net::socket_with(
         AddressFamily::INET,
         SocketType::STREAM,
@@ -115,16 +114,21 @@ fn begin(node: &Daemon, bytes: &[u8]) -> Option<TcpStream> {
         None,
     )
     .ok()?;
-    // A client waits for a round of all connections of its own address (docs/decisions.md).
-    if std::env::var_os("LOGLOG_HOSTILE").is_some() {
-        rustix::net::bind(&socket, &SocketAddr::from(([127, 0, 0, 9], 0))).ok()?;
-    }
+    rustix::net::bind(&socket, &SocketAddr::from(([127, 0, 0, from], 0))).ok()?;
     // The attacker has another machine, so its own buffers must not use up this one's memory for
     // TCP.
     rustix::net::sockopt::set_socket_send_buffer_size(&socket, 16 << 10).ok()?;
     rustix::net::sockopt::set_socket_recv_buffer_size(&socket, 16 << 10).ok()?;
     rustix::net::connect(&socket, &node.address().parse::<SocketAddr>().ok()?).ok()?;
-    let mut socket = RawClient::greet(socket.into(), DEADLINE).ok()?.socket().try_clone().ok()?;
+    Some(socket.into())
+}
+
+/// A connection that has said hello, and sent what the node takes of `bytes` within a moment.
+/// `None` if it was turned away.
+fn begin(node: &Daemon, bytes: &[u8]) -> Option<TcpStream> {
+    // The promise is made to other owners.
+    let socket = connect_from(9, node)?;
+    let mut socket = RawClient::greet(socket, DEADLINE).ok()?.socket().try_clone().ok()?;
     socket.set_write_timeout(Some(Duration::from_millis(20))).ok()?;
     let _ = socket.write_all(bytes);
     socket.set_nonblocking(true).ok()?;
@@ -302,7 +306,6 @@ fn clients_on_thin_lines_hold_up_no_large_append_of_others() {
     let (stop, mut fast, mut slow) = (AtomicBool::new(false), Duration::ZERO, Duration::ZERO);
     std::thread::scope(|scope| {
         for at in 0..6 {
-            // Some wait for the largest buffers, the others fill smaller ones.
             let (node, stop, sent) = (&node, &stop, [300 << 10, 3 << 20][at % 2]);
             let begun = move || begin(node, &frame(16 << 20, sent)).unwrap();
             scope.spawn(move || {
@@ -364,7 +367,10 @@ fn a_request_that_pauses_while_others_wait_is_refused_and_the_connection_goes_on
     let dir = tempfile::tempdir().unwrap();
     let node = daemon(&dir).set("upload.bytes_max=16 MiB").start();
     let whole = encoded([RequestBody::Append(raw::append(1, Some(Bytes::from(vec![7; 3 << 20]))))]);
-    let mut paused: Vec<RawClient> = (0..14).map(|_| RawClient::connect(node.address())).collect();
+    // Together these two owners leave less than the large append needs.
+    let connect = |from| RawClient::greet(connect_from(from, &node).unwrap(), DEADLINE).unwrap();
+    let owners = [9; 7].into_iter().chain([10; 4]);
+    let mut paused: Vec<RawClient> = owners.map(connect).collect();
     for client in &mut paused {
         client.send_bytes(&whole[..whole.len() / 4 * 3]).unwrap();
     }
@@ -380,8 +386,8 @@ fn a_request_that_pauses_while_others_wait_is_refused_and_the_connection_goes_on
         let end = client.ask(RequestBody::End { linearizable: false });
         assert!(matches!(end, ResponseBody::End { .. }), "{end:?}");
     }
-    println!("{refused} of 14 were refused");
-    assert!(refused > 0);
+    println!("{refused} of 11 were refused");
+    assert_eq!(refused, 1, "no more than the append lacked");
 }
 
 /// Three clients have as much on its way as they may, and the disk takes nothing.

@@ -21,8 +21,6 @@ use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, Connection, ServerConnection};
-use tokio::sync::Semaphore;
-use tokio::task::yield_now;
 
 pub use certificate::{Certificate, is_host};
 pub use credentials::{ClientAuth, Credentials, CredentialsDir};
@@ -38,18 +36,8 @@ const HTTP: &[u8] = b"http/1.1";
 /// The first byte of a TLS connection. No frame of ours begins with it.
 const FIRST_BYTE: u8 = 0x16;
 
-/// What a caller's hello is answered with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HelloReply {
-    /// A HelloRetryRequest (RFC 8446, section 4.1.4), which costs both sides little.
-    Retry = 1,
-    /// The key exchange.
-    Keys = 2,
-}
-
 impl Credentials {
-    /// Accepts a connection that speaks `protocol`. Handshakes that share a `turn` take processor
-    /// time one after the other. `on_answer` is called before each write.
+    /// Accepts a connection that speaks `protocol`.
     ///
     /// # Errors
     /// Why the caller is refused, or that it is gone.
@@ -58,12 +46,10 @@ impl Credentials {
         socket: Socket,
         protocol: &[u8],
         callers: ClientAuth,
-        turn: &Semaphore,
-        on_answer: impl Fn(HelloReply),
     ) -> io::Result<Socket> {
         let config = self.server(protocol, callers)?;
         let tls = ServerConnection::new(config).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol, turn, on_answer).await
+        shake_hands(socket, tls.into(), protocol).await
     }
 
     /// Opens a session over a connection to the server that has a certificate for `name`.
@@ -74,7 +60,7 @@ impl Credentials {
         let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         let config = Arc::new(self.client(protocol)?);
         let tls = ClientConnection::new(config, name).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol, &Semaphore::new(1), drop).await
+        shake_hands(socket, tls.into(), protocol).await
     }
 }
 
@@ -119,13 +105,7 @@ impl Credentials {
 /// Limits what a caller sends in a handshake, since rustls keeps it: a hello, and a whole chain.
 const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
 
-async fn shake_hands(
-    socket: Socket,
-    mut tls: Connection,
-    protocol: &[u8],
-    turn: &Semaphore,
-    on_answer: impl Fn(HelloReply),
-) -> io::Result<Socket> {
+async fn shake_hands(socket: Socket, mut tls: Connection, protocol: &[u8]) -> io::Result<Socket> {
     let tcp = socket.into_tcp()?;
     let mut received = 0;
     let mut records = Records::default();
@@ -135,14 +115,9 @@ async fn shake_hands(
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         let ready = if tls.wants_write() {
-            let has_keys = tls.negotiated_key_exchange_group().is_some();
-            on_answer(if has_keys { HelloReply::Keys } else { HelloReply::Retry });
             session::send(&mut tls, &mut Wire::Task(&tcp))
         } else {
             tcp.readable().await?;
-            let _turn = turn.acquire().await.map_err(io::Error::other)?;
-            // Meanwhile all others that share the turn queue up, so only one of them is runnable.
-            yield_now().await;
             match session::receive(&mut tls, &tcp, &mut records) {
                 Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
                 more => more.map(|more| received += more),

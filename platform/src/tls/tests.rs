@@ -63,7 +63,7 @@ async fn shake(
         async {
             let socket: Socket = listener.accept().await.unwrap().0.into();
             assert!(begins(&socket).await.unwrap());
-            server.accept(socket, PROTOCOL, ClientAuth::Required, &Semaphore::new(1), drop).await
+            server.accept(socket, PROTOCOL, ClientAuth::Required).await
         },
         async {
             let socket = crate::connect(&address).await.unwrap();

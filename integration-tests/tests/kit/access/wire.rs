@@ -9,7 +9,6 @@ use loglog_proto::RequestId;
 use loglog_proto::response::{Response, ResponseBody};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::Semaphore;
 
 /// A TLS server with any certificate, which answers each hello with the same bytes.
 pub(crate) struct Impostor {
@@ -39,9 +38,7 @@ impl Impostor {
         let heard: Arc<Mutex<Heard>> = Arc::default();
         let shared = Arc::clone(&heard);
         let serve = async move |tcp: tokio::net::TcpStream| -> std::io::Result<()> {
-            let turn = Semaphore::new(1);
-            let socket =
-                credentials.accept(tcp.into(), protocol, ClientAuth::Optional, &turn, drop).await;
+            let socket = credentials.accept(tcp.into(), protocol, ClientAuth::Optional).await;
             shared.lock().unwrap().handshakes += 1;
             let mut socket = socket?;
             socket.write_all(&bytes).await?;

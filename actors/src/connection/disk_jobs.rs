@@ -4,78 +4,49 @@
 //! every 30 of its own. So all jobs share one task, which one wake-up serves. Otherwise a busy
 //! thread would finish 300 reads a second, and the report of a sync would wait behind them.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, stream};
+use loglog_ingress::{Owner, Quota};
 use loglog_runtime::thread::spawn_here;
 use loglog_runtime::workers::{self, Panicked};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
-use tokio::sync::{Mutex, Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
-use crate::budget::owners::ByOwner;
-
-/// Jobs in flight. A disk gains little from more.
-const JOBS_MAX: usize = 32;
-/// Those of one owner, which leave the rest to others.
-const OWNER_JOBS_MAX: usize = 8;
-
-/// Lets `ALL` jobs run at a time, and `OWN` of them for one owner.
+/// Runs jobs within a quota.
 #[derive(Debug)]
-pub(crate) struct DiskTurns<const ALL: usize = JOBS_MAX, const OWN: usize = OWNER_JOBS_MAX> {
-    all: Arc<Semaphore>,
-    owners: ByOwner<OwnerTurns<OWN>>,
+pub(crate) struct DiskJobs {
+    quota: Quota,
+    max: usize,
     /// Feeds the task that runs all jobs. It starts on the thread of the first job.
     jobs: OnceLock<UnboundedSender<Job>>,
 }
 
-/// Runs one search of the log at a time, since each may read a whole segment.
-pub(crate) type SearchTurns = DiskTurns<1, 1>;
-
-#[derive(Debug)]
-struct OwnerTurns<const OWN: usize> {
-    jobs: Arc<Semaphore>,
-    /// Only one job waits among those of other owners, so an owner gains nothing by many.
-    waiting: Mutex<()>,
-}
-
-impl<const OWN: usize> Default for OwnerTurns<OWN> {
-    fn default() -> Self {
-        Self { jobs: Semaphore::new(OWN).into(), waiting: Mutex::default() }
-    }
-}
-
-/// Waits for a turn apart from its connection, and ends with it. The connection may itself wait in
-/// the fair queue, and must hold no turn then.
+/// Waits for the quota apart from its connection, and ends with it. The connection may itself wait
+/// at the scheduler, and must hold no permit then.
 type Job = BoxFuture<'static, ()>;
 
-impl<const ALL: usize, const OWN: usize> Default for DiskTurns<ALL, OWN> {
-    fn default() -> Self {
-        Self { all: Semaphore::new(ALL).into(), owners: ByOwner::default(), jobs: OnceLock::new() }
+impl DiskJobs {
+    /// Lets `max` jobs run at a time.
+    pub(crate) fn new(max: usize) -> Self {
+        Self { quota: Quota::new(max), max, jobs: OnceLock::new() }
     }
-}
 
-impl<const ALL: usize, const OWN: usize> DiskTurns<ALL, OWN> {
-    /// Whether so few jobs are in flight that no owner can be waiting for a turn.
+    /// Whether so few jobs are in flight that none can be waiting.
     pub(super) fn are_free(&self) -> bool {
-        ALL - self.all.available_permits() < OWN
+        self.quota.held() < self.max / 2
     }
 
     /// Runs `work` on a thread that may block, when it is the owner's turn.
     pub(super) fn run<T: Send + 'static, W: FnOnce() -> T + Send + 'static>(
         &self,
-        owner: u64,
+        owner: Owner,
         work: W,
-    ) -> impl Future<Output = Result<T, Panicked>> + use<T, W, ALL, OWN> {
-        let (all, own) = (Arc::clone(&self.all), self.owners.of(owner));
-        let in_turn = async move {
-            let of_owner = Arc::clone(&own.jobs).acquire_owned().await;
-            let waiting = own.waiting.lock().await;
-            let permits = (of_owner, all.acquire_owned().await);
-            drop(waiting);
-            workers::run_in_turn((permits, own), work).await
-        };
+    ) -> impl Future<Output = Result<T, Panicked>> + use<T, W> {
+        let quota = self.quota.clone();
+        let in_turn = async move { workers::run_in_turn(quota.take(owner, 1).await, work).await };
         let (mut tell, told) = oneshot::channel();
         let job = async move {
             tokio::select! {
@@ -103,8 +74,8 @@ fn start_task() -> UnboundedSender<Job> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::RwLock;
     use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+    use std::sync::{Arc, RwLock};
 
     use futures_util::future::join_all;
 
@@ -113,33 +84,32 @@ mod tests {
     #[actix::test]
     #[expect(clippy::await_holding_lock, reason = "the lock stands for a disk that hangs")]
     async fn an_owner_with_many_jobs_has_few_in_flight_and_holds_up_no_other() {
-        let turns = <DiskTurns>::default();
+        let turns = DiskJobs::new(16);
         let (disk, begun) = (Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
         let hang = disk.write().unwrap();
         let job = |_| {
             let (disk, begun) = (Arc::clone(&disk), Arc::clone(&begun));
-            turns.run(1, move || {
+            turns.run(Owner::name("a"), move || {
                 begun.fetch_add(1, SeqCst);
                 drop(disk.read());
             })
         };
         let many: Vec<_> = (0..100).map(job).collect();
-        assert_eq!(turns.run(2, || 7).await.unwrap(), 7);
-        assert!(begun.load(SeqCst) <= OWNER_JOBS_MAX);
+        assert_eq!(turns.run(Owner::name("b"), || 7).await.unwrap(), 7);
+        assert!(begun.load(SeqCst) <= 8);
         drop(hang);
         join_all(many).await;
         assert_eq!(begun.load(SeqCst), 100);
     }
 
-    /// Found by an adversary: a read waited for eight jobs of each of 200 addresses.
     #[actix::test]
     async fn a_job_waits_for_one_job_of_each_other_owner() {
-        let (turns, done) = (DiskTurns::<1, 8>::default(), Arc::new(AtomicUsize::new(0)));
-        let job = |owner| {
+        let (turns, done) = (DiskJobs::new(1), Arc::new(AtomicUsize::new(0)));
+        let job = |owner: u8| {
             let done = Arc::clone(&done);
-            turns.run(owner, move || done.fetch_add(1, SeqCst))
+            turns.run(Owner::name(&owner.to_string()), move || done.fetch_add(1, SeqCst))
         };
-        let taken = turns.all.acquire().await.unwrap();
+        let taken = turns.quota.take(Owner::SERVER, 1).await;
         let crowd: Vec<_> = (0..12).map(|it| job(it % 3)).collect();
         let last = job(3);
         // All these jobs wait before this task ends.
@@ -149,32 +119,29 @@ mod tests {
         join_all(crowd).await;
     }
 
-    /// Found by an adversary: they piled up without bound, and others waited behind them.
     #[actix::test]
     async fn all_dropped_jobs_end_in_one_turn() {
-        let (turns, held) = (SearchTurns::default(), Arc::new(()));
+        let (turns, held) = (DiskJobs::new(1), Arc::new(()));
         for _ in 0..10_000 {
             let held = Arc::clone(&held);
-            drop(turns.run(1, move || drop(held)));
+            drop(turns.run(Owner::name("a"), move || drop(held)));
         }
         actix_rt::spawn(async {}).await.unwrap();
         assert_eq!(Arc::strong_count(&held), 1);
     }
 
-    /// Found by an adversary, who hung up after each read and so took all workers.
     #[actix::test]
     async fn a_job_keeps_its_turn_after_its_client_has_gone() {
-        let turns = <DiskTurns>::default();
+        let turns = DiskJobs::new(16);
         let (begin, begun) = tokio::sync::oneshot::channel();
         let (disk, answer) = std::sync::mpsc::channel::<()>();
-        let job = turns.run(1, move || (begin.send(()), answer.recv()));
+        let job = turns.run(Owner::name("a"), move || (begin.send(()), answer.recv()));
         begun.await.unwrap();
         drop(job);
         // The dropped job ends before this task.
         actix_rt::spawn(async {}).await.unwrap();
-        assert_eq!(turns.all.available_permits(), JOBS_MAX - 1);
-        assert_eq!(turns.owners.of(1).jobs.available_permits(), OWNER_JOBS_MAX - 1);
+        assert_eq!(turns.quota.held(), 1);
         drop(disk);
-        drop(turns.all.acquire_many(u32::try_from(JOBS_MAX).unwrap()).await);
+        turns.quota.take(Owner::SERVER, 16).await;
     }
 }

@@ -1,17 +1,16 @@
-//! Admission: gives the requests of a connection the credit for what they hold until
-//! they are answered.
+//! Requests that arrived together, and their wait for credit.
 //!
-//! Keeps:  appends and uploads wait for credit, in their order; nothing else waits behind them.
+//! Appends and uploads wait in their order, and nothing else of their batch waits behind them.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use loglog_ingress::Permit;
+use loglog_ingress::limits::client::{APPEND_COST, PART_COST, SLOW_REQUEST_COST};
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::{Append, Request, RequestBody};
 
-use crate::budget::buffers::Paid;
-use crate::budget::credits::{APPEND_COST, Credit, Credits, Lane, PART_COST, SLOW_REQUEST_COST};
-use crate::budget::owners::OfOwner;
+use super::quotas::{Allowance, Cost, Credit};
 
 /// Requests that arrived together.
 #[derive(Debug, Default)]
@@ -27,8 +26,6 @@ pub(crate) struct Batch {
     pub(crate) bytes_beside: usize,
     /// Other connections are served before the next batch.
     pub(crate) is_full: bool,
-    /// It has so many requests that connections with few are served before this one for a while.
-    pub(crate) is_flood: bool,
 }
 
 /// Memory that requests hold; it returns when the last of them is answered.
@@ -36,11 +33,11 @@ pub(crate) struct Batch {
 pub(crate) struct Held {
     pub(super) credit: Option<Credit>,
     /// Where their payloads lie, if that is more than the connection's own.
-    pub(crate) buffer: Option<Paid>,
+    pub(crate) buffer: Option<Arc<Permit>>,
     /// Pays for payloads that its appends get from uploads.
-    pub(crate) credits: Option<Arc<Credits>>,
+    pub(crate) allowance: Option<Arc<Allowance>>,
     /// The owner's one turn to list the names.
-    pub(crate) _listing: Option<OfOwner<()>>,
+    pub(crate) _listing: Option<Arc<Permit>>,
 }
 
 impl From<Credit> for Held {
@@ -49,10 +46,13 @@ impl From<Credit> for Held {
     }
 }
 
-/// What a connection's requests pass on their way in.
+/// A connection's allowance, once its hello has said who the owner is.
+pub(super) type Greeted = Arc<OnceLock<Arc<Allowance>>>;
+
+/// Holds a connection's appends back until they have credit.
 #[derive(Debug)]
-pub(super) struct Admission {
-    credits: Credits,
+pub(super) struct Backpressure {
+    greeted: Greeted,
     /// Appends that wait for credit.
     waiting: Option<Batch>,
 }
@@ -62,34 +62,39 @@ impl Batch {
         self.requests.is_empty() && self.refused.is_empty() && self.last.is_none()
     }
 
-    /// What its requests hold, bytes.
-    fn cost(&self) -> usize {
-        match self.requests.iter().map(cost).sum() {
-            0 => 0,
-            cost => cost + self.bytes_beside,
+    fn cost(&self) -> Cost {
+        let (mut payloads, mut overhead) = (0, 0);
+        for request in &self.requests {
+            let (payload, fixed) = cost(request);
+            (payloads, overhead) = (payloads + payload, overhead + fixed);
+        }
+        match self.held.buffer {
+            _ if overhead == 0 => Cost::default(),
+            Some(_) => Cost { total: payloads + overhead, unpaid: overhead },
+            None => Cost::of(payloads + overhead + self.bytes_beside),
         }
     }
 }
 
-impl Admission {
-    pub(super) const fn new(credits: Credits) -> Self {
-        Self { credits, waiting: None }
+impl Backpressure {
+    pub(super) const fn new(greeted: Greeted) -> Self {
+        Self { greeted, waiting: None }
     }
 
-    /// Whether the client has sent requests that are not answered.
-    pub(super) fn is_busy(&self) -> bool {
-        self.credits.held() > 0
+    /// `None` until a hello is accepted.
+    pub(super) fn allowance(&self) -> Option<&Arc<Allowance>> {
+        self.greeted.get()
     }
 
     /// Lets a batch in, or what of it needs no credit if there is none. Not to be asked
     /// while others wait.
     pub(super) fn admit(&mut self, mut batch: Batch) -> Option<Batch> {
-        let bytes = batch.cost();
-        if bytes == 0 {
+        let needed = batch.cost();
+        let Some(allowance) = self.greeted.get().filter(|_| needed.total > 0) else {
             batch.held = Held::default();
             return Some(batch);
-        }
-        batch.held.credit = self.credits.try_take(bytes);
+        };
+        batch.held.credit = allowance.try_take(needed);
         if batch.held.credit.is_some() {
             return Some(batch);
         }
@@ -100,28 +105,25 @@ impl Admission {
             last: batch.last.take(),
             held,
             bytes_beside: batch.bytes_beside,
-            is_flood: batch.is_flood,
             ..Batch::default()
         });
         batch.bytes_beside = 0;
-        batch.held.credit = self.credits.try_take(batch.cost());
+        batch.held.credit = allowance.try_take(batch.cost());
         if batch.held.credit.is_none() {
-            let has_cost = |request: &mut Request| cost(request) > 0;
+            let has_cost = |request: &mut Request| cost(request).1 > 0;
             let busy = || {
                 let message = "too many unanswered requests on this connection: wait for answers";
                 Refusal::new(Code::Busy, message)
             };
             batch.refused.extend(batch.requests.extract_if(.., has_cost).map(|it| (it.id, busy())));
         }
-        // The scheduler has to know of a flood before its appends get credit.
-        (!batch.is_empty() || batch.is_flood).then_some(batch)
+        (!batch.is_empty()).then_some(batch)
     }
 
     /// Appends that had to wait, once there is credit for them.
     pub(super) async fn waited(&mut self) -> Option<Batch> {
         let mut batch = self.waiting.take()?;
-        let lane = if batch.is_flood { Lane::Flood } else { Lane::BySize };
-        batch.held.credit = Some(Box::pin(self.credits.take(batch.cost(), lane)).await);
+        batch.held.credit = Some(Box::pin(self.greeted.get()?.take(batch.cost())).await);
         Some(batch)
     }
 }
@@ -130,24 +132,24 @@ pub(super) const fn is_append(body: &RequestBody) -> bool {
     matches!(body, RequestBody::Append(_) | RequestBody::Upload(_))
 }
 
-/// What a request holds until it is answered, bytes; 0 where that is counted elsewhere or it is
-/// answered at once.
-pub(super) fn cost(request: &Request) -> usize {
+/// The bytes of a request's payload, and what else it costs until it is answered. Both are 0 if
+/// it is counted elsewhere, or answered at once.
+pub(super) fn cost(request: &Request) -> (usize, usize) {
     match &request.body {
         RequestBody::Append(Append { payload, .. }) => {
-            payload.as_ref().map_or(0, bytes::Bytes::len) + APPEND_COST
+            (payload.as_ref().map_or(0, bytes::Bytes::len), APPEND_COST)
         }
         RequestBody::Upload(upload) => {
-            upload.payloads.len() + upload.parts.len() * PART_COST + SLOW_REQUEST_COST
+            (upload.payloads.len(), upload.parts.len() * PART_COST + SLOW_REQUEST_COST)
         }
-        RequestBody::End { linearizable: true } => SLOW_REQUEST_COST,
+        RequestBody::End { linearizable: true } => (0, SLOW_REQUEST_COST),
         RequestBody::Hello { .. }
         | RequestBody::Manage(_)
         | RequestBody::Check { .. }
         | RequestBody::Read(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status
-        | RequestBody::Fault { .. } => 0,
+        | RequestBody::Fault { .. } => (0, 0),
     }
 }
 
@@ -155,12 +157,13 @@ pub(super) fn cost(request: &Request) -> usize {
 mod tests {
     use bytes::Bytes;
     use futures_util::FutureExt;
+    use loglog_ingress::Owner;
+    use loglog_ingress::limits::client::OWN_BYTES;
     use loglog_proto::request::{Part, Upload};
     use loglog_proto::{Sequence, WriterId};
 
     use super::*;
-    use crate::budget::OWN_BYTES;
-    use crate::budget::credits::NodeCredits;
+    use crate::connection::quotas::Quotas;
 
     fn append(payload: usize) -> RequestBody {
         let (writer, sequence) = (WriterId::new(1), Sequence::new(1));
@@ -187,40 +190,37 @@ mod tests {
         batch.requests.iter().map(|request| request.id.get()).collect()
     }
 
-    /// Found by an adversary: millions of empty parts were queued before an append.
+    /// Otherwise millions of empty parts could be queued before an append.
     #[test]
     fn an_upload_pays_for_each_part() {
         let (writer, sequence) = (WriterId::new(1), Sequence::new(1));
         let parts = vec![Part { length: 0, crc: 0 }; 4096];
         let upload = Upload { writer, sequence, parts, payloads: Bytes::new() };
-        assert_eq!(batch([RequestBody::Upload(upload)]).cost(), 515 << 10);
+        assert_eq!(batch([RequestBody::Upload(upload)]).cost(), Cost::of(515 << 10));
     }
 
     #[tokio::test]
     async fn nothing_waits_behind_appends_that_wait_for_credit() {
-        let node = NodeCredits::new(10_000, 20_000, 10);
-        let all = node
-            .connection(&Arc::default())
-            .take(10_000, Lane::BySize)
-            .now_or_never()
-            .expect("the budget is free");
-        let mut admission = Admission::new(node.connection(&Arc::default()));
+        let quota = Quotas::new(20_000, 20_000, 10).appends;
+        let connect = || quota.allowance(Owner::SERVER);
+        let all = connect().try_take(Cost::of(10_000)).unwrap();
+        let mut connection = Backpressure::new(Arc::new(connect().into()));
         let (ask, look) = (RequestBody::End { linearizable: true }, RequestBody::Status);
         let first =
-            admission.admit(batch([append(5000), ask.clone(), look.clone(), append(1)])).unwrap();
+            connection.admit(batch([append(5000), ask.clone(), look.clone(), append(1)])).unwrap();
         assert_eq!(
             (ids(&first), first.refused.len()),
             (vec![2, 3], 0),
             "there is some credit of its own"
         );
-        assert!(admission.waited().now_or_never().is_none());
+        assert!(connection.waited().now_or_never().is_none());
 
-        let mut admission = Admission::new(node.connection(&Arc::default()));
-        let _own = admission.admit(batch([append(OWN_BYTES - APPEND_COST)])).unwrap();
-        let second = admission.admit(batch([append(1), ask, look])).unwrap();
+        let mut connection = Backpressure::new(Arc::new(connect().into()));
+        let _own = connection.admit(batch([append(OWN_BYTES)])).unwrap();
+        let second = connection.admit(batch([append(1), ask, look])).unwrap();
         assert_eq!((ids(&second), second.refused[0].1.code), (vec![3], Code::Busy));
         drop(all);
-        assert_eq!(ids(&admission.waited().now_or_never().unwrap().unwrap()), [1]);
-        assert!(admission.waited().now_or_never().unwrap().is_none());
+        assert_eq!(ids(&connection.waited().now_or_never().unwrap().unwrap()), [1]);
+        assert!(connection.waited().now_or_never().unwrap().is_none());
     }
 }
