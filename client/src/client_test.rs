@@ -82,7 +82,7 @@ async fn s27_a_pipeline_survives_crashes_in_order_and_once() {
     assert!(node.accepted() > 5, "it did crash");
 }
 
-/// Found by reading: who took minutes for each read got "connection lost" in place of the third.
+/// Regression: a user who took minutes for each read got "connection lost" in place of the third.
 #[tokio::test]
 async fn what_was_read_ahead_over_a_lost_connection_is_read_again() {
     let node = FakeNode::start(Behaviour { read_bytes_max: 40, ..Behaviour::default() }).await;
@@ -134,7 +134,7 @@ async fn a_follower_waits_for_more() {
     assert_eq!(timeout(LONG, follow.next()).await.unwrap().unwrap().unwrap().payload, "now");
 }
 
-/// Found by reading: the next flush said that all was in the log.
+/// Regression: the next flush said that all was in the log.
 #[tokio::test]
 async fn a_failure_is_kept_for_a_flush_that_is_waited_for() {
     let node = node().await;

@@ -84,7 +84,7 @@ async fn payloads_go_to_every_node_at_once_and_once() {
     }
 }
 
-/// Found by an adversary: idle lanes tripled the handshakes after a change of leader.
+/// Regression: idle lanes tripled the handshakes after a change of leader.
 #[tokio::test]
 async fn small_appends_need_no_connection_to_a_follower() {
     let cluster = FakeCluster::start().await;
@@ -209,7 +209,7 @@ async fn a_follower_that_comes_back_gets_uploads_again() {
     assert_eq!(uploaded.payloads, numbered(7));
 }
 
-/// Found by an adversary: each of many clients tried again with a whole payload every two seconds.
+/// Regression: each of many clients tried again with a whole payload every two seconds.
 #[tokio::test]
 async fn a_follower_that_lags_gets_no_uploads_until_its_welcome_allows_them() {
     let cluster = FakeCluster::start().await;
@@ -279,7 +279,7 @@ async fn reads_see_what_was_acknowledged_on_a_node_that_lags() {
     assert_eq!(client.end().await.unwrap(), place.end);
 }
 
-/// Found by reading: a reader that began while nobody led was told that the log had lost data.
+/// Regression: a reader that began while nobody led was told that the log had lost data.
 #[tokio::test]
 async fn a_reader_that_begins_before_there_is_a_leader_waits_for_what_it_wants() {
     let cluster = FakeCluster::start().await;
@@ -297,8 +297,8 @@ async fn a_reader_that_begins_before_there_is_a_leader_waits_for_what_it_wants()
     assert_eq!(timeout(LONG, follow.next()).await.unwrap().unwrap().unwrap().payload, "b");
 }
 
-/// Found by an adversary: a reader waited until the restored log had grown past its place, and
-/// missed what was appended until then.
+/// Regression: a reader waited until the restored log had grown past its place, and missed what was
+/// appended until then.
 #[tokio::test]
 async fn a_reader_is_told_that_the_log_was_put_back_from_a_copy() {
     let cluster = FakeCluster::start().await;
@@ -420,7 +420,7 @@ async fn a_lone_node_may_get_company() {
     assert!(client.hub().has_choice());
 }
 
-/// Found by an adversary: a program that was idle while all machines were replaced found nobody.
+/// Regression: a program that was idle while all machines were replaced found nobody.
 #[tokio::test]
 async fn an_idle_client_follows_the_members() {
     let mut cluster = FakeCluster::start().await;

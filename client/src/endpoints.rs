@@ -204,8 +204,8 @@ mod tests {
         );
     }
 
-    /// Found by an adversary: when a node behind a forwarded port was restarted, its clients went
-    /// on at the node of their own machine.
+    /// Regression: when a node behind a forwarded port was restarted, its clients went on at the
+    /// node of their own machine.
     #[test]
     fn a_nodes_own_machine_is_not_taken_for_this_one() {
         let told = |by: &str, address, is_its_own| {

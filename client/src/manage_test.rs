@@ -95,7 +95,7 @@ async fn members_are_the_leaders_word_and_any_nodes_where_none_leads() {
     assert_eq!((managed.members.len(), lags(&managed)), (3, 0));
 }
 
-/// Found by an adversary: with 4,000 names at 1 Mbit/s no cursor could be opened.
+/// Regression: with 4,000 names at 1 Mbit/s no cursor could be opened.
 #[tokio::test]
 async fn an_answer_about_names_may_take_longer_than_a_try() {
     let cluster = FakeCluster::start().await;

@@ -304,7 +304,7 @@ mod tests {
         assert_eq!(members.for_reads(), [endpoint(1), endpoint(3), here]);
     }
 
-    /// Found by an adversary: only the members' own addresses were asked who leads.
+    /// Regression: only the members' own addresses were asked who leads.
     #[test]
     fn other_nodes_are_asked_at_the_given_addresses_too() {
         let mapped = [11, 12, 13].map(endpoint);

@@ -306,7 +306,7 @@ mod tests {
     use crate::testing::clock::skip_stalls;
     use crate::testing::node::{Behaviour, FakeNode};
 
-    /// Found by reading: on a slow line it was sent again and again, and never acknowledged.
+    /// Regression: on a slow line it was sent again and again, and never acknowledged.
     #[tokio::test]
     async fn a_large_append_has_the_time_that_a_slow_line_takes() {
         skip_stalls();

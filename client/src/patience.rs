@@ -89,7 +89,7 @@ impl Clock {
 mod tests {
     use super::*;
 
-    /// Found by an adversary: a command that had been suspended said that its appends were unknown.
+    /// Regression: a command that had been suspended said that its appends were unknown.
     #[tokio::test]
     async fn an_answer_that_came_while_the_process_stood_still_counts() {
         let (tell, told) = tokio::sync::oneshot::channel();
@@ -104,8 +104,8 @@ mod tests {
         assert!(timeout(Duration::from_millis(1), std::future::pending::<()>()).await.is_err());
     }
 
-    /// Found by reading: each second of work took half a second off the pipeline's clock. So it
-    /// stood still for hours when a connection was lost.
+    /// Regression: each second of work took half a second off the pipeline's clock. So it stood
+    /// still for hours when a connection was lost.
     #[tokio::test(start_paused = true)]
     async fn a_program_that_was_busy_or_stopped_appends_again_at_once() {
         use crate::{Log, MemoryLog};

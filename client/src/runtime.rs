@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(crate::block_on(slept), 7);
     }
 
-    /// Found by an adversary: the second of two synchronous wrappers of one client waited for ever.
+    /// Regression: the second of two synchronous wrappers of one client waited for ever.
     #[test]
     fn two_runtimes_may_take_turns() {
         use crate::{Log, MemoryLog};
@@ -152,7 +152,7 @@ mod tests {
         }
     }
 
-    /// Found by reading: with a full budget, the second append waited for ever.
+    /// Regression: with a full budget, the second append waited for ever.
     #[test]
     fn a_pipeline_ends_with_its_runtime() {
         use crate::{AppendError, Log, MemoryLog, PipelineOptions};

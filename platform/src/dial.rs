@@ -204,7 +204,7 @@ mod tests {
         all.iter().map(|address| address.parse().unwrap()).collect()
     }
 
-    /// Found by an adversary: beside a flood of connections, half of all commands failed at once.
+    /// Regression: beside a flood of connections, half of all commands failed at once.
     #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn a_full_queue_at_a_unix_socket_is_waited_for() {
@@ -271,7 +271,7 @@ mod tests {
         );
     }
 
-    /// Found by an adversary: an address that closed at once won, and so did a near follower.
+    /// Regression: an address that closed at once won, and so did a near follower.
     #[tokio::test(start_paused = true)]
     async fn neither_a_failed_greeting_nor_a_near_node_beats_a_far_one() {
         let (failing, far, near) = ("192.0.2.3:1", "192.0.2.4:1", ALIVE);
@@ -312,7 +312,7 @@ mod tests {
         assert!(super::connect("no port").await.is_err());
     }
 
-    /// Found by an adversary: a client never got past a stopped node at the first address.
+    /// Regression: a client never got past a stopped node at the first address.
     #[tokio::test]
     async fn an_address_that_accepts_and_says_nothing_holds_up_no_other() {
         let bind = || tokio::net::TcpListener::bind("127.0.0.1:0");

@@ -184,8 +184,8 @@ mod tests {
         assert_eq!(alternate(Vec::new()), []);
     }
 
-    /// Found by reading: a program that knew its cluster by one name with the addresses of all
-    /// nodes always connected to the same node, also after that had lost the lead.
+    /// Regression: a program that knew its cluster by one name with the addresses of all nodes
+    /// always connected to the same node, also after that had lost the lead.
     #[test]
     fn each_address_of_a_name_has_its_turn() {
         let name = "several.invalid:1";

@@ -82,7 +82,7 @@ fn give_up_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    /// Found by an adversary: 9,000 such clients held 1.9 GB.
+    /// Regression: 9,000 such clients held 1.9 GB.
     #[tokio::test]
     async fn the_kernel_holds_little_for_a_unix_client_that_does_not_read() {
         let (ours, _client) = tokio::net::UnixStream::pair().unwrap();

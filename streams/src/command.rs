@@ -172,7 +172,7 @@ mod tests {
         assert!((0..bytes.len() - 2).all(|length| Command::decode(&bytes[..length]).is_none()));
     }
 
-    /// Found by an adversary: a content type of 16 MB in the log stopped every gateway for good.
+    /// Regression: a content type of 16 MB in the log stopped every gateway for good.
     #[test]
     fn only_what_a_gateway_may_write_is_a_command() {
         let is_command = |path: &str, action, data_bytes| {

@@ -452,7 +452,7 @@ impl StreamHandler<io::Result<Vec<PeerMessage>>> for PeerConnection {
 mod tests {
     use super::*;
 
-    /// Found by an adversary: empty entries made a follower with a full disk hold 839 MiB.
+    /// Regression: empty entries made a follower with a full disk hold 839 MiB.
     #[test]
     fn a_message_does_not_keep_the_buffer_that_it_came_in() {
         let mut buffer = BytesMut::with_capacity(READ_BYTES);

@@ -415,7 +415,7 @@ mod tests {
         identity
     }
 
-    /// Found by an adversary: members that listened at 0.0.0.0 could take no node in.
+    /// Regression: members that listened at 0.0.0.0 could take no node in.
     #[test]
     fn a_member_names_the_address_at_which_the_others_know_it() {
         let told = |is_formed| identity(is_formed).hello(raft_id(2, 8)).address;

@@ -282,7 +282,7 @@ mod tests {
 
     const WAIT: Duration = Duration::from_secs(2);
 
-    /// Found by an adversary: followers of a restored leader held no election.
+    /// Regression: followers of a restored leader held no election.
     #[tokio::test]
     async fn a_peer_that_lacks_what_is_asked_for_gives_no_sign_of_life() {
         for (code, is_heard) in [(Code::NotUploaded, false), (Code::Busy, true)] {
@@ -300,7 +300,7 @@ mod tests {
         }
     }
 
-    /// Found by an adversary: 20,000 silent connects a second kept a restarted member out.
+    /// Regression: 20,000 silent connects a second kept a restarted member out.
     #[tokio::test(start_paused = true)]
     async fn only_a_connection_that_was_closed_unanswered_is_tried_again_at_once() {
         use io::ErrorKind::{ConnectionRefused, ConnectionReset};
@@ -322,7 +322,7 @@ mod tests {
         assert!(until_served(slowly).await.is_err() && began.elapsed() < 2 * WAIT);
     }
 
-    /// Found by an adversary: payloads of one byte made a leader hold 2.8 GiB.
+    /// Regression: payloads of one byte made a leader hold 2.8 GiB.
     #[tokio::test]
     async fn small_answers_keep_no_large_buffer() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

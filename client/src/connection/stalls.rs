@@ -159,7 +159,7 @@ mod tests {
         (0..600).map(|step| start + Duration::from_millis(500) * step).filter(&mut attempt).count()
     }
 
-    /// Found by an adversary: 400 clients behind 1 Mbit/s never got back after a change of leader.
+    /// Regression: 400 clients behind 1 Mbit/s never got back after a change of leader.
     #[test]
     fn only_stalls_on_a_slow_line_make_attempts_rare() {
         let attempts = |connect| attempts(&mut Stalls::default(), connect);
@@ -184,7 +184,7 @@ mod tests {
         assert!(stalls.admit("a:1", began + STALL_MIN + STALL_LIFETIME, rng).is_ok());
     }
 
-    /// Found by an adversary: an outage of 4 s kept near clients out for up to 45 s.
+    /// Regression: an outage of 4 s kept near clients out for up to 45 s.
     #[test]
     fn attempts_that_waited_for_an_outage_cause_no_pause() {
         let (mut stalls, now, rng) = (Stalls::default(), Instant::now(), &mut rand::rng());

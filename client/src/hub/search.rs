@@ -212,7 +212,7 @@ mod tests {
     use crate::testing::node::{Behaviour, FakeNode};
     use crate::{Client, PipelineOptions};
 
-    /// Found by an adversary: a reader that changed nodes paused the far ones, which it overtook.
+    /// Regression: a reader that changed nodes paused the far ones, which it overtook.
     #[tokio::test]
     async fn an_attempt_that_is_overtaken_still_finishes() {
         skip_stalls();
@@ -231,7 +231,7 @@ mod tests {
         timeout(20 * LAST_CHANCE, has_answered).await.expect("its welcome arrives");
     }
 
-    /// Found by an adversary: the late welcome moved the client, and its appends, to the other log.
+    /// Regression: the late welcome moved the client, and its appends, to the other log.
     #[tokio::test]
     async fn a_late_node_of_another_log_is_refused() {
         skip_stalls();
@@ -247,8 +247,7 @@ mod tests {
         assert_eq!(hub.members().cluster(), Some(first.unwrap().welcome().cluster));
     }
 
-    /// Found by reading: if another node is near, each search ended before such a leader could
-    /// answer.
+    /// Regression: if another node is near, each search ended before such a leader could answer.
     #[tokio::test]
     async fn a_leader_may_be_much_further_away_than_another_node() {
         skip_stalls();
@@ -262,9 +261,9 @@ mod tests {
         client.end().await.expect("the leader is found");
     }
 
-    /// Found by an adversary: a program's runtime that nobody ran any more had begun to connect,
-    /// and all others waited for that. Found by reading: so did they if others had used the client
-    /// before, and a pipeline went on in that runtime.
+    /// Regression: a program's runtime that nobody ran any more had begun to connect, and all
+    /// others waited for that. They also waited if others had used the client before, and a
+    /// pipeline went on in that runtime.
     #[test]
     fn a_runtime_that_stands_still_keeps_no_other_from_connecting() {
         const LONG: Duration = Duration::from_secs(60);

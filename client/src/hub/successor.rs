@@ -87,7 +87,7 @@ mod tests {
     use crate::testing::fake_log::FakeLog;
     use crate::testing::node::{Behaviour, FakeNode};
 
-    /// Found by an adversary: the connections of waiting pipelines filled the line between nodes.
+    /// Regression: the connections of waiting pipelines filled the line between nodes.
     #[tokio::test]
     async fn pipelines_that_wait_share_one_connection_to_an_informant() {
         skip_stalls();
@@ -109,7 +109,7 @@ mod tests {
         assert_eq!(other.accepted(), 1);
     }
 
-    /// Found by reading: a slow leader lost its clients' appends in flight to itself, if they knew
+    /// Regression: a slow leader lost its clients' appends in flight to itself, if they knew
     /// another name of it.
     #[tokio::test]
     async fn a_silent_leader_is_not_its_own_successor() {
@@ -123,7 +123,7 @@ mod tests {
         assert!(node.accepted() > accepted, "it was asked by its other name");
     }
 
-    /// Found by reading: from far away, no other leader was found until the old one was given up.
+    /// Regression: from far away, no other leader was found until the old one was given up.
     #[tokio::test]
     async fn a_successor_may_be_far_away() {
         skip_stalls();

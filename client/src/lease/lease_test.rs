@@ -114,8 +114,8 @@ async fn in_a_busy_log<T>(log: &MemoryLog, act: impl Future<Output = T>) -> T {
     }
 }
 
-/// Found by an adversary: while somebody copied a file into the log, the lease was lost, and nobody
-/// else got it.
+/// Regression: while somebody copied a file into the log, the lease was lost, and nobody else got
+/// it.
 #[tokio::test(start_paused = true)]
 async fn others_who_append_without_a_pause_do_not_matter() {
     let log = MemoryLog::new();

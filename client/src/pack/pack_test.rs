@@ -78,8 +78,8 @@ fn golden_bytes() {
     assert!(read(&other).unwrap().map(|(_, event)| event).eq(example()));
 }
 
-/// Found by an adversary: all packs of one event and one length had the same CRC, so another
-/// client's pack passed for a repeat.
+/// Regression: all packs of one event and one length had the same CRC, so another client's pack
+/// passed for a repeat.
 #[test]
 fn the_crc_of_a_pack_depends_on_each_of_its_events() {
     for options in ALL {

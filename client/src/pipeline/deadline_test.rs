@@ -72,7 +72,7 @@ fn a_deadline_before_anything_was_sent_is_definite() {
     assert!(!error.may_have_happened() && error.to_string().contains("nobody listens"), "{error}");
 }
 
-/// Found by an adversary: it sent its backlog under the forgotten writer for ever.
+/// Regression: it sent its backlog under the forgotten writer for ever.
 #[test]
 fn s28_a_forgotten_writer_is_replaced_even_if_its_backlog_is_never_answered() {
     let mut bench = Bench::new();
@@ -89,8 +89,7 @@ fn s28_a_forgotten_writer_is_replaced_even_if_its_backlog_is_never_answered() {
     assert!(sends.iter().all(|append| append.writer != old));
 }
 
-/// Found by an adversary: an append behind a forged CRC was written, and then sent under a
-/// new writer.
+/// Regression: an append behind a forged CRC was written, and then sent under a new writer.
 #[test]
 fn s28_a_shared_writer_waits_for_all_answers_and_is_kept_without_them() {
     let mut bench = Bench::new();

@@ -64,7 +64,7 @@ mod tests {
 
     use super::*;
 
-    /// Found by reading: a program whose last entry lay on a bad sector could append nothing more.
+    /// Regression: a program whose last entry lay on a bad sector could append nothing more.
     #[test]
     fn an_entry_that_cannot_be_read_does_not_keep_others_from_being_appended() {
         let offset = Offset::new(9);

@@ -286,7 +286,7 @@ fn appends_fail_once_if_the_log_was_put_back_from_a_copy() {
     }
 }
 
-/// Found by reading: a pipeline asked a node for the end for ever that did not lead any more.
+/// Regression: a pipeline asked a node for the end for ever that did not lead any more.
 #[test]
 fn a_pipeline_that_is_not_told_the_end_looks_for_another_leader() {
     let mut bench = Bench::new();
@@ -348,8 +348,8 @@ fn s28_a_writer_whose_id_another_client_uses_is_replaced_in_order() {
     assert!(sends.iter().all(|append| append.writer != old));
 }
 
-/// Found by an adversary: after a restore from a backup, clients that kept running repeated one
-/// append for ever.
+/// Regression: after a restore from a backup, clients that kept running repeated one append for
+/// ever.
 #[test]
 fn s28_a_writer_whose_entries_the_log_has_lost_is_replaced() {
     for last in [Some(Sequence::new(1)), None] {

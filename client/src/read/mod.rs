@@ -193,7 +193,7 @@ mod tests {
     use super::*;
     use crate::testing::node::{Behaviour, FakeNode};
 
-    /// Found by reading: from another continent, any line gave 50 kB a second.
+    /// Regression: from another continent, any line gave 50 kB a second.
     #[tokio::test]
     async fn a_node_far_away_is_asked_for_much_at_a_time() {
         let node = FakeNode::start(Behaviour::default()).await;

@@ -67,7 +67,7 @@ fn golden_bytes() {
     );
 }
 
-/// Found by reading: a program was told that it was of no use to try again.
+/// Regression: a program was told that it was of no use to try again.
 #[test]
 fn a_full_disk_is_no_fault_of_the_state() {
     let dir = tempfile::tempdir().unwrap();

@@ -441,7 +441,7 @@ mod tests {
     use super::*;
     use crate::MemoryLog;
 
-    /// Found by reading: the check of the last entry began anew with each request.
+    /// Regression: the check of the last entry began anew with each request.
     #[tokio::test]
     async fn a_replica_goes_on_between_requests_that_never_pause() {
         struct Count(u64);
@@ -475,7 +475,7 @@ mod tests {
         assert_eq!(replica.state().0, 2);
     }
 
-    /// Found by an adversary: a replica that ran on while its log was put back mixed two histories.
+    /// Regression: a replica that ran on while its log was put back mixed two histories.
     #[tokio::test]
     async fn the_last_applied_entry_must_still_be_there() {
         let log = MemoryLog::new();

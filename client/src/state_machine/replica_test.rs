@@ -247,8 +247,8 @@ async fn a_log_that_has_lost_data_is_told() {
     open(&log, kept(&dir)).await.unwrap();
 }
 
-/// Found by an adversary: the snapshot reached beyond the backup by Raft's own entries only, and
-/// the replica went on behind the first new ones.
+/// Regression: the snapshot reached beyond the backup by Raft's own entries only, and the replica
+/// went on behind the first new ones.
 #[tokio::test]
 async fn a_replica_goes_on_behind_its_last_entry_though_its_place_was_further() {
     let (log, dir) = (MemoryLog::new(), tempfile::tempdir().unwrap());
@@ -361,8 +361,8 @@ async fn a_full_disk_does_not_stop_it() {
     replica.snapshot().unwrap();
 }
 
-/// Found by reading: a program could not start while the disk of its snapshots was full, and an
-/// event that was applied was said not to be.
+/// Regression: a program could not start while the disk of its snapshots was full, and an event
+/// that was applied was said not to be.
 #[tokio::test]
 async fn a_full_disk_keeps_no_program_from_starting_and_deciding() {
     let (log, dir) = (MemoryLog::new(), tempfile::tempdir().unwrap());
@@ -388,7 +388,7 @@ async fn a_full_disk_keeps_no_program_from_starting_and_deciding() {
     assert_eq!(failed, 2);
 }
 
-/// Found by reading: the entry before a snapshot that failed was applied, and never returned.
+/// Regression: the entry before a snapshot that failed was applied, and never returned.
 #[tokio::test]
 async fn a_snapshot_that_fails_keeps_no_entry_from_the_caller() {
     let (log, dir) = (MemoryLog::new(), tempfile::tempdir().unwrap());

@@ -48,7 +48,7 @@ fn sigterm_finishes_what_is_in_flight_and_exits_0() {
     println!("{answered} of 200 were answered before the end");
 }
 
-/// Found by an adversary: a node that started before its disk was mounted began a new log.
+/// Regression: a node that started before its disk was mounted began a new log.
 #[test]
 fn a_node_that_must_have_a_log_begins_no_new_one() {
     let dir = tempfile::tempdir().unwrap();

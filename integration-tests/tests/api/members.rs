@@ -6,7 +6,7 @@ use loglog_proto::manage::{Change, NewMember};
 
 use crate::kit::members::{RESUME, node, program};
 
-/// Found by an adversary: a reader that had missed nothing was told that its place was trimmed.
+/// Regression: a reader that had missed nothing was told that its place was trimmed.
 #[test]
 fn s36_behind_the_last_entry_a_trim_drops_nothing() {
     let cluster = Cluster::start(program(), 3);
@@ -27,7 +27,7 @@ fn s36_behind_the_last_entry_a_trim_drops_nothing() {
     assert_eq!(cluster.manage(&Change::Trim(end)).unwrap().start, place.get());
 }
 
-/// Found by an adversary: such a node was added, and then acknowledged appends alone.
+/// Regression: such a node was added, and then acknowledged appends alone.
 #[test]
 fn s24_a_node_that_is_about_to_make_its_own_log_is_not_taken_in() {
     let (cluster, mut other) = (Cluster::alone(program()), Cluster::prepare(program(), 2));

@@ -144,7 +144,7 @@ fn entries_are_read_from_anywhere_and_appended_again_as_they_were() {
     assert_eq!(ours, theirs);
 }
 
-/// Found by an adversary: a job that reads on from its last position stood still, without a word.
+/// Regression: a job that reads on from its last position stood still, without a word.
 #[test]
 fn reading_in_portions_gets_past_a_large_entry() {
     let dir = tempfile::tempdir().unwrap();

@@ -37,7 +37,7 @@ fn s22_a_node_that_is_alone_believes_no_peer() {
     }
 }
 
-/// Found by an adversary: the node then acknowledged appends into the stranger's log.
+/// Regression: the node then acknowledged appends into the stranger's log.
 #[test]
 fn s22_a_node_that_waits_to_be_taken_in_believes_no_stranger() {
     let mut cluster = Cluster::alone(program());

@@ -37,7 +37,7 @@ fn a_file_in_its_place_is_left_alone() {
     assert_eq!(std::fs::read(&socket).unwrap(), b"precious");
 }
 
-/// Found by an adversary: the node had to close a lingering socket, and stood still meanwhile.
+/// Regression: the node had to close a lingering socket, and stood still meanwhile.
 #[test]
 fn a_client_cannot_send_file_descriptors() {
     if let Err(error) = loglog_platform::refuse_descriptors(UnixStream::pair().unwrap().0) {

@@ -71,7 +71,7 @@ fn s28_a_strangers_entry_is_not_acknowledged_as_ones_own() {
     assert!(node.stop().0.success());
 }
 
-/// Found by an adversary: the writer's owner was told `OutOfOrder` for ever.
+/// Regression: the writer's owner was told `OutOfOrder` for ever.
 #[test]
 fn s41_no_client_names_the_writer_of_another() {
     let cluster = Cluster::alone(LOGLOGD);

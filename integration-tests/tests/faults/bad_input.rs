@@ -105,7 +105,7 @@ fn s09_a_corrupt_entry_below_the_mark_is_refused_and_its_place_named() {
     assert_eq!(read_file(&aside[0]), places.len() - 6, "what was whole behind the damage");
 }
 
-/// Found by an adversary: it waited for ever for a learner whose machine was gone.
+/// Regression: it waited for ever for a learner whose machine was gone.
 #[test]
 fn s10_a_sole_voter_accepts_a_loss_though_its_learner_is_silent() {
     let dir = tempfile::tempdir().unwrap();

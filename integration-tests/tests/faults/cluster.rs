@@ -43,7 +43,7 @@ fn a_node_that_missed_thousands_of_small_batches_comes_back() {
     appender.append(&small, RESUME);
 }
 
-/// Found by an adversary: node 1 kept the first incarnation of node 2, and never heard the second.
+/// Regression: node 1 kept the first incarnation of node 2, and never heard the second.
 #[test]
 fn s24_a_directory_that_is_lost_while_a_node_is_awaited_is_in_no_members() {
     let mut cluster = Cluster::prepare(program(), 3);
@@ -381,8 +381,8 @@ fn s01_without_a_majority_nothing_is_acknowledged_and_reads_go_on() {
     assert_eq!(check(&cluster, &[appender]), 25);
 }
 
-/// Found by an adversary: a rolling restart went on while the first node still copied the log, and
-/// so left no majority.
+/// Regression: a rolling restart went on while the first node still copied the log, and so left no
+/// majority.
 #[test]
 fn a_node_is_ready_once_it_has_caught_up() {
     let mut cluster = start();

@@ -29,7 +29,7 @@ fn garble(cluster: &Cluster, id: u32, end: Offset) {
     file.write_all_at(&vec![0xa5; 256 << 10], HEADER as u64 + end.get() - base - 10).unwrap();
 }
 
-/// Found by an adversary: the node stayed out while the log was quiet.
+/// Regression: the node stayed out while the log was quiet.
 #[test]
 fn s10_garbage_behind_the_end_is_cut_and_the_node_votes_again() {
     let (mut cluster, mut appender, end) = quiet_cluster();
@@ -73,7 +73,7 @@ fn s10_garbage_on_two_of_three_voters_is_cut_only_if_the_loss_is_accepted() {
     check(&cluster, &[appender]);
 }
 
-/// Found by an adversary: the successor's own first batch passed for the damaged one.
+/// Regression: the successor's own first batch passed for the damaged one.
 #[test]
 fn s10_garbage_at_a_leader_of_two_that_has_handed_over_is_cut() {
     let mut cluster = Cluster::start(LOGLOGD, 2);

@@ -215,8 +215,7 @@ fn s39_copies_from_before_other_members_came_neither_lead_nor_vote() {
     converged(&cluster, appender, 80);
 }
 
-/// Found by an adversary: what somebody tried out at a member's backup was done to
-/// the cluster itself.
+/// Regression: what somebody tried out at a member's backup was done to the cluster itself.
 #[test]
 fn a_copy_that_is_tried_out_leads_no_client_to_the_original() {
     let cluster = Cluster::start(LOGLOGD, 3);
@@ -318,7 +317,7 @@ fn s40_nodes_with_different_histories_say_so_and_do_not_count_for_each_other() {
     });
 }
 
-/// Found by an adversary: node 3 was elected, and its snapshot replaced the others' logs.
+/// Regression: node 3 was elected, and its snapshot replaced the others' logs.
 #[test]
 fn s40_a_fork_is_noticed_though_one_side_has_trimmed_all_that_the_other_holds() {
     let mut cluster = Cluster::start(LOGLOGD, 3);

@@ -153,7 +153,7 @@ fn a_node_whose_disk_is_frozen_keeps_nobody_from_new_entries() {
     drop(disks);
 }
 
-/// Found by an adversary: a hello waited until its receipt was saved, so a leader kept the lead.
+/// Regression: a hello waited until its receipt was saved, so a leader kept the lead.
 #[test]
 fn a_node_whose_disk_is_frozen_accepts_links_after_a_change_of_members() {
     let mut cluster = Cluster::laid_out(Layout::new(LOGLOGD, 3));

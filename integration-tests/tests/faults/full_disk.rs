@@ -173,7 +173,7 @@ fn s36_s37_a_full_disk_is_trimmed_and_takes_appends_again() {
     assert_eq!(start.get(), managed.start);
 }
 
-/// Found by an adversary: the follower held the new start in memory, so it got no snapshot.
+/// Regression: the follower held the new start in memory, so it got no snapshot.
 #[test]
 fn s36_a_full_follower_catches_up_after_a_trim_beyond_its_commit() {
     let mut cluster = Cluster::laid_out(Layout::new(LOGLOGD, 3));
@@ -196,8 +196,8 @@ fn s36_a_full_follower_catches_up_after_a_trim_beyond_its_commit() {
     });
 }
 
-/// Found by an adversary: on btrfs the node ended as soon as somebody else had filled the disk, and
-/// could neither start nor be trimmed.
+/// Regression: on btrfs the node ended as soon as somebody else had filled the disk, and could
+/// neither start nor be trimmed.
 #[test]
 fn s37_a_full_btrfs_is_read_and_trimmed_and_takes_appends_again() {
     let dir = tempfile::tempdir().unwrap();
@@ -232,8 +232,8 @@ fn s37_a_full_btrfs_is_read_and_trimmed_and_takes_appends_again() {
     until("appends go on", DEADLINE, || writer.append().is_ok());
 }
 
-/// Found by an adversary: entries were taken until no segment could be made for the next, and the
-/// trim that would have made room stood behind them.
+/// Regression: entries were taken until no segment could be made for the next, and the trim that
+/// would have made room stood behind them.
 #[test]
 fn s37_a_disk_without_inodes_is_trimmed_and_takes_appends_again() {
     let dir = tempfile::tempdir().unwrap();

@@ -77,7 +77,7 @@ pub(crate) fn append(cluster: &Cluster, writer: u64, nodes: &[u32]) {
     Appender::new(writer, clients).append(&[payload(writer, 1)], DEADLINE);
 }
 
-/// Found by an adversary: clients appended to the new log, and the cluster lacked these entries.
+/// Regression: clients appended to the new log, and the cluster lacked these entries.
 #[test]
 fn s24_a_member_whose_directory_is_lost_makes_no_log_of_its_own() {
     let mut cluster = grown(tempfile::tempdir().unwrap().path());
@@ -131,7 +131,7 @@ fn a_new_log_in_a_members_place_is_reported() {
     }
 }
 
-/// Found by an adversary: it went on acknowledging what the others never got.
+/// Regression: it went on acknowledging what the others never got.
 #[test]
 fn s39_a_copy_from_when_a_node_was_alone_stops_leading_when_the_others_come() {
     let copied = tempfile::tempdir().unwrap();
@@ -172,7 +172,7 @@ fn stops_leading_when_the_others_come(mut cluster: Cluster, copied: &Path, why: 
     assert!([Some(2), Some(3)].contains(&leader), "{leader:?}");
 }
 
-/// Found by an adversary: one hello stopped it, also after each restart.
+/// Regression: one hello stopped it, also after each restart.
 #[test]
 fn s22_a_stranger_does_not_stop_a_single_node_that_was_moved() {
     let mut cluster = moved(tempfile::tempdir().unwrap().path());
@@ -191,7 +191,7 @@ fn s22_a_stranger_does_not_stop_a_single_node_that_was_moved() {
     }
 }
 
-/// Found by an adversary: both sides reported the fork, and both went on acknowledging appends.
+/// Regression: both sides reported the fork, and both went on acknowledging appends.
 #[test]
 fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -221,7 +221,7 @@ fn s40_reverted_nodes_that_are_a_majority_of_older_members_stop() {
     assert!(!is_ready(1) && !is_ready(2));
 }
 
-/// Found by an adversary: it led alone beside the others, and nobody reported a fork.
+/// Regression: it led alone beside the others, and nobody reported a fork.
 #[test]
 fn s40_a_node_that_is_reverted_to_when_it_was_alone_stops() {
     let copied = tempfile::tempdir().unwrap();
@@ -252,7 +252,7 @@ fn reports_fork(cluster: &Cluster, id: u32) -> bool {
     cluster.status(id).and_then(|status| status.trouble).is_some_and(|it| it.contains("forked"))
 }
 
-/// Found by an adversary: its members were the newer ones, so no receipt stopped it.
+/// Regression: its members were the newer ones, so no receipt stopped it.
 #[test]
 fn s40_a_reverted_node_stops_though_it_has_changed_its_members_since() {
     let copied = tempfile::tempdir().unwrap();
@@ -272,7 +272,7 @@ fn s40_a_reverted_node_stops_though_it_has_changed_its_members_since() {
     append(&cluster, 30, &[2, 3]);
 }
 
-/// Found by an adversary: the reverted node stopped, and the two that it had taken in went on.
+/// Regression: the reverted node stopped, and the two that it had taken in went on.
 #[test]
 fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter() {
     let (copied, mut cluster) = (tempfile::tempdir().unwrap(), Cluster::alone(LOGLOGD));
@@ -294,7 +294,7 @@ fn s40_the_members_that_a_reverted_node_took_in_stop_though_their_log_is_shorter
     append(&cluster, 60, &[2, 3]);
 }
 
-/// Found by an adversary: both sides reported the fork, and both stayed ready.
+/// Regression: both sides reported the fork, and both stayed ready.
 #[test]
 fn s40_reverted_members_stop_if_only_successors_answer_at_the_addresses_that_they_know() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -353,7 +353,7 @@ fn s22_a_member_that_knows_no_living_node_hears_the_new_members_by_its_receipt()
     append(&cluster, 2, &[3, 4]);
 }
 
-/// Found by an adversary: both sides were ready, and no node reported a fork.
+/// Regression: both sides were ready, and no node reported a fork.
 #[test]
 fn s40_a_member_that_lags_stops_following_a_retired_node_that_was_reverted() {
     let copied = tempfile::tempdir().unwrap();
@@ -372,7 +372,7 @@ fn s40_a_member_that_lags_stops_following_a_retired_node_that_was_reverted() {
     append(&cluster, 3, &[4, 5]);
 }
 
-/// Found by an adversary: one node that the operator had given up stopped the restored cluster.
+/// Regression: one node that the operator had given up stopped the restored cluster.
 #[test]
 fn s40_a_restored_node_stops_for_a_majority_of_later_members_and_not_for_one() {
     let copied = tempfile::tempdir().unwrap();
@@ -393,7 +393,7 @@ fn s40_a_restored_node_stops_for_a_majority_of_later_members_and_not_for_one() {
     });
 }
 
-/// Found by an adversary: at the addresses that the copy knew, only unknown nodes answered.
+/// Regression: at the addresses that the copy knew, only unknown nodes answered.
 #[test]
 fn s39_a_copy_from_before_the_others_were_replaced_in_place_follows_them() {
     let mut cluster = Cluster::start(LOGLOGD, 3);

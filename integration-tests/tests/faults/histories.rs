@@ -20,8 +20,8 @@ use crate::kit::forks::copy;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Found by adversaries: a reader went on at its old place, behind entries that it had never seen,
-/// and a writer behind entries that were gone.
+/// Regression: a reader went on at its old place, behind entries that it had never seen, and a
+/// writer behind entries that were gone.
 #[test]
 fn programs_that_follow_a_log_or_append_to_it_are_told_that_it_was_put_back() {
     let mut cluster = Cluster::alone(LOGLOGD);
@@ -110,8 +110,8 @@ impl StateMachine for Newest {
     }
 }
 
-/// Found by an adversary: a log that was put back had grown to just the place of a state machine,
-/// which went on with what was gone.
+/// Regression: a log that was put back had grown to just the place of a state machine, which went
+/// on with what was gone.
 #[test]
 fn a_state_machine_is_told_that_its_log_was_put_back_though_it_has_the_same_length() {
     let mut cluster = Cluster::alone(LOGLOGD);
@@ -133,8 +133,8 @@ fn a_state_machine_is_told_that_its_log_was_put_back_though_it_has_the_same_leng
     assert!(matches!(error, ReplicaError::OtherHistory { .. }), "{error}");
 }
 
-/// Found by an adversary: the place was taken for one in the new history, and what the log had got
-/// before it was never read.
+/// Regression: the place was taken for one in the new history, and what the log had got before it
+/// was never read.
 #[test]
 fn a_reader_that_saves_its_place_is_told_that_its_log_was_put_back() {
     let mut cluster = Cluster::alone(LOGLOGD);

@@ -298,8 +298,8 @@ fn s10_two_nodes_damaged_at_different_places_repair_each_other_while_the_third_i
     verify_compare(&mut cluster);
 }
 
-/// Found by a reviewer: the peer that a damaged node asks first says that it holds the batch, and
-/// is damaged there too.
+/// Regression: the peer that a damaged node asks first says that it holds the batch, and is damaged
+/// there too.
 #[test]
 fn s10_two_nodes_damaged_at_the_same_place_are_both_repaired_from_the_third() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -332,7 +332,7 @@ fn s10_two_nodes_damaged_at_the_same_place_are_both_repaired_from_the_third() {
     verify_compare(&mut cluster);
 }
 
-/// Found by reading: while it waited for the space, it could not even trim its log.
+/// Regression: while it waited for the space, it could not even trim its log.
 #[test]
 fn s10_no_node_stops_for_a_repair_that_its_disk_has_no_space_for() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -398,7 +398,7 @@ fn a_node_that_is_alone_says_that_it_is_damaged_and_serves_on() {
     }
 }
 
-/// Found by an adversary: the reader stopped, though two nodes had the bytes.
+/// Regression: the reader stopped, though two nodes had the bytes.
 #[test]
 fn s10_what_one_disk_cannot_read_is_read_elsewhere() {
     if !strace::is_possible() {

@@ -36,8 +36,8 @@ fn a_lease_is_kept_over_changes_of_the_leader() {
     }
 }
 
-/// Found by an adversary: while somebody copied a file into the log, a job lost its lease, and no
-/// other got it.
+/// Regression: while somebody copied a file into the log, a job lost its lease, and no other got
+/// it.
 #[tokio::test]
 async fn a_lease_is_kept_while_others_append_without_a_pause() {
     let dir = tempfile::tempdir().unwrap();

@@ -307,7 +307,7 @@ fn a_node_comes_back_to_members_it_never_heard_of() {
     println!("{}", finished.check(check_same(&cluster), &Enough::acks(2100)));
 }
 
-/// Found by an adversary: a learner in another data centre got a vote when it had moved.
+/// Regression: a learner in another data centre got a vote when it had moved.
 #[test]
 fn a_learner_whose_machine_is_replaced_stays_a_learner() {
     let mut cluster = Cluster::alone(program());

@@ -89,7 +89,7 @@ fn s41_each_row_is_copied_once_by_copiers_that_die_over_restarts_trims_and_much_
     assert!(second_half.into_iter().eq(ROWS / 2 + 1..=ROWS), "each once, in order");
 }
 
-/// Found by adversaries: the names filled a segment at each trim, so retention removed all entries.
+/// Regression: the names filled a segment at each trim, so retention removed all entries.
 #[test]
 fn s41_a_small_trim_writes_many_names_again_only_if_it_removes_them() {
     let dir = tempfile::tempdir().unwrap();
@@ -129,7 +129,7 @@ fn outcome(node: &Daemon, arguments: &[&str]) -> (Option<i32>, String, String) {
     (ended.status.code(), text(ended.stdout), text(ended.stderr))
 }
 
-/// Found by an adversary: what lay in the pipe to a mailer when it was restarted was never sent.
+/// Regression: what lay in the pipe to a mailer when it was restarted was never sent.
 #[test]
 fn s41_a_command_runs_for_each_entry_however_often_it_fails_or_is_stopped() {
     let dir = tempfile::tempdir().unwrap();
@@ -182,7 +182,7 @@ fn s41_a_command_runs_for_each_entry_however_often_it_fails_or_is_stopped() {
     assert_eq!(newest, lines.len());
 }
 
-/// Found by an adversary: while the disk was full, each run of a job sent the same mails again.
+/// Regression: while the disk was full, each run of a job sent the same mails again.
 #[test]
 fn s41_nothing_is_printed_if_the_place_cannot_be_saved() {
     let dir = tempfile::tempdir().unwrap();

@@ -89,7 +89,7 @@ fn by_names(netns: &Netns) -> Layout {
     layout
 }
 
-/// Found by an adversary: both sides passed over the right address, again and again.
+/// Regression: both sides passed over the right address, again and again.
 #[test]
 fn an_address_of_another_node_keeps_no_node_out_of_a_name_also_if_it_hangs() {
     for hangs in [false, true] {

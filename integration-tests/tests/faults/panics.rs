@@ -256,7 +256,7 @@ fn an_actor_that_is_stuck_is_noticed_from_outside_and_the_node_serves_on_afterwa
     assert_eq!(stuck().len(), 1, "logged once");
 }
 
-/// Found by reading: `loglog status --check` said that all is well while a disk hung.
+/// Regression: `loglog status --check` said that all is well while a disk hung.
 #[test]
 fn a_status_names_an_actor_that_is_stuck() {
     let dir = tempfile::tempdir().unwrap();
@@ -292,7 +292,7 @@ fn a_node_is_stopped_though_a_member_of_its_storage_group_hangs_and_another_has_
     assert!(took < Duration::from_secs(50), "not when the disk is pleased to answer: {took:?}");
 }
 
-/// Found by an adversary: a listener that started without a free descriptor panicked again.
+/// Regression: a listener that started without a free descriptor panicked again.
 #[test]
 #[cfg(target_os = "linux")]
 fn restarted_listeners_wait_for_file_descriptors() {

@@ -50,7 +50,7 @@ fn a_node_goes_on_after_a_panic_and_ends_though_nobody_reads_its_log() {
     filling.join().unwrap();
 }
 
-/// Found by an adversary: after an outage lines were missing in the middle of the file's copy.
+/// Regression: after an outage lines were missing in the middle of the file's copy.
 #[test]
 fn lines_behind_a_failed_one_are_not_appended() {
     let dir = tempfile::tempdir().unwrap();

@@ -165,7 +165,7 @@ fn s10_a_restart_in_place_that_finds_damage_repairs_it_too() {
     find_damage_at_a_restart_in_place();
 }
 
-/// Found by reading: in a queue, which is read and then trimmed, one flipped bit took a node out.
+/// Regression: in a queue, which is read and then trimmed, one flipped bit took a node out.
 #[test]
 fn s10_damage_that_the_others_have_trimmed_keeps_no_node_out() {
     let mut cluster = start();
@@ -245,7 +245,7 @@ fn s10_what_the_others_disproved_is_cut() {
     verify_compare(&mut cluster);
 }
 
-/// Found by an adversary: the follower stayed behind until a client read that part.
+/// Regression: the follower stayed behind until a client read that part.
 #[test]
 fn s10_a_leader_repairs_damage_that_keeps_a_follower_from_catching_up() {
     let mut cluster = start();

@@ -36,7 +36,7 @@ fn is_told(cluster: &Cluster, id: u32) -> bool {
     words.iter().any(|it| trouble.contains(it))
 }
 
-/// Found by an adversary: node 1 stopped before it had committed anything, and the others went on.
+/// Regression: node 1 stopped before it had committed anything, and the others went on.
 #[test]
 fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_never_followed() {
     for (elections_since, is_restored) in [(0, false), (4, false), (0, true)] {
@@ -64,7 +64,7 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_reverted_member_that_neve
     }
 }
 
-/// Found by an adversary: the restored nodes took appends until the others had a leader.
+/// Regression: the restored nodes took appends until the others had a leader.
 #[test]
 fn s40_restored_members_wait_once_one_is_called_by_a_later_member_without_a_leader() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -85,7 +85,7 @@ fn s40_restored_members_wait_once_one_is_called_by_a_later_member_without_a_lead
     until("the others are told", DEADLINE, || is_told(&cluster, 2) && is_told(&cluster, 3));
 }
 
-/// Found by an adversary: node 1 joined the newer members, and 2 and 3 took appends meanwhile.
+/// Regression: node 1 joined the newer members, and 2 and 3 took appends meanwhile.
 #[test]
 fn s39_retired_copies_elect_nobody_beside_a_copy_that_is_told_of_newer_members() {
     for is_late in [false, true] {
@@ -114,7 +114,7 @@ fn s39_retired_copies_elect_nobody_beside_a_copy_that_is_told_of_newer_members()
     }
 }
 
-/// Found by an adversary: node 1 had no member to tell, and both sides stayed ready.
+/// Regression: node 1 had no member to tell, and both sides stayed ready.
 #[test]
 fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_alone() {
     let copies = tempfile::tempdir().unwrap();
@@ -147,7 +147,7 @@ fn retired_without_first(copied: impl Fn(u32) -> PathBuf) -> Cluster {
     cluster
 }
 
-/// Found by an adversary: only node 1 doubted its members, and the others elected without it.
+/// Regression: only node 1 doubted its members, and the others elected without it.
 #[test]
 fn s39_retired_copies_elect_nobody_if_newer_members_are_claimed_to_one_of_them() {
     let copies = tempfile::tempdir().unwrap();
@@ -166,7 +166,7 @@ fn s39_retired_copies_elect_nobody_if_newer_members_are_claimed_to_one_of_them()
     });
 }
 
-/// Found by an adversary: node 1 did not recognise the newer members, or stopped alone.
+/// Regression: node 1 did not recognise the newer members, or stopped alone.
 #[test]
 fn s40_retired_members_stop_with_a_member_that_only_lagged() {
     for go_back in [put_back, revert] {

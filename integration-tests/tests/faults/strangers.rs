@@ -126,7 +126,7 @@ fn s22_a_removed_node_is_told_and_gives_peace() {
     append(&mut appender, 5);
 }
 
-/// Found by an adversary: a restart made the address count again while the members were silent.
+/// Regression: a restart made the address count again while the members were silent.
 #[test]
 fn s22_a_stranger_where_a_removed_node_was_is_not_believed_after_a_restart() {
     let mut cluster = Cluster::start(program(), 3);

@@ -181,7 +181,7 @@ fn naming(sequence: u64, payload: &[u8]) -> Append {
     Append { crc: Some(loglog_proto::crc32c(payload)), ..raw::append(sequence, None) }
 }
 
-/// Found by an adversary: they queued up for a far node, and later searches waited for minutes.
+/// Regression: they queued up for a far node, and later searches waited for minutes.
 #[test]
 fn searches_that_one_node_has_answered_do_not_wait_for_another() {
     let cluster = start();
@@ -201,7 +201,7 @@ fn searches_that_one_node_has_answered_do_not_wait_for_another() {
     }
 }
 
-/// Found by an adversary: appends behind a slow search held all shared memory.
+/// Regression: appends behind a slow search held all shared memory.
 #[test]
 fn a_slow_search_is_given_up_if_much_memory_waits_for_it() {
     let Some(netns) = Netns::new(3) else { return };

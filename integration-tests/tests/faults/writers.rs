@@ -15,7 +15,7 @@ use crate::kit::LOGLOGD;
 use crate::kit::repair::verify_compare;
 use crate::kit::writers::next_of;
 
-/// Found by adversaries. Each node knows the hashes by its own key, a restarted one from its log.
+/// Each node knows the hashes by its own key, a restarted one from its log.
 #[test]
 fn s28_other_bytes_of_equal_length_and_crc_are_no_repeat_under_any_leader() {
     let mut cluster = Cluster::start(LOGLOGD, 3);
@@ -43,7 +43,6 @@ fn s28_other_bytes_of_equal_length_and_crc_are_no_repeat_under_any_leader() {
     assert_eq!(places, [places[0]; 3]);
 }
 
-/// Found by an adversary.
 #[test]
 fn s31_an_append_takes_no_upload_that_has_replaced_its_own() {
     let cluster = Cluster::start(LOGLOGD, 3);

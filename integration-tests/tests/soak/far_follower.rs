@@ -57,7 +57,7 @@ impl Site {
     }
 }
 
-/// Found by adversaries: it got eight batches in a round trip, and then asked the dead node first.
+/// Regression: it got eight batches in a round trip, and then asked the dead node first.
 #[test]
 fn s34_a_far_follower_copies_many_small_batches_in_few_round_trips() {
     let mut site = Site::new();
@@ -68,7 +68,7 @@ fn s34_a_far_follower_copies_many_small_batches_in_few_round_trips() {
     site.append_without_the_near_follower();
 }
 
-/// Found by an adversary: it went on asking for each of them, and fetched nothing newer.
+/// Regression: it went on asking for each of them, and fetched nothing newer.
 #[test]
 fn batches_that_were_trimmed_before_a_follower_got_them_delay_no_later_ones() {
     let mut site = Site::new();
@@ -79,7 +79,7 @@ fn batches_that_were_trimmed_before_a_follower_got_them_delay_no_later_ones() {
     site.append_without_the_near_follower();
 }
 
-/// Found by an adversary: uploads that expired unused took the line that it needed to catch up.
+/// Regression: uploads that expired unused took the line that it needed to catch up.
 #[test]
 fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
     let site = Site::new();
@@ -101,7 +101,7 @@ fn a_follower_that_lags_for_long_refuses_uploads_until_it_has_caught_up() {
     until("it takes uploads again", DEADLINE, || refusal().is_none());
 }
 
-/// Found by an adversary: `members replace` took over a minute beside an idle leader.
+/// Regression: `members replace` took over a minute beside an idle leader.
 #[test]
 fn s25_a_snapshot_leaves_a_slow_source_for_a_fast_one() {
     let mut site = Site::new();

@@ -9,7 +9,7 @@ use loglog_integration_tests::Cluster;
 use crate::kit::LOGLOGD;
 use crate::kit::python::has_msgpack;
 
-/// Found by an adversary: the page had clients wait for half a minute.
+/// Regression: the page had clients wait for half a minute.
 #[test]
 fn a_python_client_finds_the_next_leader_when_one_falls_silent() {
     if !has_msgpack() {

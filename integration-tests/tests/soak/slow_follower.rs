@@ -322,8 +322,8 @@ fn paced() -> Cluster {
     Cluster::form(layout)
 }
 
-/// Found by an adversary: one client appended faster than the pace, and a follower that had
-/// stalled for a moment never caught up.
+/// Regression: one client appended faster than the pace, and a follower that had stalled for a
+/// moment never caught up.
 #[test]
 fn a_follower_that_keeps_its_leader_fetches_large_entries_unpaced() {
     let cluster = paced();

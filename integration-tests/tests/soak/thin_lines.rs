@@ -128,7 +128,7 @@ fn a_program_beside_the_leader_appends_a_large_entry_over_thin_lines() {
     assert!(took < 2 * needed + SLACK, "the bytes need {needed:?}");
 }
 
-/// Found by an adversary: each new leader began the copy anew, so it never ended.
+/// Regression: each new leader began the copy anew, so it never ended.
 #[test]
 fn a_large_append_is_not_copied_again_to_the_leader_that_had_it() {
     const BYTES: usize = 4_000_000;

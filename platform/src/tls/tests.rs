@@ -142,7 +142,7 @@ async fn read_tiny_records(records: usize, updates: usize) -> (io::Result<usize>
     (outcome.await, turns)
 }
 
-/// Found by an adversary: each stopped a node for seconds.
+/// Regression: each stopped a node for seconds.
 #[tokio::test]
 async fn tiny_records_leave_others_their_turns_and_a_flood_of_key_updates_ends_the_session() {
     let (read, turns) = read_tiny_records(3000, 0).await;

@@ -152,7 +152,7 @@ mod tests {
     use crate::names;
     use crate::vfs::{OpenMode, SimVfs, Vfs};
 
-    /// Found by fuzzing: such a page came back when the start had moved on.
+    /// Regression: such a page came back when the start had moved on.
     #[test]
     fn s09_a_mark_that_does_not_fit_the_start_never_counts_again() {
         let (sim, dir) = (SimVfs::new(), Path::new("/d"));
@@ -201,8 +201,8 @@ mod tests {
         assert!(open().contains("a newer LogLog wrote it (format version 7)"), "{}", open());
     }
 
-    /// Found by an adversary: where files have no creation times, a restored backup passed for the
-    /// original, and two old copies led before the newest was started.
+    /// Regression: where files have no creation times, a restored backup passed for the original,
+    /// and two old copies led before the newest was started.
     #[test]
     fn s39_a_backup_is_known_as_a_copy_whatever_the_file_system_says() {
         let (sim, dir) = (SimVfs::new(), Path::new("/d"));

@@ -307,7 +307,7 @@ fn s12_a_copy_reaches_beyond_the_mark_and_damage_there_is_refused() {
     }
 }
 
-/// Found by an adversary: the copy ended at the read error, and was called whole.
+/// Regression: the copy ended at the read error, and was called whole.
 #[test]
 fn a_backup_is_whole_or_fails_however_soon_a_read_error_passes() {
     let sim = SimVfs::new();

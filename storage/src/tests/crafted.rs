@@ -32,7 +32,7 @@ fn craft(batch: &mut NewBatch, shorter: usize) {
     batch.entries[0] = entry(Kind::Data, sequence.get(), payload);
 }
 
-/// Found by an adversary: a trim inside the payload was applied, and the log was gone.
+/// Regression: a trim inside the payload was applied, and the log was gone.
 #[test]
 fn s03_no_power_cut_shortens_an_entry() {
     for (lost, len) in [(1, 255), (1, 700), (2, 700), (3, 700)] {

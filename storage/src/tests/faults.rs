@@ -87,7 +87,7 @@ fn s02_a_writer_whose_truncation_failed_still_tells_its_space() {
     }
 }
 
-/// Found by an adversary: the disk counted as full, so entries that cursors held were trimmed.
+/// Regression: the disk counted as full, so entries that cursors held were trimmed.
 #[test]
 fn s43_a_failed_query_for_space_is_not_a_full_disk() {
     let (sim, _dir, mut log) = log(1000);
@@ -157,7 +157,7 @@ fn a_new_term_finds_room_on_a_disk_that_others_have_filled() {
     }
 }
 
-/// Found by an adversary: a trim waited for space that the next segment held.
+/// Regression: a trim waited for space that the next segment held.
 #[test]
 fn s37_the_active_segment_may_take_the_space_of_the_spare() {
     let (sim, _dir, mut log) = log(1 << 30);
@@ -230,7 +230,7 @@ fn a_read_only_directory_is_named() {
     assert!(error.to_string().starts_with("/d cannot be written"), "{error}");
 }
 
-/// Found by an adversary: the node ended, and blamed the disk.
+/// Regression: the node ended, and blamed the disk.
 #[test]
 fn s02_a_cut_that_finds_no_descriptor_changes_nothing_and_can_be_tried_again() {
     let (sim, _dir, mut log) = log(1000);

@@ -125,7 +125,7 @@ fn s06_a_slot_that_rots_takes_no_vote_and_no_members_with_it() {
     }
 }
 
-/// Found by fuzzing: after the largest valid number, the next save was ignored.
+/// Regression: after the largest valid number, the next save was ignored.
 #[test]
 fn s06_numbers_go_on_behind_the_last_of_all() {
     let (sim, _) = log(300, &[1; 6], 0);
@@ -169,7 +169,7 @@ fn s06_numbers_go_on_behind_the_last_of_all() {
     }
 }
 
-/// Found by an adversary: such a copy formed again, and voted with an empty log.
+/// Regression: such a copy formed again, and voted with an empty log.
 #[test]
 fn s39_a_copy_from_before_the_cluster_formed_is_known_as_a_copy() {
     let (sim, state) = (SimVfs::new(), genesis(1000));

@@ -120,7 +120,7 @@ fn nothing_is_made_of_a_running_node_or_into_a_used_directory() {
     log.open(OpenOptions::default()).unwrap();
 }
 
-/// Found by an adversary: the old leader's log was longer, by what it had never committed.
+/// Regression: the old leader's log was longer, by what it had never committed.
 #[test]
 fn the_newest_log_is_that_of_the_last_term_and_not_the_longest() {
     let sim = SimVfs::new();
@@ -144,7 +144,7 @@ fn the_newest_log_is_that_of_the_last_term_and_not_the_longest() {
     assert!(refusal.to_string().contains("another cluster"), "{refusal}");
 }
 
-/// Found by an adversary: the log seemed to end at the misread entry, so a shorter one was chosen.
+/// Regression: the log seemed to end at the misread entry, so a shorter one was chosen.
 #[test]
 fn no_directory_is_chosen_while_two_reads_of_one_differ() {
     let (sim, vfs) = log();
@@ -168,7 +168,7 @@ fn is_refused_for(vfs: &dyn Vfs, dirs: &[PathBuf], at: usize) -> bool {
     }
 }
 
-/// Found by reading: who accepted a loss lost what another directory held whole.
+/// Regression: a user who accepted a loss lost what another directory held whole.
 #[test]
 fn a_whole_log_is_taken_before_a_damaged_one() {
     let (sim, vfs) = log();
@@ -190,7 +190,7 @@ fn a_whole_log_is_taken_before_a_damaged_one() {
     assert!(is_refused_for(&*vfs, &dirs, 0), "it holds more");
 }
 
-/// Found by an adversary: a flipped bit hid the newest entries, and an older log was taken.
+/// Regression: a flipped bit hid the newest entries, and an older log was taken.
 #[test]
 fn a_log_whose_end_is_hidden_by_damage_is_not_passed_over() {
     for (place, is_longer) in [(HEADER + 40, true), (HEADER + 40, false), (0, true)] {
@@ -211,7 +211,7 @@ fn a_log_whose_end_is_hidden_by_damage_is_not_passed_over() {
     }
 }
 
-/// Found by reading: the log that had committed more lost to an older one, since its file was cut.
+/// Regression: the log that had committed more lost to an older one, since its file was cut.
 #[test]
 fn a_log_that_is_cut_short_counts_up_to_its_mark() {
     let sim = SimVfs::new();
@@ -230,8 +230,8 @@ fn a_log_that_is_cut_short_counts_up_to_its_mark() {
     assert!(is_refused_for(&*vfs, &dirs, 1));
 }
 
-/// Found by an adversary: a tool had copied `meta` before two elections and the segments after
-/// them. The node started its next election with an old term, again and again.
+/// Regression: a tool had copied `meta` before two elections and the segments after them. The node
+/// started its next election with an old term, again and again.
 #[test]
 fn s14_the_term_is_never_behind_the_logs() {
     let (_, vfs) = log();

@@ -192,7 +192,7 @@ fn s10_what_the_disk_cannot_read_is_damage() {
     assert!(matches!(refused, OpenError::Io(_)), "no reason to throw the log away: {refused}");
 }
 
-/// Found by an adversary: a read error that passed destroyed entries that no peer had.
+/// Regression: a read error that passed destroyed entries that no peer had.
 #[test]
 fn s07_a_repair_keeps_the_very_file_that_it_cannot_read() {
     let sim = SimVfs::new();
@@ -221,7 +221,7 @@ fn s07_a_repair_keeps_the_very_file_that_it_cannot_read() {
     assert!(sim.contents(&aside[0]).unwrap() == whole);
 }
 
-/// Found by an adversary: two nodes with neighbouring bad blocks never repaired each other.
+/// Regression: two nodes with neighbouring bad blocks never repaired each other.
 #[test]
 fn s10_what_lies_before_an_unreadable_block_can_be_read_for_a_peer() {
     let sim = SimVfs::new();

@@ -34,8 +34,8 @@ fn s07_foreign_files_are_left_alone_and_own_temporaries_removed() {
     }
 }
 
-/// Found by an adversary: a directory that was copied twice to one place kept the active segment of
-/// the first time, with the length reserved for it.
+/// Regression: a directory that was copied twice to one place kept the active segment of the first
+/// time, with the length reserved for it.
 #[test]
 fn s36_a_file_before_the_start_is_removed_whatever_its_length() {
     for (base, len) in [(0, 364), (0, 10_000), (200, 0), (200, 364)] {
@@ -51,7 +51,7 @@ fn s36_a_file_before_the_start_is_removed_whatever_its_length() {
     }
 }
 
-/// Found by an adversary: the advised `data.accept_loss` dropped all segments behind that one.
+/// Regression: the advised `data.accept_loss` dropped all segments behind that one.
 #[test]
 fn s10_a_flipped_bit_in_a_header_is_corrected() {
     let (sim, _) = log(300, &[1; 8], 8);
@@ -68,8 +68,7 @@ fn s10_a_flipped_bit_in_a_header_is_corrected() {
     }
 }
 
-/// Found by an adversary: the log after such a file was taken for damaged, and
-/// repaired without end.
+/// Regression: the log after such a file was taken for damaged, and repaired without end.
 #[test]
 fn s11_a_file_without_which_the_log_goes_on_is_kept_aside() {
     let (sim, _) = log(300, &[1; 8], 8);
@@ -127,8 +126,7 @@ fn s10_an_accepted_loss_of_the_first_segments_keeps_the_others() {
     }
 }
 
-/// Found by an adversary: `meta` was copied first, then the log was trimmed, then the
-/// segments were copied.
+/// Regression: `meta` was copied first, then the log was trimmed, then the segments were copied.
 #[test]
 fn a_copy_begins_behind_what_was_trimmed_while_it_was_taken() {
     for marked in [0, 2, 3, 8] {

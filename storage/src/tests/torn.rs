@@ -43,7 +43,7 @@ fn s09_an_unfinished_write_is_kept_aside_and_cut() {
     assert_eq!(again.report.torn_bytes, 0);
 }
 
-/// Found by chance: one side file in 256 lacked the end of its last entry.
+/// Regression: one side file in 256 lacked the end of its last entry.
 #[test]
 fn s07_an_entry_whose_crc_ends_with_a_zero_is_kept_aside_whole() {
     let ends_with_zero = |size| {
@@ -63,7 +63,7 @@ fn s07_an_entry_whose_crc_ends_with_a_zero_is_kept_aside_whole() {
     assert!(sim.contents(&aside[0]).unwrap()[HEADER + second.len()..].starts_with(&third));
 }
 
-/// Found by an adversary: the node did not start, so nobody could trim its log.
+/// Regression: the node did not start, so nobody could trim its log.
 #[test]
 fn s09_a_full_disk_does_not_keep_an_unfinished_write_from_being_cut() {
     let (sim, _) = log(10_000, &[1; 7], 3);
@@ -107,7 +107,7 @@ fn s09_an_entry_with_zeros_that_the_disk_cannot_read_is_not_taken_for_unfinished
     assert!(matches!(reopen(&sim, false), Err(OpenError::Corrupt { .. })));
 }
 
-/// Found by an adversary: an entry that was valid at the second read was cut, with all behind it.
+/// Regression: an entry that was valid at the second read was cut, with all behind it.
 #[test]
 fn s09_a_read_error_that_passes_at_any_moment_cuts_nothing() {
     for (failures, at) in (1..20).flat_map(|failures| [(failures, 5000), (failures, 20_000)]) {

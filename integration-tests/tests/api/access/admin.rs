@@ -6,7 +6,7 @@ use crate::kit::access::{Certs, assert_says, audited, loglog_as, printed, run, t
 const JSON: (&str, &str) = ("Content-Type", "application/json");
 
 #[test]
-fn n29_all_but_health_needs_a_certificate_or_a_bearer_token() {
+fn all_but_health_needs_a_certificate_or_a_bearer_token() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let ask =
@@ -36,7 +36,7 @@ fn n29_all_but_health_needs_a_certificate_or_a_bearer_token() {
 
 /// Sends what a browser sends for a page of another site, with the operator's certificate.
 #[test]
-fn n30_another_site_gains_nothing_from_a_browsers_certificate() {
+fn another_site_gains_nothing_from_a_browsers_certificate() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let operator = certs.client("operator");

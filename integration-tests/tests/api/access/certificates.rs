@@ -20,7 +20,7 @@ fn day(time: SystemTime) -> String {
 }
 
 #[test]
-fn n01_a_certificate_of_another_authority_is_refused() {
+fn a_certificate_of_another_authority_is_refused() {
     let (certs, others) = (Certs::new(), Certs::new());
     let node = certs.daemon().start();
     let stranger = others.client("orders");
@@ -35,7 +35,7 @@ fn n01_a_certificate_of_another_authority_is_refused() {
 }
 
 #[test]
-fn n02_n03_a_certificate_counts_only_while_it_is_valid() {
+fn a_certificate_counts_only_while_it_is_valid() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let valid_from = |begin: SystemTime| {
@@ -54,7 +54,7 @@ fn n02_n03_a_certificate_counts_only_while_it_is_valid() {
 }
 
 #[test]
-fn n15_a_certificate_has_one_owner_and_is_made_for_clients() {
+fn a_certificate_has_one_owner_and_is_made_for_clients() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let both = certs.odd("both", &params(&["orders", &format!("node-1.{CLUSTER}.loglog")]));

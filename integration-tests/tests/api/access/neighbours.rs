@@ -10,7 +10,7 @@ use crate::kit::access::neighbours::RIGHTS;
 use crate::kit::access::{Certs, append, assert_says, known, manage, refusal, wait_for_record};
 
 #[test]
-fn n32_s42_a_writer_id_belongs_to_a_name() {
+fn s42_a_writer_id_belongs_to_a_name() {
     let certs = Certs::new();
     let node = certs.daemon_with(RIGHTS).start();
     let (mut orders, writer) = known(node.address(), &certs.client("orders"));

@@ -13,7 +13,7 @@ use crate::kit::access::{
 };
 
 #[tokio::test]
-async fn n15_a_follower_inside_a_program_appends_under_its_own_name() {
+async fn a_follower_inside_a_program_appends_under_its_own_name() {
     let (certs, dir) = (Certs::new(), tempfile::tempdir().unwrap());
     let (first, second) = (Place::here(), Place::here());
     let leader = certs.daemon_with("").set(&format!("listen.peer={}", first.peer)).start();
@@ -31,7 +31,7 @@ async fn n15_a_follower_inside_a_program_appends_under_its_own_name() {
 }
 
 #[test]
-fn n16_what_answers_with_a_clients_certificate_is_not_taken_in() {
+fn what_answers_with_a_clients_certificate_is_not_taken_in() {
     let certs = Certs::new();
     let node = certs.daemon().set(&format!("listen.peer={}", Place::here().peer)).start();
     let impostor = Impostor::start(&certs.client("orders"), PEER_PROTOCOL, None);

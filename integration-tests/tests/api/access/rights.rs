@@ -22,7 +22,7 @@ fn end(client: &mut RawClient) -> ResponseBody {
 }
 
 #[test]
-fn n08_a_refusal_names_the_missing_word_and_the_connection_goes_on() {
+fn a_refusal_names_the_missing_word_and_the_connection_goes_on() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let (mut orders, writer) = known(node.address(), &certs.client("orders"));
@@ -41,7 +41,7 @@ fn n08_a_refusal_names_the_missing_word_and_the_connection_goes_on() {
 }
 
 #[test]
-fn n09_each_of_many_appends_of_a_reader_is_refused() {
+fn each_of_many_appends_of_a_reader_is_refused() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let (mut reports, writer) = known(node.address(), &certs.client("reports"));
@@ -96,7 +96,7 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
 }
 
 #[test]
-fn n10_n11_every_request_takes_its_word_and_no_other_also_as_a_dry_run() {
+fn every_request_takes_its_word_and_no_other_also_as_a_dry_run() {
     let words = |set: u32| -> Vec<&str> {
         let all = (0..).zip(["read", "append", "trim", "manage"]);
         all.filter(|(bit, _)| set >> bit & 1 == 1).map(|(_, word)| word).collect()

@@ -9,7 +9,7 @@ use crate::kit::access::secrets::{by_token, contains, secrets};
 use crate::kit::access::{Certs, client, hello, knock, known, printed, run, text, wait_for_record};
 
 #[tokio::test]
-async fn n34_nothing_that_is_printed_has_a_token_or_a_key() {
+async fn nothing_that_is_printed_has_a_token_or_a_key() {
     let certs = Certs::new();
     let options = certs.daemon_with(&certs.usual_rights());
     let options = options.set("log.level=trace").set("debug.faults=true");

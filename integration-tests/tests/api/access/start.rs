@@ -21,7 +21,7 @@ fn refused(options: &DaemonOptions) -> String {
 }
 
 #[tokio::test]
-async fn n17_a_port_that_other_machines_reach_needs_tls_or_consent() {
+async fn a_port_that_other_machines_reach_needs_tls_or_consent() {
     let dir = tempfile::tempdir().unwrap();
     for key in ["listen.client", "listen.peer", "listen.admin"] {
         for address in ["0.0.0.0:0", "[::]:0"] {
@@ -37,7 +37,7 @@ async fn n17_a_port_that_other_machines_reach_needs_tls_or_consent() {
 }
 
 #[test]
-fn n18_files_that_others_may_read_are_refused() {
+fn files_that_others_may_read_are_refused() {
     for file in ["node-1/tls.key", "access.toml"] {
         let certs = Certs::new();
         let options = certs.daemon_with("");
@@ -47,7 +47,7 @@ fn n18_files_that_others_may_read_are_refused() {
 }
 
 #[test]
-fn n19_files_that_do_not_belong_together_are_refused_and_the_old_ones_work_on() {
+fn files_that_do_not_belong_together_are_refused_and_the_old_ones_work_on() {
     let (certs, others) = (Certs::new(), Certs::new());
     let orders = certs.client("orders");
     let both = &["tls.crt", "tls.key"][..];
@@ -71,7 +71,7 @@ fn n19_files_that_do_not_belong_together_are_refused_and_the_old_ones_work_on() 
 }
 
 #[test]
-fn n20_a_mistake_in_the_access_file_is_named_by_its_line_and_changes_nothing() {
+fn a_mistake_in_the_access_file_is_named_by_its_line_and_changes_nothing() {
     let certs = Certs::new();
     let options = certs.daemon_with(&certs.usual_rights());
     let node = options.start();

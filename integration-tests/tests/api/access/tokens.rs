@@ -8,7 +8,7 @@ use crate::kit::access::tokens::guess;
 use crate::kit::access::{Certs, audited, hello, knock, refusal, silent, text, wait_for_record};
 
 #[test]
-fn n04_a_client_without_certificate_and_token_is_asked_who_it_is() {
+fn a_client_without_certificate_and_token_is_asked_who_it_is() {
     for has_tokens in [false, true] {
         let certs = Certs::new();
         let node = certs
@@ -22,7 +22,7 @@ fn n04_a_client_without_certificate_and_token_is_asked_who_it_is() {
 }
 
 #[test]
-fn n05_an_unknown_name_and_a_wrong_token_get_the_same_words() {
+fn an_unknown_name_and_a_wrong_token_get_the_same_words() {
     guess(200);
 }
 
@@ -35,7 +35,7 @@ fn an_empty_token_is_named() {
 }
 
 #[test]
-fn n06_a_huge_token_is_refused_and_takes_no_memory() {
+fn a_huge_token_is_refused_and_takes_no_memory() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let code = |bytes| {
@@ -58,7 +58,7 @@ fn n06_a_huge_token_is_refused_and_takes_no_memory() {
 }
 
 #[test]
-fn n07_certificate_and_token_must_name_one_client() {
+fn certificate_and_token_must_name_one_client() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let token = text(&certs.path("reports.token"));
@@ -75,7 +75,7 @@ fn n07_certificate_and_token_must_name_one_client() {
 }
 
 #[tokio::test]
-async fn n27_a_token_does_not_leave_the_machine_without_tls() {
+async fn a_token_does_not_leave_the_machine_without_tls() {
     let certs = Certs::new();
     certs.token("reports");
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

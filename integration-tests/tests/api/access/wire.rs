@@ -13,7 +13,7 @@ use crate::kit::access::{
 };
 
 #[test]
-fn n24_a_plain_hello_is_told_that_the_port_speaks_tls_only() {
+fn a_plain_hello_is_told_that_the_port_speaks_tls_only() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let mut client = RawClient::silent(node.address());
@@ -26,7 +26,7 @@ fn n24_a_plain_hello_is_told_that_the_port_speaks_tls_only() {
 }
 
 #[test]
-fn n25_a_client_does_not_fall_back_to_plain() {
+fn a_client_does_not_fall_back_to_plain() {
     let certs = Certs::new();
     certs.token("orders");
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -62,7 +62,7 @@ fn client_hello(minor_version: u8, suite: u16) -> Vec<u8> {
 }
 
 #[test]
-fn n26_old_versions_weak_ciphers_and_other_protocols_get_an_alert() {
+fn old_versions_weak_ciphers_and_other_protocols_get_an_alert() {
     const ALERT: u8 = 0x15;
     let certs = Certs::new();
     let node = certs.daemon().start();

@@ -51,7 +51,7 @@ fn s45_a_target_without_a_position_neither_skips_nor_doubles() {
     assert!(numbers(&core).into_iter().eq(3..9));
 }
 
-/// Found by an adversary: two such sources shared a writer, so the target got half of the entries.
+/// Regression: two such sources shared a writer, so the target got half of the entries.
 #[test]
 fn s45_a_second_source_with_the_same_cluster_id_is_refused() {
     let dir = Scratch::new();

@@ -35,8 +35,8 @@ fn searches_of_a_client_that_has_hung_up_are_dropped() {
     });
 }
 
-/// Found by an adversary: a reader that failed at its first entry had no cursor, and later skipped
-/// what was trimmed meanwhile.
+/// Regression: a reader that failed at its first entry had no cursor, and later skipped what was
+/// trimmed meanwhile.
 #[test]
 fn s43_a_reader_holds_the_log_before_it_has_saved_an_entry() {
     let dir = Scratch::new();

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::kit::gateway::{Gateway, Http, TEXT, node, program};
 
-/// Found by an adversary: silent sockets took all places for 75 s.
+/// Regression: silent sockets took all places for 75 s.
 #[test]
 fn silent_strangers_take_no_place_from_a_client_or_a_newcomer() {
     let dir = tempfile::tempdir().unwrap();

@@ -59,7 +59,7 @@ fn a_revoked_certificate_is_refused() {
 }
 
 #[test]
-fn n36_wrong_clocks_and_long_chains_are_accepted_and_huge_certificates_are_not() {
+fn wrong_clocks_and_long_chains_are_accepted_and_huge_certificates_are_not() {
     let certs = Certs::new();
     let options = certs.daemon();
     // A company's root, two authorities below it, and the client's certificate.

@@ -47,7 +47,7 @@ async fn s42_named_writers_and_cursors_belong_to_the_clients_that_list_them() {
 }
 
 #[test]
-fn n33_payloads_of_one_length_and_crc_are_told_apart() {
+fn payloads_of_one_length_and_crc_are_told_apart() {
     let mut secured = Secured::start("");
     let payload = format!("{:5000}", "transfer 1 to Anna").into_bytes();
     let forged =

@@ -3,7 +3,7 @@
 use crate::kit::access::peers::speak_for_others;
 
 #[test]
-fn n12_n13_n14_only_its_own_certificate_speaks_for_a_node() {
+fn only_its_own_certificate_speaks_for_a_node() {
     // Beside other tests, a stall may cause an election.
     speak_for_others(10);
 }

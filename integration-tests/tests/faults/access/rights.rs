@@ -10,12 +10,12 @@ use crate::kit::access::rights::take_a_client_out;
 use crate::kit::access::{Certs, assert_says, is_root, printed, run, says};
 
 #[test]
-fn n21_a_client_that_is_taken_out_is_refused_and_closed_and_its_entries_stay() {
+fn a_client_that_is_taken_out_is_refused_and_closed_and_its_entries_stay() {
     take_a_client_out();
 }
 
 #[test]
-fn n35_users_of_the_unix_socket_have_the_words_of_their_line() {
+fn users_of_the_unix_socket_have_the_words_of_their_line() {
     if !is_root() {
         return println!("skipped: needs root and LOGLOG_ROOT_TESTS=1");
     }

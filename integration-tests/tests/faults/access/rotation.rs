@@ -15,12 +15,12 @@ use crate::kit::access::{
 };
 
 #[test]
-fn n22_no_append_fails_from_plain_to_tls_through_100_rotations_and_to_a_new_authority() {
+fn no_append_fails_from_plain_to_tls_through_100_rotations_and_to_a_new_authority() {
     rotate_beside_appends();
 }
 
 #[test]
-fn n23_a_cluster_whose_certificates_end_goes_on_and_takes_no_new_connections() {
+fn a_cluster_whose_certificates_end_goes_on_and_takes_no_new_connections() {
     let runtime = Runtime::new().unwrap();
     let mut secured = Secured::start("");
     secured.leader();

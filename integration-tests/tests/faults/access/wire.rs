@@ -12,7 +12,7 @@ use crate::kit::access::wire::Impostor;
 use crate::kit::access::{Certs, DEADLINE, client, knock, params};
 
 #[test]
-fn n28_a_false_welcome_leads_no_payload_elsewhere_and_to_30_addresses_at_most() {
+fn a_false_welcome_leads_no_payload_elsewhere_and_to_30_addresses_at_most() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let orders = certs.client("orders");

@@ -6,7 +6,7 @@ use loglog_proto::response::ResponseBody;
 
 use crate::kit::gateway::{Gateway, Http, TEXT, node};
 
-/// Found by an adversary: 9,000 silent readers added 9.5 MB a second to the log.
+/// Regression: 9,000 silent readers added 9.5 MB a second to the log.
 #[test]
 fn readers_of_one_stream_renew_it_together() {
     let dir = tempfile::tempdir().unwrap();

@@ -80,7 +80,7 @@ fn use_idle_time_only() {
 }
 
 #[test]
-fn n31_a_flood_of_handshakes_costs_a_known_client_little() {
+fn a_flood_of_handshakes_costs_a_known_client_little() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let orders = certs.client("orders");

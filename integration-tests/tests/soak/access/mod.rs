@@ -1,6 +1,4 @@
 //! Who gets in, and what it may do: certificates, tokens and rights, against real processes.
-//!
-//! A test whose name begins with `n01` to `n36` is that negative test of the threat model.
 
 mod flood;
 mod peers;

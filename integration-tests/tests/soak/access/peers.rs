@@ -4,6 +4,6 @@ use crate::kit::access::peers::speak_for_others;
 use crate::kit::slack;
 
 #[test]
-fn n12_n13_n14_false_nodes_cause_no_election() {
+fn false_nodes_cause_no_election() {
     speak_for_others(u64::from(slack()));
 }

@@ -6,6 +6,6 @@ use crate::kit::access::rights::take_a_client_out;
 use crate::kit::slack;
 
 #[test]
-fn n21_a_client_that_is_taken_out_is_closed_within_ten_seconds() {
+fn a_client_that_is_taken_out_is_closed_within_ten_seconds() {
     assert!(take_a_client_out() < slack().min(3) * Duration::from_secs(10));
 }

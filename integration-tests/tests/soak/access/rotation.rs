@@ -6,6 +6,6 @@ use crate::kit::access::rotation::rotate_beside_appends;
 use crate::kit::slack;
 
 #[test]
-fn n22_no_append_takes_a_second_while_certificates_change() {
+fn no_append_takes_a_second_while_certificates_change() {
     assert!(rotate_beside_appends() < slack() * Duration::from_secs(1));
 }

@@ -3,7 +3,7 @@
 use crate::kit::access::tokens::guess;
 
 #[test]
-fn n05_an_unknown_name_and_a_wrong_token_get_the_same_words_in_the_same_time() {
+fn an_unknown_name_and_a_wrong_token_get_the_same_words_in_the_same_time() {
     let times = guess(10_000);
     // Welch's test, on logarithms: a few stalls would hide any difference otherwise.
     let [(mean, error), (other_mean, other_error)] = times.map(|times| {

@@ -23,7 +23,7 @@ fn connect_from_elsewhere(gateway: &Gateway) -> TcpStream {
     socket.into()
 }
 
-/// Found by an adversary: each step of an append waited for a turn of all busy connections.
+/// Regression: each step of an append waited for a turn of all busy connections.
 #[test]
 fn an_append_does_not_wait_for_connections_that_pipeline_requests() {
     let dir = tempfile::tempdir().unwrap();
