@@ -51,5 +51,4 @@ impl Default for LogConfig {
 }
 
 #[cfg(test)]
-#[path = "config/config_test.rs"]
 mod tests;

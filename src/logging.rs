@@ -132,5 +132,4 @@ pub fn for_a_while(write: impl FnOnce() + Send + 'static) {
 }
 
 #[cfg(test)]
-#[path = "logging/logging_test.rs"]
 mod tests;

@@ -202,5 +202,4 @@ impl KV for Fields {
 }
 
 #[cfg(test)]
-#[path = "bridge_test.rs"]
 mod tests;

@@ -473,5 +473,4 @@ fn feed<A: Actor<Context = Ctx<A>>>(
 }
 
 #[cfg(test)]
-#[path = "context_test.rs"]
 mod tests;

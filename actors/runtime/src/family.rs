@@ -151,5 +151,4 @@ impl Family {
 }
 
 #[cfg(test)]
-#[path = "family_test.rs"]
 mod tests;

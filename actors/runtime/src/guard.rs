@@ -301,9 +301,7 @@ impl<A: Actor<Context = Ctx<A>>> Drop for Guard<A> {
 }
 
 #[cfg(test)]
-#[path = "guard_test.rs"]
 mod tests;
 
 #[cfg(test)]
-#[path = "restart_test.rs"]
 mod restart_tests;

@@ -124,5 +124,4 @@ impl Supervisor {
 }
 
 #[cfg(test)]
-#[path = "supervisor_test.rs"]
 mod tests;

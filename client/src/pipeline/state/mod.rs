@@ -472,8 +472,6 @@ impl<T> State<T> {
 }
 
 #[cfg(test)]
-#[path = "../sim_test.rs"]
 mod sim;
 #[cfg(test)]
-#[path = "../state_test.rs"]
 mod tests;

@@ -17,9 +17,7 @@ use crate::handle::{ChildEvent, ChildEventKind, Handle};
 use crate::supervisor::{Child, Supervisor};
 use crate::thread::ThreadHandle;
 
-#[path = "stop_test.rs"]
 mod stop_tests;
-#[path = "turns_test.rs"]
 mod turns_tests;
 
 const QUICK: Limits = Limits {

@@ -10,9 +10,7 @@ use loglog_proto::{Length, Offset, Sequence, TermTag};
 
 use super::*;
 
-#[path = "deadline_test.rs"]
 mod deadlines;
-#[path = "prefix_test.rs"]
 mod prefixes;
 
 const LIMITS: LinkLimits = LinkLimits::of(4096, 1 << 20);
