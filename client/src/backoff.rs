@@ -1,9 +1,12 @@
 //! How long to wait before a retry. Waits double up to a limit, with jitter, so that clients do not
 //! return all at once.
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rand::Rng;
+use tokio::time::Instant;
 
 const FIRST: Duration = Duration::from_millis(10);
 const LONGEST: Duration = Duration::from_secs(1);
@@ -29,6 +32,71 @@ pub(crate) fn uploads(refusals: u32, rng: &mut impl Rng) -> Duration {
     Duration::from_secs(4 << refusals.min(3)).mul_f64(rng.random_range(0.5..=1.0))
 }
 
+/// Short, because one timeout may be an accident.
+const ADDRESS_PAUSE_MIN: Duration = Duration::from_millis(250);
+/// The longest that a client stays away from a node that answers again.
+const ADDRESS_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// An address that is not tried for this long is forgotten, so former members do not pile up.
+const ADDRESS_LIFETIME: Duration = Duration::from_secs(60);
+
+/// Spaces out the attempts to connect to each address whose handshakes time out.
+///
+/// Attempts that are refused or reach no machine cost little. They cause no pause, so a restarted
+/// node is found at once.
+#[derive(Debug, Default)]
+pub(crate) struct AddressBackoff(Mutex<BTreeMap<String, AddressPause>>);
+
+#[derive(Debug)]
+struct AddressPause {
+    longest: Duration,
+    until: Instant,
+}
+
+impl AddressPause {
+    fn begin(longest: Duration, now: Instant, rng: &mut impl Rng) -> Self {
+        Self { longest, until: now + longest.mul_f64(rng.random_range(0.5..=1.0)) }
+    }
+}
+
+impl AddressBackoff {
+    /// Lets one attempt begin after each pause.
+    ///
+    /// # Errors
+    /// Returns the remaining time if the address is paused.
+    pub(crate) fn admit(
+        &self,
+        address: &str,
+        now: Instant,
+        rng: &mut impl Rng,
+    ) -> Result<(), Duration> {
+        let mut pauses = self.pauses();
+        pauses.retain(|_, pause| now < pause.until + ADDRESS_LIFETIME);
+        match pauses.get_mut(address) {
+            Some(pause) if now < pause.until => return Err(pause.until - now),
+            Some(pause) => *pause = AddressPause::begin(pause.longest, now, rng),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Begins a pause: half to all of 250 ms, 500 ms, … 5 s.
+    pub(crate) fn note_timeout(&self, address: &str, now: Instant, rng: &mut impl Rng) {
+        let mut pauses = self.pauses();
+        let doubled = pauses.get(address).map_or(ADDRESS_PAUSE_MIN, |pause| 2 * pause.longest);
+        let pause = AddressPause::begin(doubled.min(ADDRESS_PAUSE_MAX), now, rng);
+        pauses.insert(address.to_owned(), pause);
+    }
+
+    /// Ends the pause, because an attempt has succeeded or failed in time.
+    pub(crate) fn reset(&self, address: &str) {
+        self.pauses().remove(address);
+    }
+
+    fn pauses(&self) -> MutexGuard<'_, BTreeMap<String, AddressPause>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -44,6 +112,24 @@ mod tests {
             assert!(wait >= full / 2 && wait <= full, "{failures}: {wait:?}");
         }
     }
+
+    #[test]
+    fn the_pause_of_one_address_doubles_with_jitter_up_to_five_seconds() {
+        let (backoff, mut now) = (AddressBackoff::default(), Instant::now());
+        let rng = &mut SmallRng::seed_from_u64(1);
+        for full in [250, 500, 1000, 2000, 4000, 5000, 5000, 5000].map(Duration::from_millis) {
+            backoff.note_timeout("a:1", now, rng);
+            let pause = backoff.admit("a:1", now, rng).unwrap_err();
+            assert!(full / 2 < pause && pause < full, "{pause:?} of {full:?}");
+            assert_eq!(backoff.admit("b:1", now, rng), Ok(()));
+            now += pause;
+            assert_eq!(backoff.admit("a:1", now, rng), Ok(()));
+            assert!(backoff.admit("a:1", now, rng).is_err(), "one attempt after each pause");
+        }
+        backoff.reset("a:1");
+        assert_eq!(backoff.admit("a:1", now, rng), Ok(()));
+    }
+
     #[test]
     fn a_node_is_sought_at_once_and_then_every_half_second() {
         let mut rng = SmallRng::seed_from_u64(1);

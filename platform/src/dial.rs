@@ -43,32 +43,30 @@ const QUEUE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// # Errors
 /// That of the last address tried, or of the look-up.
 pub async fn connect(address: &str) -> io::Result<Socket> {
-    let Ok(socket) = connect_and(address, |it, _| ready(Ok::<_, Infallible>(it))).await?;
+    let Ok(socket) = connect_and(address, |it| ready(Ok::<_, Infallible>(it))).await?;
     Ok(socket)
 }
 
 /// As [`connect`], but an address counts as answering only once `greet` has succeeded there: the
-/// kernel also accepts connections for a process that hangs. `greet` is told how long TCP took to
-/// connect, without look-ups and other addresses.
+/// kernel also accepts connections for a process that hangs.
 ///
 /// # Errors
 /// The outer error says that no address accepted. The inner one is the first of `greet`, and the
 /// next call then begins at another address.
 pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
     address: &str,
-    greet: impl Fn(Socket, Duration) -> G,
+    greet: impl Fn(Socket) -> G,
 ) -> io::Result<Result<T, E>> {
-    let greet = |(socket, took)| greet(socket, took);
     if let Some(machine) = machine::here() {
-        return Ok(greet(timed(machine.connect(address)).await?).await);
+        return Ok(greet(machine.connect(address).await?.into()).await);
     }
     if let Ok(address) = address.parse::<SocketAddr>() {
-        return Ok(greet(timed(TcpStream::connect(address)).await?).await);
+        return Ok(greet(TcpStream::connect(address).await?.into()).await);
     }
     let connect = |peer| {
         // If the caller gives up, its next call goes on at the last address that was tried.
         names::prefer(address, peer);
-        timed(TcpStream::connect(peer))
+        async move { TcpStream::connect(peer).await.map(Socket::from) }
     };
     // If the look-up cannot begin, the known addresses are tried.
     let look_up = async { names::look_up(address)?.await };
@@ -78,13 +76,6 @@ pub async fn connect_and<T, E, G: Future<Output = Result<T, E>>>(
         names::pass_over(address);
     }
     Ok(greeted)
-}
-
-async fn timed<S: Into<Socket>>(
-    connecting: impl Future<Output = io::Result<S>>,
-) -> io::Result<(Socket, Duration)> {
-    let began = Instant::now();
-    Ok((connecting.await?.into(), began.elapsed()))
 }
 
 /// Connects to a Unix socket on this machine, and waits if its queue is full.
@@ -320,16 +311,8 @@ mod tests {
         let [hung, alive] = listeners.each_ref().map(|it| it.local_addr().unwrap());
         let name = "hung.invalid:1";
         names::remember(name, vec![hung, alive]);
-        let began = Instant::now();
-        let greet = |mut socket: Socket, took: Duration| async move {
-            let waited =
-                if socket.peer_addr().unwrap() == alive { HEAD_START } else { Duration::ZERO };
-            assert!(
-                waited + took <= began.elapsed(),
-                "the wait for the other address does not count"
-            );
-            tokio::io::AsyncReadExt::read_u8(&mut socket).await
-        };
+        let greet =
+            |mut socket: Socket| async move { tokio::io::AsyncReadExt::read_u8(&mut socket).await };
         let answering = async {
             let (mut socket, _) = listeners[1].accept().await.unwrap();
             tokio::io::AsyncWriteExt::write_u8(&mut socket, 7).await.unwrap();
@@ -337,7 +320,7 @@ mod tests {
         let both = async { tokio::join!(connect_and(name, greet), answering).0 };
         let greeted = tokio::time::timeout(100 * HEAD_START, both).await.unwrap();
         assert_eq!((greeted.unwrap().unwrap(), names::known(name)[0]), (7, alive));
-        let refused = connect_and(name, |_, _| ready(Err::<(), _>("no"))).await;
+        let refused = connect_and(name, |_| ready(Err::<(), _>("no"))).await;
         assert_eq!((refused.unwrap(), names::known(name)[0]), (Err("no"), hung));
     }
 

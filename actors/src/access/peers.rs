@@ -54,7 +54,7 @@ impl Access {
             let (socket, proven) = self.prove(socket, cluster).await?;
             greet(socket, proven).await
         };
-        loglog_platform::connect_and(address, |socket, _| prove_and_greet(socket)).await?
+        loglog_platform::connect_and(address, prove_and_greet).await?
     }
 
     async fn prove(&self, socket: Socket, cluster: ClusterId) -> io::Result<(Socket, Proven)> {

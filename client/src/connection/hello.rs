@@ -2,7 +2,8 @@
 //! cluster is accepted.
 
 use std::io::ErrorKind;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::BytesMut;
@@ -18,7 +19,7 @@ use loglog_proto::{ClusterId, RequestId};
 use tokio::time::{Instant, sleep};
 use tokio_util::codec::{Framed, FramedParts};
 
-use super::stalls::Stalls;
+use crate::backoff::AddressBackoff;
 use crate::credentials::Credentials;
 use crate::endpoints::Endpoint;
 use crate::error::Error;
@@ -57,13 +58,7 @@ pub(crate) struct Greeting {
     /// The limit for connecting, without the time to look up a name.
     pub(crate) timeout: Duration,
     /// Shared by all connections of a client.
-    pub(crate) stalls: Arc<Mutex<Stalls>>,
-}
-
-impl Greeting {
-    fn stalls(&self) -> MutexGuard<'_, Stalls> {
-        self.stalls.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+    pub(crate) backoff: Arc<AddressBackoff>,
 }
 
 /// Connects to a node and says hello.
@@ -72,7 +67,7 @@ pub(crate) async fn greet(endpoint: &Endpoint, greeting: &Greeting) -> Result<Gr
         let found = patience::timeout(LOOK_UP_TIMEOUT, loglog_platform::find(address)).await;
         let found = found.map_err(|_| too_late(endpoint, LOOK_UP_TIMEOUT))?;
         found.map_err(|error| lost(endpoint, error))?;
-        let admit = || greeting.stalls().admit(address, Instant::now(), &mut rand::rng());
+        let admit = || greeting.backoff.admit(address, Instant::now(), &mut rand::rng());
         if let Err(pause) = admit() {
             sleep(pause.min(PAUSE_WAIT)).await;
             admit().map_err(|pause| {
@@ -81,35 +76,44 @@ pub(crate) async fn greet(endpoint: &Endpoint, greeting: &Greeting) -> Result<Gr
             })?;
         }
     }
-    let exchange = patience::timeout(greeting.timeout, exchange(endpoint, greeting));
-    exchange.await.unwrap_or_else(|_| Err(too_late(endpoint, greeting.timeout)))
+    let is_accepted = AtomicBool::new(false);
+    let ended =
+        patience::timeout(greeting.timeout, exchange(endpoint, greeting, &is_accepted)).await;
+    if let Endpoint::Tcp(address) = endpoint {
+        if ended.is_ok() {
+            greeting.backoff.reset(address);
+        } else if is_accepted.load(Ordering::Relaxed) {
+            greeting.backoff.note_timeout(address, Instant::now(), &mut rand::rng());
+        }
+    }
+    ended.unwrap_or_else(|_| Err(too_late(endpoint, greeting.timeout)))
 }
 
 pub(super) fn too_late(endpoint: &Endpoint, after: Duration) -> Error {
     Error::TimedOut { after, last: Some(format!("connecting to {endpoint}")) }
 }
 
-async fn exchange(endpoint: &Endpoint, greeting: &Greeting) -> Result<Greeted, Error> {
+/// Sets `is_accepted` once TCP has connected.
+async fn exchange(
+    endpoint: &Endpoint,
+    greeting: &Greeting,
+    is_accepted: &AtomicBool,
+) -> Result<Greeted, Error> {
     let credentials = greeting.credentials.token_for(endpoint)?;
     let cluster = greeting.cluster;
     let hello = &RequestBody::Hello { versions: PROTOCOL, cluster, credentials, is_legacy: false };
     match endpoint {
         Endpoint::Tcp(address) => {
-            let greet = |socket, connect| async move {
-                let accepted = Instant::now();
-                greeting.stalls().note_accepted(address, connect, accepted, &mut rand::rng());
-                let greeted = match greeting.credentials.protect(socket).await {
+            let greet = |socket| async move {
+                is_accepted.store(true, Ordering::Relaxed);
+                match greeting.credentials.protect(socket).await {
                     Ok(socket) => say_hello(socket, hello.clone(), endpoint, cluster).await,
                     Err(error) => Err(lost_or_refused(endpoint, &error)),
-                };
-                let round_trip = greeted.as_ref().map_or(connect, |it| connect.min(it.round_trip));
-                greeting.stalls().note_ended(address, accepted.elapsed(), round_trip);
-                greeted
+                }
             };
-            loglog_platform::connect_and(address, greet).await.map_err(|error| {
-                greeting.stalls().forget(address);
-                lost(endpoint, error)
-            })?
+            loglog_platform::connect_and(address, greet)
+                .await
+                .map_err(|error| lost(endpoint, error))?
         }
         Endpoint::Unix(path) => {
             let connected = loglog_platform::connect_unix(path).await;
@@ -194,7 +198,7 @@ pub(super) fn welcome(
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt as _;
+    use futures_util::future::join_all;
     use tokio::net::TcpListener;
 
     use super::*;
@@ -209,15 +213,10 @@ mod tests {
             cluster: None,
             credentials: Credentials::default(),
             timeout: Duration::from_secs(1),
-            stalls: Arc::default(),
+            backoff: Arc::default(),
         };
-        for _ in 0..2 {
-            // TCP seems to connect slowly, as on a full line.
-            let mut attempt = std::pin::pin!(greet(&endpoint, &greeting));
-            assert!(attempt.as_mut().now_or_never().is_none());
-            sleep(Duration::from_millis(200)).await;
-            assert!(matches!(attempt.await, Err(Error::TimedOut { .. })));
-        }
+        let attempts = join_all((0..6).map(|_| greet(&endpoint, &greeting))).await;
+        assert!(attempts.iter().all(|it| matches!(it, Err(Error::TimedOut { .. }))));
         let error = greet(&endpoint, &greeting).await.map(drop).unwrap_err();
         assert!(error.to_string().contains("handshakes stalled"), "{error}");
     }

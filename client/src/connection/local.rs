@@ -18,14 +18,14 @@ use crate::local::{LocalEndpoint, LocalSocket};
 #[derive(Debug)]
 pub(super) struct LocalLink {
     requests: UnboundedSender<Vec<Request>>,
-    waiting: Arc<Waiting>,
+    waiting: Arc<LocalRequests>,
     /// The task holds the receiver and ends when this is dropped.
     alive: UnboundedSender<()>,
 }
 
 /// Requests without an answer; `None` once the connection is lost.
 #[derive(Debug)]
-struct Waiting(Mutex<Option<Pending>>);
+struct LocalRequests(Mutex<Option<Pending>>);
 
 impl LocalLink {
     /// Says hello to the node.
@@ -44,7 +44,7 @@ impl LocalLink {
         requests.send(vec![hello]).map_err(|_| lost())?;
         let reply = responses.recv().await.and_then(|replies| replies.into_iter().next());
         let welcome = welcome(reply.ok_or_else(lost)?, &endpoint, cluster)?;
-        let waiting = Arc::new(Waiting(Mutex::new(Some(Pending::new(HELLO_ID + 1)))));
+        let waiting = Arc::new(LocalRequests(Mutex::new(Some(Pending::new(HELLO_ID + 1)))));
         let (alive, life) = unbounded_channel();
         let receiver = Receiver { responses, waiting: Arc::clone(&waiting), _life: life };
         machine::spawn(receiver.run());
@@ -80,7 +80,7 @@ impl LocalLink {
     }
 }
 
-impl Waiting {
+impl LocalRequests {
     fn lock(&self) -> MutexGuard<'_, Option<Pending>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -89,7 +89,7 @@ impl Waiting {
 /// The task that receives answers. Dropping it closes the connection, also if its runtime ends.
 struct Receiver {
     responses: UnboundedReceiver<Vec<Response>>,
-    waiting: Arc<Waiting>,
+    waiting: Arc<LocalRequests>,
     _life: UnboundedReceiver<()>,
 }
 

@@ -11,7 +11,6 @@ mod hello;
 mod local;
 mod outbox;
 mod pending;
-mod stalls;
 mod task;
 
 use std::sync::Arc;
@@ -26,7 +25,6 @@ use tokio::sync::{mpsc, oneshot};
 pub(crate) use hello::{Greeted, Greeting, HELLO_ID, greet};
 pub(crate) use outbox::{Outbox, VECTORED_FROM};
 pub(crate) use pending::{Replies, ReplySink};
-pub(crate) use stalls::Stalls;
 pub(crate) use task::Habits;
 
 use local::LocalLink;

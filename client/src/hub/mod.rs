@@ -4,10 +4,7 @@
 //! delay reads. After the first welcome only nodes of that cluster are accepted, since a pipeline's
 //! state is valid for one log only.
 
-mod idle;
-mod inquiry;
 mod search;
-mod successor;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -18,9 +15,11 @@ use loglog_proto::request::RequestBody;
 use loglog_proto::response::{ResponseBody, Welcome};
 use loglog_proto::window::Window;
 use loglog_proto::{ClusterId, Offset};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
-use crate::connection::{Connection, Greeting, Stalls};
+use self::search::Inquiry;
+use crate::backoff::AddressBackoff;
+use crate::connection::{Connection, Greeting};
 use crate::credentials::Credentials;
 use crate::damage::{Offers, OnDamage};
 use crate::endpoints::Endpoint;
@@ -28,7 +27,6 @@ use crate::members::{Members, leads};
 use crate::patience::timeout;
 use crate::runtime::Runtime;
 use crate::upload::{Greeter, Terms, Uploads};
-use inquiry::Inquiry;
 
 #[derive(Clone, Debug)]
 pub(crate) struct HubOptions {
@@ -84,7 +82,7 @@ pub(crate) struct Hub {
     informant: Slot,
     /// There are two for the same reason as in [`Slot::opening`].
     inquiries: [tokio::sync::Mutex<Option<Inquiry>>; 2],
-    stalls: Arc<Mutex<Stalls>>,
+    backoff: Arc<AddressBackoff>,
     /// The newest committed end in any answer.
     end: AtomicU64,
     /// How many bytes to read at a time.
@@ -124,7 +122,7 @@ impl Hub {
             reader: Slot::default(),
             informant: Slot::default(),
             inquiries: Default::default(),
-            stalls: Arc::default(),
+            backoff: Arc::default(),
             end: AtomicU64::new(0),
             window: Mutex::default(),
             uploads: Uploads::new(hub.clone() as Weak<dyn Greeter>),
@@ -262,15 +260,8 @@ impl Hub {
         self.reader.clear(connection);
         if let Some(leader) = leader.and_then(|address| connection.endpoint().told(address, false))
         {
-            self.note_leader(&leader);
             self.members().hear_leader(leader);
             self.informant.set(connection);
-        }
-    }
-
-    fn note_leader(&self, leader: &Endpoint) {
-        if let Endpoint::Tcp(address) = leader {
-            self.stalls.lock().unwrap_or_else(PoisonError::into_inner).note_leader(address);
         }
     }
 
@@ -305,7 +296,7 @@ impl Hub {
             cluster: self.members().cluster(),
             credentials: self.options.credentials.clone(),
             timeout: self.options.connect_timeout,
-            stalls: Arc::clone(&self.stalls),
+            backoff: Arc::clone(&self.backoff),
         }
     }
 
@@ -340,10 +331,6 @@ impl Greeter for Hub {
             members.learnt().to_vec()
         };
         self.uploads.members_are(learnt);
-        let elsewhere = self.members().leader_elsewhere(endpoint, welcome);
-        if let Some(leader) = elsewhere.as_ref().or(leads(welcome).then_some(endpoint)) {
-            self.note_leader(leader);
-        }
     }
 }
 
@@ -363,5 +350,30 @@ impl Slot {
 
     fn clear(&self, connection: &Connection) {
         self.lock().take_if(|kept| kept.is(connection));
+    }
+}
+
+/// Keeps the members known while nobody uses the client. Otherwise they could all be replaced in
+/// the meantime, and the next request would find nobody at the old addresses.
+impl Hub {
+    /// Starts to ask for the members now and then, if no task does so yet. A lost connection is
+    /// replaced on the way.
+    fn watch_members(self: &Arc<Self>) {
+        if Arc::strong_count(&self.watched) > 1 {
+            return;
+        }
+        // Gone with the task, and so with the runtime that it runs in.
+        let (watched, hub) = (Arc::clone(&self.watched), Arc::downgrade(self));
+        let pause = 2 * self.options.refresh;
+        machine::spawn(async move {
+            loop {
+                sleep(pause).await;
+                let Some(hub) = hub.upgrade() else { break };
+                if let Ok(connection) = hub.connection(Route::Any).await {
+                    hub.refresh(&connection);
+                }
+            }
+            drop(watched);
+        });
     }
 }

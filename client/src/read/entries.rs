@@ -111,11 +111,11 @@ struct Reading {
     /// `None`: the start of the log.
     from: Option<Offset>,
     to: Option<Offset>,
-    at: Option<Place>,
+    at: Option<ActiveRead>,
     progress: Progress,
 }
 
-struct Place {
+struct ActiveRead {
     to: Offset,
     splitter: Splitter,
     sources: Sources,
@@ -159,7 +159,7 @@ impl Reading {
         }
     }
 
-    async fn step(&self, place: &mut Place) -> Result<Option<VecDeque<Entry>>, Error> {
+    async fn step(&self, place: &mut ActiveRead) -> Result<Option<VecDeque<Entry>>, Error> {
         place.sources.reset();
         let (mut ready, mut failures) = (VecDeque::new(), 0);
         loop {
@@ -232,7 +232,7 @@ impl Reading {
         }
     }
 
-    async fn begin(&self) -> Result<Place, Error> {
+    async fn begin(&self) -> Result<ActiveRead, Error> {
         let (from, to) = match (self.from, self.to) {
             (Some(from), Some(to)) => (from, to),
             (from, to) => {
@@ -243,7 +243,7 @@ impl Reading {
         let sources = Sources::new(self.client.hub(), from);
         let sources = if self.from.is_none() { sources.at_start() } else { sources };
         let splitter = Splitter::new(from, self.options.checked);
-        Ok(Place { to, splitter, sources, ahead: None, failed: None })
+        Ok(ActiveRead { to, splitter, sources, ahead: None, failed: None })
     }
 }
 

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use loglog_proto::{ClusterId, Length, crc32c_append};
 
 use super::error::SnapshotError;
-use super::header::{HEADER, Header, Place, Wrong};
+use super::header::{HEADER, Header, StatePosition, Wrong};
 
 #[derive(Debug)]
 pub(super) struct SnapshotFile {
@@ -35,8 +35,8 @@ pub(super) struct Snapshot {
 
 impl Drop for SnapshotFile {
     fn drop(&mut self) {
-        // Closing the file is not enough: a child process has it open, too, until its exec. One that
-        // goes on with this program has no say.
+        // Closing the file is not enough: a child process has it open, too, until its exec. One
+        // that goes on with this program has no say.
         if self.owner == std::process::id() {
             let _ = self.lock.unlock();
         }
@@ -71,7 +71,7 @@ impl SnapshotFile {
     pub(super) fn write(
         &self,
         cluster: ClusterId,
-        place: Place,
+        place: StatePosition,
         body: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), SnapshotError> {
         let written = self.prepare(cluster, place, body).and_then(|()| self.publish());
@@ -87,7 +87,7 @@ impl SnapshotFile {
     pub(super) fn prepare(
         &self,
         cluster: ClusterId,
-        place: Place,
+        place: StatePosition,
         body: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), SnapshotError> {
         let path = self.temporary();

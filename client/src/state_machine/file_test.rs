@@ -11,14 +11,14 @@ use proptest::sample::Index;
 
 use super::error::{ReplicaError, SnapshotError};
 use super::file::SnapshotFile;
-use super::header::{Applied, HEADER, Header, Place};
+use super::header::{Applied, HEADER, Header, StatePosition};
 
 fn cluster() -> ClusterId {
     ClusterId::new(0x0102_0304_0506_0708).unwrap()
 }
 
-fn place(at: u64) -> Place {
-    Place {
+fn place(at: u64) -> StatePosition {
+    StatePosition {
         at: Offset::new(at),
         last: Some(Applied { offset: Offset::new(at - 40), term: TermTag::new(3) }),
     }
@@ -85,10 +85,12 @@ fn there_may_be_none_and_a_state_may_be_empty_or_long() {
     let file = lock(&dir.path().join("state"));
     assert!(found(&file).unwrap().is_none());
     for body in [vec![], vec![7; 300_000]] {
-        file.write(cluster(), Place { at: Offset::ZERO, last: None }, |to| to.write_all(&body))
-            .unwrap();
+        file.write(cluster(), StatePosition { at: Offset::ZERO, last: None }, |to| {
+            to.write_all(&body)
+        })
+        .unwrap();
         let (header, found) = found(&file).unwrap().unwrap();
-        assert_eq!(header.place, Place { at: Offset::ZERO, last: None });
+        assert_eq!(header.place, StatePosition { at: Offset::ZERO, last: None });
         assert_eq!(found, body);
     }
 }

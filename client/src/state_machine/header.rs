@@ -20,14 +20,14 @@ const VERSION: u16 = 1;
 pub(super) struct Header {
     /// The cluster whose log the state comes from.
     pub(super) cluster: ClusterId,
-    pub(super) place: Place,
+    pub(super) place: StatePosition,
     pub(super) body_crc: u32,
     pub(super) body_length: Length,
 }
 
 /// How far a state has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct StatePosition {
     /// Everything before it is applied.
     pub(super) at: Offset,
     /// The newest applied entry. Another log, or one that has lost this entry, has a
@@ -85,7 +85,7 @@ impl Header {
             return Err(Wrong::Damaged("its header does not match its checksum"));
         }
         let (last, term) = (Offset::new(u64_at(24)), TermTag::new(u32_at(32)));
-        let place = Place {
+        let place = StatePosition {
             at: Offset::new(u64_at(16)),
             last: (term.get() > 0).then_some(Applied { offset: last, term }),
         };

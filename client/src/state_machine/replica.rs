@@ -21,7 +21,7 @@ use loglog_proto::{ClusterId, Length, Offset};
 use super::StateMachine;
 use super::error::{ReplicaError, SnapshotError};
 use super::file::SnapshotFile;
-use super::header::{Applied, Place};
+use super::header::{Applied, StatePosition};
 use crate::client::Ends;
 use crate::error::Error;
 use crate::history::has_entry;
@@ -77,7 +77,7 @@ pub struct Replica<L, S> {
     log: L,
     cluster: ClusterId,
     state: S,
-    place: Place,
+    place: StatePosition,
     options: ReplicaOptions,
     file: Option<SnapshotFile>,
     /// The offset of the last snapshot, or of the last automatic attempt.
@@ -156,7 +156,7 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
         options: ReplicaOptions,
     ) -> Result<Self, ReplicaError> {
         let cluster = log.cluster().await?;
-        let mut place = Place { at: options.from, last: None };
+        let mut place = StatePosition { at: options.from, last: None };
         let mut other_log = None;
         let file = options.snapshot.clone().map(SnapshotFile::lock).transpose()?;
         if let Some(file) = &file
@@ -352,7 +352,7 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
             .map_err(|source| ReplicaError::Apply { at: entry.offset, source })?;
         self.stopped = None;
         let last = Some(Applied { offset: entry.offset, term: entry.term });
-        self.place = Place { at: entry.end, last };
+        self.place = StatePosition { at: entry.end, last };
         Ok(())
     }
 
@@ -395,7 +395,7 @@ enum Belongs {
 }
 
 /// Checks whether a state at `place` belongs to this log.
-async fn belongs(log: &impl Log, place: Place) -> Result<Belongs, ReplicaError> {
+async fn belongs(log: &impl Log, place: StatePosition) -> Result<Belongs, ReplicaError> {
     let at = place.at;
     let mut ends = log.known_ends().await?;
     if at > ends.end {
@@ -424,7 +424,7 @@ async fn belongs(log: &impl Log, place: Place) -> Result<Belongs, ReplicaError> 
 
 /// The log may have been put back from a copy since the last entry was applied, and have others
 /// there.
-async fn check_last(log: &impl Log, place: Place) -> Result<(), ReplicaError> {
+async fn check_last(log: &impl Log, place: StatePosition) -> Result<(), ReplicaError> {
     let Some(last) = place.last else { return Ok(()) };
     match has_entry(log, last.offset, last.term).await {
         Ok(true) => Ok(()),
@@ -481,7 +481,8 @@ mod tests {
         let log = MemoryLog::new();
         let there = log.append("a").await.unwrap();
         let check = async |offset, term| {
-            check_last(&log, Place { at: there.end, last: Some(Applied { offset, term }) }).await
+            check_last(&log, StatePosition { at: there.end, last: Some(Applied { offset, term }) })
+                .await
         };
         check(there.offset, there.term).await.unwrap();
         let other = check(there.offset, TermTag::new(there.term.get() ^ 1)).await.unwrap_err();

@@ -222,7 +222,7 @@ async fn the_snapshot_of_another_log_is_refused() {
 async fn plant(log: &MemoryLog, dir: &TempDir, at: Offset, last: (Offset, u32)) {
     let last = header::Applied { offset: last.0, term: loglog_proto::TermTag::new(last.1) };
     let file = file::SnapshotFile::lock(path(dir)).unwrap();
-    let place = header::Place { at, last: Some(last) };
+    let place = header::StatePosition { at, last: Some(last) };
     file.write(log.cluster().await.unwrap(), place, |_| Ok(())).unwrap();
 }
 
@@ -431,8 +431,10 @@ async fn a_snapshot_goes_on_with_the_log_of_a_cluster_that_was_recovered() {
     let last = header::Applied { offset: place.offset, term: place.term };
     let plant = |last| {
         let file = file::SnapshotFile::lock(path(&dir)).unwrap();
-        let (cluster, place) =
-            (loglog_proto::ClusterId::new(77).unwrap(), header::Place { at: place.end, last });
+        let (cluster, place) = (
+            loglog_proto::ClusterId::new(77).unwrap(),
+            header::StatePosition { at: place.end, last },
+        );
         file.write(cluster, place, |_| Ok(())).unwrap();
     };
     plant(None);

@@ -22,7 +22,7 @@ const SLOW_FOR: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct Lane {
     member: Member,
-    queue: Mutex<Queue>,
+    queue: Mutex<LaneQueue>,
     /// Bytes in `queue`, readable without its lock.
     queued: AtomicUsize,
     /// Bytes that the task has taken and not yet written.
@@ -31,7 +31,7 @@ pub(super) struct Lane {
 }
 
 #[derive(Debug)]
-struct Queue {
+struct LaneQueue {
     chunks: VecDeque<Arc<Chunk>>,
     /// False during the pause after a failed or lost connection.
     open: bool,
@@ -58,7 +58,7 @@ impl Lane {
     pub(super) fn new(member: Member) -> Self {
         let chunks = VecDeque::new();
         let (search_at, slow_since, counts) = (SEARCH_FROM, None, Counts::default());
-        let queue = Queue { chunks, open: true, search_at, slow_since, counts };
+        let queue = LaneQueue { chunks, open: true, search_at, slow_since, counts };
         let (queued, unwritten) = (AtomicUsize::new(0), AtomicUsize::new(0));
         Self { member, queue: Mutex::new(queue), queued, unwritten, wake: Notify::new() }
     }
@@ -185,14 +185,14 @@ impl Lane {
         held == 0 || held + chunk.bytes() <= limit
     }
 
-    fn search(&self, queue: &mut Queue) {
+    fn search(&self, queue: &mut LaneQueue) {
         queue.chunks.retain(|chunk| !chunk.is_settled());
         let bytes = queue.chunks.iter().map(|chunk| chunk.bytes()).sum();
         self.queued.store(bytes, Ordering::Relaxed);
         queue.search_at = SEARCH_FROM.max(2 * bytes);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Queue> {
+    fn lock(&self) -> MutexGuard<'_, LaneQueue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

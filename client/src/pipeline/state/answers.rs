@@ -45,10 +45,7 @@ use loglog_proto::Sequence;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::response::Appended;
 
-use super::identity::Identity;
-use super::link::{Link, Mode, Then};
-use super::waiting::Stage;
-use super::{FRUITLESS_ROUNDS, State, Written};
+use super::{FRUITLESS_ROUNDS, Identity, Link, Mode, Stage, State, Then, Written};
 use crate::append_error::AppendError;
 
 impl<T> State<T> {

@@ -25,29 +25,22 @@
 //! attempt on a connection.
 
 mod answers;
-mod identity;
-mod link;
-mod types;
-mod waiting;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use loglog_proto::error::Refusal;
+use bytes::Bytes;
+use loglog_proto::error::{Detail, Refusal};
 use loglog_proto::request::Append;
 use loglog_proto::response::Appended;
-use loglog_proto::{Offset, Sequence};
-use rand::SeedableRng;
+use loglog_proto::{Offset, Sequence, WriterId};
 use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
 
 use crate::append_error::AppendError;
 use crate::backoff;
 use crate::patience::{GRACE, time_to_send};
 use crate::pipeline::options::PipelineOptions;
-use identity::{Identity, Named};
-use link::{Link, Mode, Then};
-pub(crate) use types::{AfterFailure, Attempt, Effects, Learnt, LinkId, LinkLimits, Wish, Written};
-use waiting::{Stage, Waiting};
 
 /// How long a connection may take to answer all attempts before it is given up.
 const DRAIN_MAX: Duration = Duration::from_secs(10);
@@ -64,7 +57,7 @@ pub(crate) struct State<T> {
     failed: Option<Sequence>,
     rng: SmallRng,
     identity: Identity,
-    queue: VecDeque<Waiting<T>>,
+    queue: VecDeque<PendingAppend<T>>,
     /// `queue[..sent]` were sent on this connection since the last drain.
     sent: usize,
     /// The last entry that was acknowledged, under whichever writer.
@@ -133,7 +126,7 @@ impl<T> State<T> {
             return;
         }
         let sequence = self.identity.number();
-        self.queue.push_back(Waiting::new(wish, sequence));
+        self.queue.push_back(PendingAppend::new(wish, sequence));
     }
 
     /// An answer named a committed end, which is useful only before anything was sent (S29).
@@ -467,6 +460,224 @@ impl<T> State<T> {
     fn resume(&mut self, next: Mode) {
         if let Link::Up { mode, .. } = &mut self.link {
             *mode = next;
+        }
+    }
+}
+
+/// The number of a connection, from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LinkId(pub(crate) u64);
+
+/// Identifies the append that an answer belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Attempt {
+    /// The number of the pipeline's writer, from 0.
+    pub(crate) generation: u32,
+    pub(crate) sequence: Sequence,
+}
+
+/// Limits of a node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LinkLimits {
+    pub(crate) appends_max: usize,
+    pub(crate) bytes_max: usize,
+    /// The top 16 bits of the writer ids that it takes from this client.
+    pub(crate) writer_prefix: Option<u16>,
+}
+
+#[cfg(test)]
+impl LinkLimits {
+    pub(crate) const fn of(appends_max: usize, bytes_max: usize) -> Self {
+        Self { appends_max, bytes_max, writer_prefix: None }
+    }
+}
+
+/// What a failed append means for those behind it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AfterFailure {
+    /// They are appended all the same: their callers know nothing of each other.
+    GoOn,
+    /// They end, too, until the caller has heard of the failure. So the log gets no gaps.
+    Stop,
+}
+
+/// An append as it was called. `T` is how its outcome gets back.
+#[derive(Debug)]
+pub(crate) struct Wish<T> {
+    pub(crate) token: T,
+    pub(crate) payload: Bytes,
+    pub(crate) crc: u32,
+    pub(crate) expect_end: Option<Offset>,
+    pub(crate) called: Duration,
+}
+
+/// What a node says of its log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Learnt {
+    /// Where it ends.
+    pub(crate) end: Offset,
+    /// Whether it has the [`State::last_written`], or has trimmed it.
+    pub(crate) has_last: bool,
+}
+
+/// An entry that was acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Written {
+    pub(crate) offset: Offset,
+    pub(crate) writer: WriterId,
+    pub(crate) sequence: Sequence,
+}
+
+/// What to do now.
+#[derive(Debug)]
+pub(crate) struct Effects<T> {
+    /// Outcomes, in order.
+    pub(crate) done: Vec<(T, Result<Appended, AppendError>)>,
+    /// Appends to send on the current connection, in order.
+    pub(crate) sends: Vec<(Attempt, Append)>,
+    pub(crate) connect: bool,
+    /// Whether to ask the node what [`Learnt`] has.
+    pub(crate) learn: bool,
+    /// Whether to give up the connection. The inner value is the leader's address, if known.
+    pub(crate) leave: Option<Option<String>>,
+}
+
+impl<T> Default for Effects<T> {
+    fn default() -> Self {
+        Self { done: Vec::new(), sends: Vec::new(), connect: false, learn: false, leave: None }
+    }
+}
+
+/// One of our appends: its sequence, and the CRC-32C of its payload if that is known.
+type Named = (Sequence, Option<u32>);
+
+#[derive(Debug)]
+struct Identity {
+    writer: WriterId,
+    generation: u32,
+    next: u64,
+    /// The newest sequence known to be in the log.
+    last: Option<Named>,
+    /// What `last` was before anything was sent in this round.
+    last_before: Option<Sequence>,
+    acknowledged: bool,
+    /// An end of the log that was known before anything was sent (S29).
+    known_end: Option<Offset>,
+    /// Whether anything was sent under this writer.
+    exposed: bool,
+    /// Whether the known end must be asked for again, because the last one was too old.
+    must_learn: bool,
+    /// Whether another client appends under this writer. If its entry has the CRC of ours, what we
+    /// sent behind ours may have been written, so only the answers can tell.
+    is_shared: bool,
+}
+
+impl Identity {
+    fn draw(rng: &mut SmallRng, generation: u32) -> Self {
+        let writer = WriterId::new(rng.random_range(1..=u64::MAX));
+        let (last, known_end) = (None, None);
+        Self {
+            writer,
+            generation,
+            next: 1,
+            last,
+            last_before: None,
+            acknowledged: false,
+            known_end,
+            exposed: false,
+            must_learn: false,
+            is_shared: false,
+        }
+    }
+
+    /// The next sequence.
+    fn number(&mut self) -> Sequence {
+        let sequence = Sequence::new(self.next);
+        self.next += 1;
+        sequence
+    }
+}
+
+/// The connection to the node that takes the appends.
+#[derive(Debug)]
+enum Link {
+    Down { retry_at: Duration, connecting: bool },
+    Up { id: LinkId, limits: LinkLimits, outstanding: usize, mode: Mode },
+}
+
+#[derive(Debug)]
+enum Mode {
+    Flowing,
+    /// Nothing is sent until all attempts have an answer.
+    Draining {
+        since: Duration,
+        then: Then,
+    },
+    Waiting {
+        until: Duration,
+    },
+    /// Nothing is sent until an end of the log is known.
+    Learning,
+}
+
+/// What follows when all attempts have an answer. Later values have priority.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Then {
+    SendAgain,
+    Wait,
+    Leave(Option<String>),
+}
+
+/// An append without an outcome, and what its attempts have met.
+#[derive(Debug)]
+struct PendingAppend<T> {
+    wish: Wish<T>,
+    sequence: Sequence,
+    stage: Stage,
+    /// Whether an attempt may have been written, or may still be.
+    loose: bool,
+    /// Whether the last answer was `UnknownWriter` or `SequenceTaken`.
+    forgotten: bool,
+    /// The last error of this append, for the message of a timeout.
+    last: Option<Box<str>>,
+    /// Whether it got more time because the process had been stopped.
+    excused: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// No attempt on this connection.
+    Idle,
+    /// An attempt on this connection has no answer yet.
+    Out,
+    /// An attempt on this connection was refused.
+    Refused,
+}
+
+impl<T> PendingAppend<T> {
+    const fn new(wish: Wish<T>, sequence: Sequence) -> Self {
+        let (stage, last) = (Stage::Idle, None);
+        Self { wish, sequence, stage, loose: false, forgotten: false, last, excused: false }
+    }
+
+    /// The outcome after a conflict.
+    fn conflict(&self, refusal: &Refusal, writer: WriterId) -> AppendError {
+        match (self.wish.expect_end, &refusal.detail) {
+            (Some(expected), Detail::Number(end)) if !self.loose || *end > expected.get() => {
+                AppendError::Conflict { expected, end: Offset::new(*end) }
+            }
+            _ => self.refused(refusal, writer),
+        }
+    }
+
+    /// The outcome after a final refusal.
+    fn refused(&self, refusal: &Refusal, writer: WriterId) -> AppendError {
+        let may_have_happened = self.loose || refusal.code.may_have_happened();
+        AppendError::Refused {
+            refusal: refusal.clone(),
+            may_have_happened,
+            writer,
+            sequence: self.sequence,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Single decisions of the state. `sim_test.rs` tests them all together.
+//! Single decisions of the state. `sim.rs` tests them all together.
 
 use std::time::Duration;
 
