@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!     slog macros ───┐
-//!     `log` records ─┼─► level ─► bounded queue ─► thread ─► terminal lines or JSON ─► standard error
-//!     `tracing` ─────┘             full: dropped, counted, reported
+//!     `log` records ─┼─► level ─► bounded queue ─► thread ─► terminal lines or JSON ─► standard
+//!     error `tracing` ─────┘             full: dropped, counted, reported
 //! ```
 //!
 //! Loggers are passed as arguments, with a child for each actor. Only the messages of dependencies
@@ -28,7 +28,7 @@ pub use format::{LogFormat, rfc3339};
 pub use levels::{LevelError, LevelHandle, LevelSpec};
 
 use levels::LevelFilter;
-use queue::Queue;
+use queue::RecordQueue;
 
 /// Records that may wait to be written: under 2 MiB at a few hundred bytes each.
 const QUEUE_RECORDS: usize = 4096;
@@ -39,7 +39,7 @@ const QUEUE_RECORDS: usize = 4096;
 pub struct Logging {
     logger: Logger,
     level: LevelHandle,
-    queue: Arc<Queue>,
+    queue: Arc<RecordQueue>,
     /// Dropping it writes what waits. Only [`Drop`] takes it.
     flush: Option<[slog_async::AsyncGuard; 2]>,
 }
@@ -70,7 +70,7 @@ impl Logging {
                 .thread_name(name.to_owned())
                 .build_with_guard()
         });
-        let queue = Arc::new(Queue::new(core, audit));
+        let queue = Arc::new(RecordQueue::new(core, audit));
         let level = LevelHandle::new(levels);
         let logger = Logger::root(LevelFilter::new(Arc::clone(&queue), level.clone()), o!());
         Self { logger, level, queue, flush: Some([flush_audit, flush]) }

@@ -9,11 +9,11 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use loglog_platform::clock::{now_us, unix_ms};
 use loglog_proto::RaftId;
 use loglog_runtime::histogram::{Histogram, Snapshot};
+use parking_lot::Mutex;
 use serde::Serialize;
 
 /// Seconds that are remembered.
@@ -142,7 +142,7 @@ impl Measures {
     /// The last seconds, oldest first.
     #[must_use]
     pub fn history(&self) -> Vec<Sample> {
-        self.lock().samples.iter().copied().collect()
+        self.history.lock().samples.iter().copied().collect()
     }
 
     /// Now, if times are taken; else 0.
@@ -191,7 +191,7 @@ impl Measures {
     pub(crate) fn sample(&self) {
         let (entries, bytes, read_bytes) = (self.entries(), self.bytes(), self.read_bytes());
         let (append, sync) = (self.append.snapshot(), self.sync.snapshot());
-        let mut history = self.lock();
+        let mut history = self.history.lock();
         let (appends, syncs) = (append.since(&history.append), sync.since(&history.sync));
         let sample = Sample {
             unix_ms: unix_ms(),
@@ -210,10 +210,6 @@ impl Measures {
         history.samples.push_back(sample);
         let samples = std::mem::take(&mut history.samples);
         *history = History { samples, entries, bytes, read_bytes, append, sync };
-    }
-
-    fn lock(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

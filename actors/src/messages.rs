@@ -1,10 +1,6 @@
-//! Messages to actors that others must be able to reach without knowing them: consensus
-//! and the fetcher.
-//!
-//! Who sends a message imports this file and not the receiver's, which in turn
-//! imports the sender's.
+//! The messages to consensus and to the fetcher, and the slots in which senders find these actors.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use actix::Message;
 use bytes::Bytes;
@@ -14,44 +10,28 @@ use loglog_core::payloads::Want;
 use loglog_proto::error::Refusal;
 use loglog_proto::peer::{PeerAccepted, PeerStanding, RaftMessage, Seek};
 use loglog_proto::{Index, LogId, RaftId};
-use loglog_runtime::handle::Tell;
+use loglog_runtime::handle::Handle;
 use loglog_storage::NewBatch;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+use crate::log::consensus::Consensus;
+use crate::peer::fetcher::Fetcher;
 use crate::ticket::Ticket;
-
-/// The consensus actor, as those see it who speak to it.
-pub trait ToConsensus:
-    Tell<Appends>
-    + Tell<Refusals>
-    + Tell<AskEnd>
-    + Tell<Unsynced>
-    + Tell<Synced>
-    + Tell<Available>
-    + Tell<PeerSays>
-    + Tell<PeerAccepts>
-    + Tell<Ordered>
-    + Tell<InstallFailed>
-    + Tell<Unreachable>
-    + Tell<PeerLives>
-    + Tell<Payloads>
-    + Tell<HandOver>
-{
-}
 
 /// Where the consensus actor of the moment is found; empty while the storage group is down.
 #[derive(Clone, Default)]
-pub struct ConsensusSlot(Arc<Mutex<Option<Arc<dyn ToConsensus>>>>);
+pub struct ConsensusSlot(Arc<Mutex<Option<Handle<Consensus>>>>);
 
 impl ConsensusSlot {
     /// The actor of the moment.
     #[must_use]
-    pub fn get(&self) -> Option<Arc<dyn ToConsensus>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub fn get(&self) -> Option<Handle<Consensus>> {
+        self.0.lock().clone()
     }
 
-    pub(crate) fn set(&self, consensus: Option<Arc<dyn ToConsensus>>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = consensus;
+    pub(crate) fn set(&self, consensus: Option<Handle<Consensus>>) {
+        *self.0.lock() = consensus;
     }
 }
 
@@ -168,22 +148,19 @@ pub struct Payloads {
 #[rtype(result = "()")]
 pub struct HandOver;
 
-/// The fetcher, as those see it who speak to it.
-pub trait ToFetcher: Tell<FetchPayloads> + Tell<SeekUpload> {}
-
 /// Where the fetcher is found, once there are peers.
 #[derive(Clone, Default)]
-pub struct FetcherSlot(Arc<Mutex<Option<Arc<dyn ToFetcher>>>>);
+pub struct FetcherSlot(Arc<Mutex<Option<Handle<Fetcher>>>>);
 
 impl FetcherSlot {
     /// The fetcher; `None` where there are no peers.
     #[must_use]
-    pub fn get(&self) -> Option<Arc<dyn ToFetcher>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub fn get(&self) -> Option<Handle<Fetcher>> {
+        self.0.lock().clone()
     }
 
-    pub(crate) fn set(&self, fetcher: Arc<dyn ToFetcher>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(fetcher);
+    pub(crate) fn set(&self, fetcher: Handle<Fetcher>) {
+        *self.0.lock() = Some(fetcher);
     }
 }
 

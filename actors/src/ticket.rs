@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use actix::Message;
 use loglog_core::Answer;
@@ -18,7 +18,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
 use loglog_proto::{RequestId, Sequence, WriterId};
 use loglog_runtime::handle::{Closed, Tell};
-use loglog_runtime::stats::lock;
+use parking_lot::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::access::AuditedChange;
@@ -139,7 +139,7 @@ impl Payer for Ticket {
     fn pay(&self, bytes: usize) -> bool {
         let Some(route) = &self.route else { return false };
         let credit = route.held.allowance.as_ref().and_then(|it| it.try_take_payload(bytes));
-        credit.map(|credit| lock(&route.paid).push(credit)).is_some()
+        credit.map(|credit| route.paid.lock().push(credit)).is_some()
     }
 
     fn may_have_uploaded(&self, writer: WriterId, sequence: Sequence) -> bool {

@@ -4,8 +4,8 @@
 //! Keeps:  `committed` never sinks, and never passes what consensus handed out (S16).
 //! Never:  decides; consensus publishes, the others look.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use loglog_core::names::{Cursor, NamedWriters};
@@ -15,6 +15,7 @@ use loglog_proto::manage::MemberStatus;
 use loglog_proto::response::Hold;
 use loglog_proto::{Index, Offset, RaftId, WriterId};
 use loglog_storage::LogReader;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// A status of consensus expires this many ticks after the next one was due: about two election
@@ -100,18 +101,18 @@ impl LogView {
     /// the first recovery.
     #[must_use]
     pub fn reader(&self) -> Option<LogReader> {
-        lock(&self.reader).clone()
+        self.reader.lock().clone()
     }
 
     /// How consensus stood last; `None` while the storage group is down.
     #[must_use]
     pub fn consensus(&self) -> Option<ConsensusStatus> {
-        lock(&self.consensus).map(|(status, _)| status)
+        self.consensus.lock().map(|(status, _)| status)
     }
 
     /// Whether this node gets what is new in the log.
     pub(crate) fn is_current(&self) -> bool {
-        lock(&self.consensus).is_some_and(|(it, due)| it.is_current && Instant::now() < due)
+        self.consensus.lock().is_some_and(|(it, due)| it.is_current && Instant::now() < due)
     }
 
     /// Why nothing of the log is given to readers: another node has committed another one, and
@@ -124,7 +125,7 @@ impl LogView {
     /// How the other members stand, as consensus saw them at its last tick; empty while it is down.
     #[must_use]
     pub fn peers(&self) -> Vec<PeerStatus> {
-        lock(&self.peers).clone()
+        self.peers.lock().clone()
     }
 
     /// Adds how many bytes each member lacks where it is known how many batches.
@@ -145,7 +146,7 @@ impl LogView {
     /// What the log waits for before it can be opened, in a sentence: other nodes, or a repair.
     #[must_use]
     pub fn waits_for(&self) -> Option<String> {
-        lock(&self.waits_for).clone()
+        self.waits_for.lock().clone()
     }
 
     /// Free bytes for new entries, as the segment writer saw them last.
@@ -168,8 +169,8 @@ impl LogView {
 
     /// A recovery has ended.
     pub(crate) fn recovered(&self, generation: u64, reader: LogReader, torn_bytes: u64) {
-        *lock(&self.reader) = Some(reader);
-        *lock(&self.waits_for) = None;
+        *self.reader.lock() = Some(reader);
+        *self.waits_for.lock() = None;
         self.generation.store(generation, Ordering::Relaxed);
         self.torn_bytes.fetch_add(torn_bytes, Ordering::Relaxed);
     }
@@ -193,7 +194,7 @@ impl LogView {
 
     /// The cursor that holds retention back, while this node leads.
     pub(crate) fn hold(&self) -> Option<Hold> {
-        lock(&self.hold).clone()
+        self.hold.lock().clone()
     }
 
     /// Whether the last entries stay beyond `keep.age_max`, while this node leads.
@@ -203,34 +204,34 @@ impl LogView {
 
     pub(crate) fn publish_retention(&self, hold: Option<Hold>, is_overdue: bool) {
         self.is_overdue.store(is_overdue, Ordering::Relaxed);
-        *lock(&self.hold) = hold;
+        *self.hold.lock() = hold;
     }
 
     pub(crate) fn name_of(&self, writer: WriterId) -> Option<Arc<str>> {
-        lock(&self.names).0.get(&writer).cloned()
+        self.names.lock().0.get(&writer).cloned()
     }
 
     /// The cursor that has lost the most bytes to trims, and how many.
     pub(crate) fn lost_cursor(&self) -> Option<(Arc<str>, u64)> {
-        let (offset, name) = lock(&self.names).1.clone()?;
+        let (offset, name) = self.names.lock().1.clone()?;
         let start = self.start();
         (offset < start).then(|| (name, (start - offset).get()))
     }
 
     pub(crate) fn publish_names(&self, writers: &NamedWriters, slowest: Option<&Cursor>) {
-        *lock(&self.names) = (Arc::clone(writers), slowest.cloned());
+        *self.names.lock() = (Arc::clone(writers), slowest.cloned());
     }
 
     /// The cursors at the last tick of consensus; `None` before its first start.
     pub(crate) fn cursors(&self) -> Option<Arc<CursorSnapshot>> {
-        lock(&self.cursors).clone()
+        self.cursors.lock().clone()
     }
 
     /// Copies all cursors, so it is for ticks, and too slow for each commit.
     pub(crate) fn publish_cursors<'a>(&self, cursors: impl Iterator<Item = &'a Cursor>) {
         let (start, committed) = (self.start(), self.committed());
         let snapshot = CursorSnapshot { start, committed, cursors: cursors.cloned().collect() };
-        *lock(&self.cursors) = Some(Arc::new(snapshot));
+        *self.cursors.lock() = Some(Arc::new(snapshot));
     }
 
     /// Shows how consensus stands. It does so again after `interval` at the latest.
@@ -240,15 +241,15 @@ impl LogView {
         interval: Duration,
         tick: Duration,
     ) {
-        *lock(&self.consensus) = Some((status, Instant::now() + interval + STATUS_TICKS * tick));
+        *self.consensus.lock() = Some((status, Instant::now() + interval + STATUS_TICKS * tick));
     }
 
     pub(crate) fn publish_peers(&self, peers: Vec<PeerStatus>) {
-        *lock(&self.peers) = peers;
+        *self.peers.lock() = peers;
     }
 
     pub(crate) fn publish_wait(&self, what: String) {
-        *lock(&self.waits_for) = Some(what);
+        *self.waits_for.lock() = Some(what);
     }
 
     pub(crate) fn publish_available(&self, bytes: u64) {
@@ -256,8 +257,8 @@ impl LogView {
     }
 
     pub(crate) fn publish_down(&self) {
-        *lock(&self.consensus) = None;
-        lock(&self.peers).clear();
+        *self.consensus.lock() = None;
+        self.peers.lock().clear();
     }
 }
 
@@ -292,8 +293,4 @@ fn about(index: Index, committed: Committed, reader: &LogReader) -> Offset {
     let bytes = u128::from(committed.offset.get().saturating_sub(base));
     let before = u128::from((index.get() + 1).saturating_sub(first));
     Offset::new(base + u64::try_from(bytes * before / batches).unwrap_or(u64::MAX - base))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -65,13 +65,13 @@ pub(crate) struct Store {
     pub(crate) url: String,
     pub(crate) retries: Retries,
     objects: Arc<dyn ObjectStore>,
-    place: Place,
+    place: StoreBackend,
     /// For uploads, once the server has refused one for its checksum and taken it without.
     without_checksums: OnceLock<Arc<dyn ObjectStore>>,
 }
 
 #[derive(Debug)]
-enum Place {
+enum StoreBackend {
     Folder(Arc<Folder>),
     Bucket(Bucket),
 }
@@ -82,7 +82,7 @@ impl Store {
         let made = folder_of(url).map(|folder| Folder::create(folder.as_ref()));
         made.transpose().map_err(|error| unusable(url, &error))?;
         let store = Self::open(url)?;
-        if let Place::Folder(folder) = &store.place {
+        if let StoreBackend::Folder(folder) = &store.place {
             folder.remove_abandoned();
         }
         Ok(store)
@@ -95,12 +95,12 @@ impl Store {
                     let path = std::fs::canonicalize(folder)?;
                     let files = LocalFileSystem::new_with_prefix(&path)?.with_fsync(true);
                     let url = path.display().to_string();
-                    (url, Arc::new(files), Place::Folder(Arc::new(Folder::new(path))))
+                    (url, Arc::new(files), StoreBackend::Folder(Arc::new(Folder::new(path))))
                 }
                 None => {
                     let bucket = Bucket::open(url, true)?;
                     let url = url.trim_end_matches('/').to_owned();
-                    (url, Arc::clone(&bucket.objects), Place::Bucket(bucket))
+                    (url, Arc::clone(&bucket.objects), StoreBackend::Bucket(bucket))
                 }
             };
             let retries = Retries::default();
@@ -128,8 +128,8 @@ impl Store {
     /// The objects of the segments from `base` on. Those that come or go meanwhile may be missing.
     pub(crate) async fn list(&self, base: Offset) -> Result<Vec<Object>, ArchiveError> {
         let bucket = match &self.place {
-            Place::Folder(folder) => return self.list_folder(folder, Some(base)).await,
-            Place::Bucket(bucket) => bucket,
+            StoreBackend::Folder(folder) => return self.list_folder(folder, Some(base)).await,
+            StoreBackend::Bucket(bucket) => bucket,
         };
         let (mut objects, mut token) = (Vec::new(), None);
         loop {
@@ -150,7 +150,7 @@ impl Store {
         last: Option<Offset>,
         end: Offset,
     ) -> Result<Vec<Object>, ArchiveError> {
-        if let Place::Folder(folder) = &self.place {
+        if let StoreBackend::Folder(folder) = &self.place {
             return self.list_folder(folder, None).await;
         }
         let mut span = NEWEST_SPAN;
@@ -180,7 +180,7 @@ impl Store {
 
     /// Whether it is known that nobody else has changed it since [`Store::list_newest`].
     pub(crate) fn is_as_listed(&self) -> bool {
-        matches!(&self.place, Place::Folder(folder) if folder.is_as_listed())
+        matches!(&self.place, StoreBackend::Folder(folder) if folder.is_as_listed())
     }
 
     /// The bytes at these positions of an object.
@@ -277,8 +277,8 @@ impl Store {
         change: impl Future<Output = object_store::Result<()>>,
     ) -> object_store::Result<()> {
         match &self.place {
-            Place::Folder(folder) => folder.change(change).await,
-            Place::Bucket(_) => change.await,
+            StoreBackend::Folder(folder) => folder.change(change).await,
+            StoreBackend::Bucket(_) => change.await,
         }
     }
 

@@ -4,12 +4,13 @@
 use std::io::{Seek as _, Write as _};
 use std::os::fd::AsRawFd as _;
 use std::path::PathBuf;
-use std::sync::{LazyLock, Mutex, OnceLock, PoisonError};
+use std::sync::{LazyLock, OnceLock};
 
 use config::Map;
 use libfuzzer_sys::fuzz_target;
 use loglog::config::{Effective, Sources};
 use loglog_fuzz::input::Input;
+use parking_lot::Mutex;
 
 /// One file in memory, its text replaced each time.
 fn file(text: &[u8]) -> PathBuf {
@@ -18,7 +19,7 @@ fn file(text: &[u8]) -> PathBuf {
         let made = rustix::fs::memfd_create("config", rustix::fs::MemfdFlags::CLOEXEC);
         Mutex::new(made.expect("memory").into())
     });
-    let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut file = file.lock();
     file.set_len(0)
         .and_then(|()| file.rewind())
         .and_then(|()| file.write_all(text))

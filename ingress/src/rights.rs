@@ -76,7 +76,7 @@ impl Right {
     }
 }
 
-/// The word that a request needs. `None` means that every known client may send it. There is no
+/// The right that a request needs. `None` means that every known client may send it. There is no
 /// default, so that a new kind of request needs a decision.
 fn needs(body: &RequestBody) -> Option<Right> {
     match body {
@@ -108,33 +108,33 @@ impl Rights {
     pub const ALL: Self = Self(15);
     pub const NONE: Self = Self(0);
 
-    pub const fn has(self, word: Right) -> bool {
-        self.0 & word as u8 != 0
+    pub const fn has(self, right: Right) -> bool {
+        self.0 & right as u8 != 0
     }
 
     pub fn names(self) -> Vec<String> {
-        Right::ALL.into_iter().filter(|word| self.has(*word)).map(|it| it.name().into()).collect()
+        Right::ALL.into_iter().filter(|right| self.has(*right)).map(|it| it.name().into()).collect()
     }
 
-    /// Whether a client with these words may ask for this.
+    /// Whether a client with these rights may ask for this.
     ///
     /// # Errors
-    /// Which word is missing.
+    /// Which right is missing.
     pub fn check(self, who: &impl Display, body: &RequestBody) -> Result<(), Refusal> {
-        needs(body).map_or(Ok(()), |word| self.check_right(who, word))
+        needs(body).map_or(Ok(()), |right| self.check_right(who, right))
     }
 
     /// # Errors
-    /// The word is missing.
-    pub fn check_right(self, who: &impl Display, word: Right) -> Result<(), Refusal> {
-        if self.has(word) { Ok(()) } else { Err(self.refusal(who, word)) }
+    /// The right is missing.
+    pub fn check_right(self, who: &impl Display, right: Right) -> Result<(), Refusal> {
+        if self.has(right) { Ok(()) } else { Err(self.refusal(who, right)) }
     }
 
     #[cold]
-    fn refusal(self, who: &impl Display, word: Right) -> Refusal {
+    fn refusal(self, who: &impl Display, right: Right) -> Refusal {
         let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
         let message =
-            format!("'{who}' may {all}; {} takes the word {}", word.activity(), word.name());
+            format!("'{who}' may {all}; {} takes the word {}", right.activity(), right.name());
         Refusal::new(Code::Forbidden, message)
     }
 }
@@ -153,11 +153,11 @@ impl Client {
         for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
             match &**key.get_ref() {
                 "may" => {
-                    let words = may.insert(Rights::NONE);
-                    for (at, word) in texts(value)? {
-                        let found = Right::ALL.into_iter().find(|it| it.name() == word);
+                    let rights = may.insert(Rights::NONE);
+                    for (at, right) in texts(value)? {
+                        let found = Right::ALL.into_iter().find(|it| it.name() == right);
                         let why = "no such word; there are read, append, trim, manage";
-                        words.0 |= found.ok_or((at, why))? as u8;
+                        rights.0 |= found.ok_or((at, why))? as u8;
                     }
                 }
                 "token" => {

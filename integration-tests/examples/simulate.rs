@@ -4,12 +4,12 @@
 
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
 use loglog_integration_tests::storm::{Counts, Detail, Fault, Options, Report, Verdict, run};
+use parking_lot::Mutex;
 
 /// As in `loglogd`. With the C library's a simulation takes a tenth longer.
 #[global_allocator]
@@ -141,7 +141,7 @@ fn main() -> ExitCode {
                         detail,
                     };
                     let verdict = run(&options);
-                    let mut total = total.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut total = total.lock();
                     total.time += verdict.time;
                     tell(&options, &verdict);
                     match &verdict.result {
@@ -158,7 +158,7 @@ fn main() -> ExitCode {
             });
         }
     });
-    let total = total.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let total = total.into_inner();
     println!(
         "\n{:.2} cluster-hours, {:.2} of them counted (10,000 operations and 20 strokes each), {} \
          violations, in {:.1} s",

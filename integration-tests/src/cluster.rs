@@ -21,7 +21,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::daemon::signal;
-use crate::layout::{Layout, Place};
+use crate::layout::{Layout, NodeLocation};
 use crate::raw::RawClient;
 use crate::wait::{until, within};
 
@@ -47,7 +47,7 @@ pub struct Cluster {
 
 #[derive(Debug)]
 struct Node {
-    place: Place,
+    place: NodeLocation,
     child: Option<Child>,
     /// Where this life's log begins.
     life: u64,
@@ -129,7 +129,11 @@ impl Cluster {
     /// # Panics
     /// If it does not.
     pub fn join(&mut self, id: u32) {
-        self.nodes.entry(id).or_insert_with(|| Node { place: Place::here(), child: None, life: 0 });
+        self.nodes.entry(id).or_insert_with(|| Node {
+            place: NodeLocation::here(),
+            child: None,
+            life: 0,
+        });
         let others = self.ids().filter(|it| *it != id).collect::<Vec<_>>();
         self.configure(id, &format!("cluster.join = true\n{}", self.nodes_setting(&others)));
         self.launch(id);
@@ -146,14 +150,14 @@ impl Cluster {
 
     /// A node that is down will be at other addresses.
     pub fn relocate(&mut self, id: u32) {
-        self.nodes.get_mut(&id).expect("a node of this cluster").place = Place::here();
+        self.nodes.get_mut(&id).expect("a node of this cluster").place = NodeLocation::here();
         self.name_nodes(id, &self.ids().collect::<Vec<_>>());
     }
 
     /// All nodes are down, and each will be where the next one was.
     pub fn rotate(&mut self) {
         let ids: Vec<u32> = self.ids().collect();
-        let places: Vec<Place> = ids.iter().map(|id| self.nodes[id].place.clone()).collect();
+        let places: Vec<NodeLocation> = ids.iter().map(|id| self.nodes[id].place.clone()).collect();
         for (id, place) in ids.iter().zip(places.into_iter().cycle().skip(1)) {
             self.nodes.get_mut(id).expect("a node of this cluster").place = place;
         }

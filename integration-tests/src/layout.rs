@@ -28,12 +28,12 @@ pub struct Layout {
     /// The configuration's `segment.bytes_max`.
     pub segment_bytes_max: String,
     /// Each node's place.
-    pub places: BTreeMap<u32, Place>,
+    pub places: BTreeMap<u32, NodeLocation>,
 }
 
 /// Where one node lies.
 #[derive(Clone, Debug, Default)]
-pub struct Place {
+pub struct NodeLocation {
     /// Where it listens for clients.
     pub client: String,
     /// Where it listens for peers.
@@ -49,7 +49,7 @@ pub struct Place {
 impl Layout {
     /// `n` nodes on this machine's own network, with segments of 1 MiB.
     pub fn new(program: impl Into<PathBuf>, n: u32) -> Self {
-        let places = (1..=n).map(|id| (id, Place::here())).collect();
+        let places = (1..=n).map(|id| (id, NodeLocation::here())).collect();
         Self { program: program.into(), segment_bytes_max: "1 MiB".to_owned(), places }
     }
 
@@ -75,7 +75,7 @@ impl Layout {
     /// The content of `cluster.nodes` as node `id` is told it.
     pub(crate) fn members_for(&self, id: u32) -> String {
         let ways = &self.places[&id].ways;
-        let member = |(other, place): (&u32, &Place)| {
+        let member = |(other, place): (&u32, &NodeLocation)| {
             let peer = ways.get(other).unwrap_or(&place.peer);
             format!("    {{ id = {other}, peer = \"{peer}\", client = \"{}\" }},\n", place.client)
         };
@@ -83,7 +83,7 @@ impl Layout {
     }
 }
 
-impl Place {
+impl NodeLocation {
     /// On this machine's own network.
     #[must_use]
     pub fn here() -> Self {

@@ -156,9 +156,9 @@ impl Wake for Unpark {
 
 /// Wakes an asyncio loop without the GIL, through a socket that the loop watches.
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Wakeups(Owned<Arc<Queue>>);
+pub(crate) struct Wakeups(Owned<Arc<WakeupQueue>>);
 
-struct Queue {
+struct WakeupQueue {
     keys: Mutex<Vec<u64>>,
     /// Has one byte while there are keys.
     receiver: UnixStream,
@@ -170,7 +170,7 @@ impl Wakeups {
     #[new]
     fn new() -> PyResult<Self> {
         let (receiver, sender) = UnixStream::pair()?;
-        Ok(Self(Owned::new(Arc::new(Queue { keys: Mutex::default(), receiver, sender }))))
+        Ok(Self(Owned::new(Arc::new(WakeupQueue { keys: Mutex::default(), receiver, sender }))))
     }
 
     fn fileno(&self) -> PyResult<RawFd> {
@@ -187,7 +187,7 @@ impl Wakeups {
     }
 }
 
-struct Enqueue(Arc<Queue>, u64);
+struct Enqueue(Arc<WakeupQueue>, u64);
 
 impl Wake for Enqueue {
     fn wake(self: Arc<Self>) {

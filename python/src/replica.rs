@@ -27,13 +27,13 @@ const QUEUED_BYTES_MAX: u64 = 4 << 20;
 const BATCH_ENTRIES: usize = 512;
 
 #[derive(Default)]
-struct Queue {
+struct ReplicaInbox {
     entries: Arc<Mutex<VecDeque<Entry>>>,
     /// Python's state, between its methods and the snapshot file.
     snapshot: Mutex<Option<Bytes>>,
 }
 
-impl Queue {
+impl ReplicaInbox {
     fn is_full(&self) -> bool {
         let entries = lock(&self.entries);
         let ends = entries.front().zip(entries.back());
@@ -41,7 +41,7 @@ impl Queue {
     }
 }
 
-impl StateMachine for Queue {
+impl StateMachine for ReplicaInbox {
     fn apply(&mut self, entry: &Entry) -> Result<(), ApplyError> {
         lock(&self.entries).push_back(entry.clone());
         Ok(())
@@ -63,7 +63,7 @@ impl StateMachine for Queue {
 }
 
 /// `None` once it is closed.
-type Open = Option<loglog::Replica<Client, Queue>>;
+type Open = Option<loglog::Replica<Client, ReplicaInbox>>;
 
 #[pyclass(frozen, module = "loglog._native")]
 pub(crate) struct Replica {
@@ -84,7 +84,7 @@ impl Replica {
         from: Offset,
     ) -> Result<(Self, u64, Option<Vec<u8>>), Failure> {
         let options = ReplicaOptions { snapshot, from, ..ReplicaOptions::default() };
-        let replica = loglog::Replica::restore(log, Queue::default(), options).await?;
+        let replica = loglog::Replica::restore(log, ReplicaInbox::default(), options).await?;
         let state = lock(&replica.state().snapshot).take().map(Vec::from);
         let entries = Owned::new(Arc::clone(&replica.state().entries));
         let at = replica.at().get();
@@ -118,7 +118,7 @@ impl Replica {
     fn fetch(&self) -> PyResult<Call> {
         self.call(|mut open| async move {
             let replica = open.as_mut().ok_or_else(closed)?;
-            let end = replica.catch_up_until(Queue::is_full).await?;
+            let end = replica.catch_up_until(ReplicaInbox::is_full).await?;
             Ok((replica.at().get(), end.get()))
         })
     }

@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{DefaultHasher, Hasher};
 use std::net::SocketAddr;
+// Not `parking_lot`: slog needs drains that are unwind safe, which takes poisoning.
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::os;

@@ -1,5 +1,7 @@
 //! `keep.age_max` in a quiet log, in simulated time.
 
+#![allow(clippy::unwrap_used)]
+
 use std::time::Duration;
 
 use loglog_client::Client;

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use loglog_actors::LogControl;
 
 use super::levels::{LevelHandle, LevelSpec};
-use super::queue::Queue;
+use super::queue::RecordQueue;
 
 pub(super) struct Control {
     pub(super) level: LevelHandle,
-    pub(super) queue: Arc<Queue>,
+    pub(super) queue: Arc<RecordQueue>,
 }
 
 impl fmt::Debug for Control {

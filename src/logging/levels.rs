@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 use std::sync::atomic::{AtomicUsize, Ordering};
+// Not `parking_lot`: slog needs drains that are unwind safe, which takes poisoning.
 use std::sync::{Arc, PoisonError, RwLock};
 
 use slog::{Drain, FilterLevel, Level, Never, OwnedKVList, Record};

@@ -7,7 +7,7 @@ use loglog_actors::AUDIT_TAG;
 use slog::{Drain, Never, OwnedKVList, Record, b, o, record};
 use slog_async::AsyncCore;
 
-pub(super) struct Queue {
+pub(super) struct RecordQueue {
     core: AsyncCore,
     /// Audit records wait apart, so that a flood of other records loses none of them.
     audit: AsyncCore,
@@ -17,7 +17,7 @@ pub(super) struct Queue {
     dropped: AtomicU64,
 }
 
-impl Queue {
+impl RecordQueue {
     pub(super) const fn new(core: AsyncCore, audit: AsyncCore) -> Self {
         Self { core, audit, unreported: AtomicU64::new(0), dropped: AtomicU64::new(0) }
     }
@@ -49,7 +49,7 @@ impl Queue {
     }
 }
 
-impl Drain for Queue {
+impl Drain for RecordQueue {
     type Ok = ();
     type Err = Never;
 

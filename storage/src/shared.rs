@@ -3,11 +3,12 @@
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::{Index, LogId, Offset, Term};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use crate::error::{IoFailure, is_out_of_descriptors};
 use crate::meta::state::LogStart;
@@ -129,18 +130,16 @@ impl Shared {
         }
     }
 
-    // These sections cannot panic half-way, so the value is sound even if the lock is poisoned.
-
     pub(crate) fn table(&self) -> RwLockReadGuard<'_, Table> {
-        self.table.read().unwrap_or_else(PoisonError::into_inner)
+        self.table.read()
     }
 
     pub(crate) fn table_mut(&self) -> RwLockWriteGuard<'_, Table> {
-        self.table.write().unwrap_or_else(PoisonError::into_inner)
+        self.table.write()
     }
 
     pub(crate) fn spare(&self) -> SpareSlot<'_> {
-        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner);
+        let spare = self.spare.lock();
         SpareSlot { spare, reserved: &self.spare_reserved }
     }
 
@@ -149,7 +148,7 @@ impl Shared {
     }
 
     pub(crate) fn tail(&self) -> MutexGuard<'_, Tail> {
-        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tail.lock()
     }
 
     /// Bytes reserved in the spare file. It does not wait for the keeper.
@@ -186,7 +185,7 @@ impl Shared {
 
     /// The segment's file, which stays open for the next reader.
     pub(crate) fn open_to_read(&self, segment: &Segment) -> std::io::Result<Arc<dyn VfsFile>> {
-        let mut handles = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut handles = self.handles.lock();
         if let Some(at) = handles.iter().position(|(id, _)| *id == segment.id) {
             let file = Arc::clone(&handles[at].1);
             if at + 1 < handles.len() {
@@ -211,6 +210,6 @@ impl Shared {
 
     /// Closes the readers' file of a deleted segment, once its last reader is done.
     pub(crate) fn forget(&self, id: u64) {
-        self.handles.lock().unwrap_or_else(PoisonError::into_inner).retain(|(held, _)| *held != id);
+        self.handles.lock().retain(|(held, _)| *held != id);
     }
 }

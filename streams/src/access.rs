@@ -1,7 +1,7 @@
 //! Who may do what, and which web pages may ask.
 
 use std::io::{Write as _, stderr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use hyper::{HeaderMap, StatusCode};
@@ -9,6 +9,7 @@ use loglog_ingress::rights::{AccessFile, Right, names_an_address};
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::owner;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use crate::connections::Connection;
@@ -81,13 +82,13 @@ impl Access {
             let rights = self.rights.as_ref().filter(|it| it.has_changed());
             let tls = tls.and_then(|it| it.reload(|new| self.check(new)).err());
             let rights = rights.and_then(|it| it.reload(|_| Ok(())).err());
-            *self.file_error.lock().unwrap_or_else(PoisonError::into_inner) = tls.or(rights);
+            *self.file_error.lock() = tls.or(rights);
         }
     }
 
     /// Why the files need attention, if they do.
     pub(crate) fn trouble(&self) -> Option<String> {
-        if let Some(error) = &*self.file_error.lock().unwrap_or_else(PoisonError::into_inner) {
+        if let Some(error) = &*self.file_error.lock() {
             return Some(format!("new files cannot be used, old ones stay: {error}"));
         }
         Some(self.tls.as_ref()?.current().ends().ending("gateway", SystemTime::now())?.why)

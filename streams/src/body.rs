@@ -55,8 +55,10 @@ impl Cutter {
     /// The rest, once a body that is not empty has ended.
     pub(crate) fn finish(mut self) -> Result<Vec<u8>, Failure> {
         match (self.format, self.json.place) {
-            (Format::Json, Place::Single | Place::Start) => self.json.emit(&mut self.ready)?,
-            (Format::Json, Place::InArray) => {
+            (Format::Json, JsonPosition::Single | JsonPosition::Start) => {
+                self.json.emit(&mut self.ready)?
+            }
+            (Format::Json, JsonPosition::InArray) => {
                 return Err(Failure::bad("the JSON array does not end"));
             }
             _ => {}
@@ -69,7 +71,7 @@ impl Cutter {
 /// their ends, and `serde_json` checks them.
 #[derive(Default)]
 struct JsonSplitter {
-    place: Place,
+    place: JsonPosition,
     message: Vec<u8>,
     count: u64,
     depth: u32,
@@ -78,7 +80,7 @@ struct JsonSplitter {
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum Place {
+enum JsonPosition {
     #[default]
     Start,
     Single,
@@ -91,11 +93,13 @@ impl JsonSplitter {
         let is_between = self.depth == 0 && !self.is_in_string;
         match (self.place, byte) {
             (_, b' ' | b'\t' | b'\r' | b'\n') if self.message.is_empty() => {}
-            (Place::AfterArray, _) => return Err(Failure::bad("something follows the JSON array")),
-            (Place::Start, b'[') => self.place = Place::InArray,
-            (Place::InArray, b',') if is_between => self.emit(lines)?,
-            (Place::InArray, b']') if is_between => {
-                self.place = Place::AfterArray;
+            (JsonPosition::AfterArray, _) => {
+                return Err(Failure::bad("something follows the JSON array"));
+            }
+            (JsonPosition::Start, b'[') => self.place = JsonPosition::InArray,
+            (JsonPosition::InArray, b',') if is_between => self.emit(lines)?,
+            (JsonPosition::InArray, b']') if is_between => {
+                self.place = JsonPosition::AfterArray;
                 if self.count > 0 || !self.message.is_empty() {
                     self.emit(lines)?;
                 }
@@ -111,11 +115,11 @@ impl JsonSplitter {
     }
 
     fn push(&mut self, byte: u8) {
-        if self.place == Place::Start {
-            self.place = Place::Single;
+        if self.place == JsonPosition::Start {
+            self.place = JsonPosition::Single;
         }
         self.message.push(byte);
-        if self.place == Place::Single && self.message == BYTE_ORDER_MARK {
+        if self.place == JsonPosition::Single && self.message == BYTE_ORDER_MARK {
             *self = Self::default();
             return;
         }

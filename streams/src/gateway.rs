@@ -3,13 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::{FutureExt as _, StreamExt as _};
 use hyper::StatusCode;
 use loglog_client::{Client, Entry, Error, Length, Offset};
 use loglog_proto::marks::millis;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -182,7 +183,7 @@ impl Gateway {
             }
         };
         applied.changed.iter().for_each(|id| self.readers(*id).notify_waiters());
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting.lock();
         for (request, outcome) in applied.outcomes {
             // Its client may have gone.
             if let Some(waiter) = waiting.remove(&request) {
@@ -232,11 +233,11 @@ impl Gateway {
         struct Registration<'a>(&'a Gateway, RequestKey);
         impl Drop for Registration<'_> {
             fn drop(&mut self) {
-                lock(&self.0.waiting).remove(&self.1);
+                self.0.waiting.lock().remove(&self.1);
             }
         }
         let (waiter, outcome) = oneshot::channel();
-        lock(&self.waiting).insert(command.request, waiter);
+        self.waiting.lock().insert(command.request, waiter);
         let _registration = Registration(self, command.request);
         self.log.append(command.encode(data)).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
@@ -266,12 +267,12 @@ impl Gateway {
     /// work, since other readers rely on it: no client's credit, turns or hanging up delays it.
     pub(crate) async fn touch(self: &Arc<Self>, id: u64) {
         let Ok(Some(stream)) = self.store.read(|view| view.stream(id)) else { return };
-        if stream.deadline(now_ms()) > stream.expires_ms && lock(&self.touched).insert(id) {
+        if stream.deadline(now_ms()) > stream.expires_ms && self.touched.lock().insert(id) {
             let gateway = Arc::clone(self);
             let touching = tokio::spawn(async move {
                 // If it fails, the next read tries again.
                 let _ = gateway.submit(&command(&stream.path, Action::Touch), &[]).await;
-                lock(&gateway.touched).remove(&id);
+                gateway.touched.lock().remove(&id);
             });
             let _ = timeout(TOUCH_WAIT, touching).await;
         }
@@ -282,7 +283,7 @@ impl Gateway {
     pub(crate) async fn ask_for_ends(self: Arc<Self>) {
         loop {
             self.is_asked.notified().await;
-            let askers = std::mem::take(&mut *lock(&self.askers));
+            let askers = std::mem::take(&mut *self.askers.lock());
             let end = self.log.end().await;
             if let Ok(end) = end {
                 self.wanted.send_modify(|wanted| *wanted = end.max(*wanted));
@@ -297,7 +298,7 @@ impl Gateway {
     /// Waits until the store has everything that any gateway has acknowledged before this call.
     pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
         let (asker, end) = oneshot::channel();
-        lock(&self.askers).push(asker);
+        self.askers.lock().push(asker);
         self.is_asked.notify_one();
         let end = end.await.map_err(Failure::unavailable)??;
         let mut applied = self.applied.subscribe();
@@ -319,8 +320,4 @@ impl Gateway {
             delay = if is_stuck { (delay * 2).min(CHECKPOINT_INTERVAL) } else { APPLY_DELAY };
         }
     }
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

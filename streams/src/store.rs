@@ -9,9 +9,10 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use loglog_client::{Entry, Offset, TermTag};
+use parking_lot::Mutex;
 use redb::{
     Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _,
     TableHandle as _, WriteTransaction,
@@ -21,7 +22,6 @@ use serde::{Deserialize, Serialize};
 use crate::apply::{DEADLINES, GARBAGE, Machine, PIECES, PRODUCERS};
 use crate::command::{Action, Command, Progress, RequestKey};
 use crate::error::{Damage, StoreError};
-use crate::gateway::lock;
 use crate::legacy;
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS, View};
 use crate::rows::{Field, Schema};
@@ -246,7 +246,7 @@ impl Store {
     }
 
     fn database(&self) -> Arc<Database> {
-        Arc::clone(&lock(&self.database))
+        Arc::clone(&self.database.lock())
     }
 
     /// Runs `work`, and remembers the damage that it finds.
@@ -258,14 +258,14 @@ impl Store {
     }
 
     fn note(&self, error: &StoreError) {
-        let mut known = lock(&self.damage);
+        let mut known = self.damage.lock();
         if let (StoreError::Damaged(damage), ..DAMAGE_MAX) = (error, known.len()) {
             known.insert(*damage);
         }
     }
 
     pub(crate) fn damage(&self) -> Vec<Damage> {
-        lock(&self.damage).iter().copied().collect()
+        self.damage.lock().iter().copied().collect()
     }
 
     pub(crate) fn read<T>(
@@ -391,7 +391,7 @@ impl Store {
             drop(table);
             Ok(transaction.commit()?)
         })?;
-        lock(&self.damage).remove(&Damage::Data(offset));
+        self.damage.lock().remove(&Damage::Data(offset));
         Ok(())
     }
 
@@ -427,8 +427,8 @@ impl Store {
     /// Continues with `draft`, whose last checkpoint must have the same entries as this store.
     pub(crate) fn adopt(&self, draft: &Draft) -> Result<(), StoreError> {
         let new = draft.replace(&self.file)?;
-        let old = std::mem::replace(&mut *lock(&self.database), new);
-        lock(&self.damage).clear();
+        let old = std::mem::replace(&mut *self.database.lock(), new);
+        self.damage.lock().clear();
         // Closing it reads some of its pages.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(old)));
         self.sync_folder()

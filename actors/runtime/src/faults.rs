@@ -7,10 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix::{Actor, AsyncContext, Handler, Message};
+use parking_lot::Mutex;
 
 use crate::context::Ctx;
 use crate::handle::Handle;
@@ -89,7 +90,7 @@ struct Inner {
 
 impl fmt::Debug for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.lock().actors.keys()).finish()
+        f.debug_set().entries(self.inner.lock().actors.keys()).finish()
     }
 }
 
@@ -104,17 +105,17 @@ impl Faults {
         let (own_name, handle) = (name.to_owned(), handle.clone());
         let inject = move |how| {
             if let (How::Started, Some(inner)) = (how, inner.upgrade()) {
-                Self { inner }.lock().at_start.insert(own_name.clone());
+                inner.lock().at_start.insert(own_name.clone());
             }
             // An actor that is down already has what it was asked for.
             let _ = handle.tell(Fault(how));
         };
-        self.lock().actors.insert(name.to_owned(), Arc::new(inject));
+        self.inner.lock().actors.insert(name.to_owned(), Arc::new(inject));
     }
 
     /// Forgets an actor that has ended for good.
     pub fn dismiss(&self, name: &str) {
-        self.lock().actors.remove(name);
+        self.inner.lock().actors.remove(name);
     }
 
     /// Tells the actor called `name` to fail.
@@ -122,14 +123,14 @@ impl Faults {
     /// # Errors
     /// The names there are, if it is none of them.
     pub fn inject(&self, name: &str, how: How) -> Result<(), String> {
-        let inject = self.lock().actors.get(name).cloned();
+        let inject = self.inner.lock().actors.get(name).cloned();
         match inject {
             Some(inject) => {
                 inject(how);
                 Ok(())
             }
             None => {
-                let names: Vec<String> = self.lock().actors.keys().cloned().collect();
+                let names: Vec<String> = self.inner.lock().actors.keys().cloned().collect();
                 Err(format!(
                     "no actor is called '{name}'; there are: connection, {}",
                     names.join(", ")
@@ -140,12 +141,8 @@ impl Faults {
 
     /// For `started`: panics if that was asked for.
     pub fn on_start(&self, name: &str) {
-        let asked = self.lock().at_start.remove(name);
+        let asked = self.inner.lock().at_start.remove(name);
         assert!(!asked, "injected fault in started");
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -6,14 +6,15 @@
 //! Never:  blocks an actor (one short lock per spawn and end).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex};
 
 use loglog_platform::clock::now_us;
+use parking_lot::Mutex;
 
 use crate::backoff::Restart;
 use crate::report::{ActorDetail, ActorReport};
-use crate::stats::{ActorStats, Legacy, MessageKinds, Stall, lock};
+use crate::stats::{ActorStats, Legacy, MessageKinds, Stall};
 
 /// All supervised actors of a node, by name.
 #[derive(Debug, Clone)]
@@ -56,7 +57,7 @@ impl Registry {
     pub fn snapshot_of(&self, is_wanted: impl Fn(&ActorStats) -> bool) -> Vec<ActorReport> {
         // A copy of the list, so that nobody who looks holds up a spawn.
         let those: Vec<_> =
-            lock(&self.actors).values().filter(|stats| is_wanted(stats)).cloned().collect();
+            self.actors.lock().values().filter(|stats| is_wanted(stats)).cloned().collect();
         let now = now_us();
         in_tree_order(those.iter().map(|stats| ActorReport::of(stats, now)).collect())
     }
@@ -68,7 +69,7 @@ impl Registry {
 
     /// The stats of one actor.
     pub fn get(&self, name: &str) -> Option<Arc<ActorStats>> {
-        lock(&self.actors).get(name).cloned()
+        self.actors.lock().get(name).cloned()
     }
 
     /// All restarts so far, and all panics of actors that are never restarted.
@@ -78,9 +79,9 @@ impl Registry {
 
     /// Takes an actor that has ended off the list, such as the link to a removed peer.
     pub fn forget(&self, name: &str) {
-        let mut actors = lock(&self.actors);
+        let mut actors = self.actors.lock();
         if let Some(stats) = actors.get(name).filter(|stats| stats.state().has_ended()) {
-            let mut gone = lock(&self.gone);
+            let mut gone = self.gone.lock();
             let gone = gone.entry(stats.kind).or_default();
             gone.handled += stats.handled();
             gone.panics += stats.panics();
@@ -92,8 +93,8 @@ impl Registry {
     /// were forgotten; it never falls.
     pub fn totals(&self, kind: &str) -> (u64, u64) {
         // Under this lock nobody is forgotten meanwhile: each is counted once.
-        let actors = lock(&self.actors);
-        let gone = lock(&self.gone).get(kind).copied().unwrap_or_default();
+        let actors = self.actors.lock();
+        let gone = self.gone.lock().get(kind).copied().unwrap_or_default();
         let those = actors.values().filter(|stats| stats.kind == kind);
         those.fold((gone.handled, gone.panics), |(handled, panics), stats| {
             (handled + stats.handled(), panics + stats.panics())
@@ -142,16 +143,14 @@ impl Registry {
         parent: Option<String>,
         restart: Restart,
     ) -> Arc<ActorStats> {
-        let mut actors = lock(&self.actors);
+        let mut actors = self.actors.lock();
         let before = actors.get(&name);
         if before.is_some_and(|before| !before.state().has_ended()) {
-            // Unlocked first, lest the panic poison the registry for the others.
-            drop(actors);
             panic!("an actor named {name} is alive already");
         }
         let mut legacy = before.map_or_else(Legacy::default, |before| before.legacy());
         if restart == Restart::Never {
-            legacy.messages = Arc::clone(lock(&self.together).entry(kind).or_default());
+            legacy.messages = Arc::clone(self.together.lock().entry(kind).or_default());
         }
         let stats =
             ActorStats::new(Arc::clone(&name), kind, parent, restart, self.is_timed, legacy);
@@ -169,7 +168,7 @@ impl Registry {
     /// Counts the restart of a whole group: once for the node, and for each of its members.
     pub fn count_group_restart(&self, parent: &str) {
         self.restarts.fetch_add(1, Relaxed);
-        let actors = lock(&self.actors);
+        let actors = self.actors.lock();
         actors
             .values()
             .filter(|it| it.parent.as_deref() == Some(parent))
@@ -183,7 +182,7 @@ impl Registry {
 
     /// A copy of the list, so that nobody who looks holds up a spawn.
     fn all(&self) -> Vec<Arc<ActorStats>> {
-        lock(&self.actors).values().cloned().collect()
+        self.actors.lock().values().cloned().collect()
     }
 }
 

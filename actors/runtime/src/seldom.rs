@@ -4,8 +4,9 @@
 //! Never:  writes the line.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// For so long a line is not repeated, by default.
 const WINDOW: Duration = Duration::from_secs(60);
@@ -38,7 +39,7 @@ impl Seldom {
 
     /// How many lines were left out that no later line has counted.
     pub fn take_left_out(&self) -> u64 {
-        std::mem::take(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner).left_out)
+        std::mem::take(&mut self.state.lock().left_out)
     }
 
     /// Whether to log a line that says `text`; and how many were left out before it.
@@ -47,8 +48,7 @@ impl Seldom {
     }
 
     fn may_log_at(&self, text: &str, now: Instant) -> Option<u64> {
-        let State { logged, left_out } =
-            &mut *self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let State { logged, left_out } = &mut *self.state.lock();
         while logged
             .pop_front_if(|(at, _)| now.saturating_duration_since(*at) >= self.window)
             .is_some()

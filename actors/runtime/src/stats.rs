@@ -7,18 +7,19 @@
 //!         showed can still be read.
 
 use std::any::TypeId;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use loglog_platform::clock::now_us;
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::backoff::Restart;
 use crate::catch::Panic;
 use crate::histogram::Histogram;
-use crate::waiting::Waiting;
+use crate::waiting::MailboxTimes;
 
 /// An actor that makes no progress for so long, while it handles something or something waits for
 /// it, is stalled.
@@ -80,7 +81,7 @@ pub struct ActorStats {
     handled: AtomicU64,
     restarts: AtomicU64,
     panics: AtomicU64,
-    waiting: Waiting,
+    waiting: MailboxTimes,
     /// When the message or else the turn began in which the actor is just now; 0 between turns.
     busy_since: AtomicU64,
     /// Which message: its place among `messages`, counted from 1; 0 for none.
@@ -138,7 +139,7 @@ impl ActorStats {
             handled: AtomicU64::new(0),
             restarts: AtomicU64::new(legacy.restarts),
             panics: AtomicU64::new(legacy.panics),
-            waiting: Waiting::default(),
+            waiting: MailboxTimes::default(),
             busy_since: AtomicU64::new(0),
             current: AtomicUsize::new(0),
             progress: AtomicU64::new(0),
@@ -194,19 +195,19 @@ impl ActorStats {
 
     /// The last panic, kept across restarts.
     pub fn last_panic(&self) -> Option<Panic> {
-        lock(&self.last_panic).clone()
+        self.last_panic.lock().clone()
     }
 
     /// What the actor told last of its own state.
     pub fn observed(&self) -> Option<Value> {
-        serde_json::from_str(lock(&self.observed).as_deref()?).ok()
+        serde_json::from_str(self.observed.lock().as_deref()?).ok()
     }
 
     /// The message in whose handler it is; `None` also where it is in a timer, a stream or a future
     /// of its own.
     pub fn inside(&self) -> Option<&'static str> {
         let current = self.current.load(Relaxed).checked_sub(1)?;
-        lock(&self.messages).get(current).map(|message| message.name)
+        self.messages.lock().get(current).map(|message| message.name)
     }
 
     /// Since when the oldest waiting message waits, as [`now_us`] tells time.
@@ -257,7 +258,7 @@ impl ActorStats {
 
     /// Every type of message that it handled.
     pub(crate) fn messages(&self) -> Vec<Arc<MessageStats>> {
-        lock(&self.messages).clone()
+        self.messages.lock().clone()
     }
 
     pub fn set_state(&self, state: State) {
@@ -275,11 +276,11 @@ impl ActorStats {
 
     /// A panic of another is what it failed by.
     pub fn show_panic(&self, panic: Panic) {
-        *lock(&self.last_panic) = Some(panic);
+        *self.last_panic.lock() = Some(panic);
     }
 
     pub(crate) fn show(&self, observed: &Value) {
-        *lock(&self.observed) = Some(observed.to_string().as_str().into());
+        *self.observed.lock() = Some(observed.to_string().as_str().into());
     }
 }
 
@@ -348,7 +349,7 @@ impl ActorStats {
 
     /// The stats of a type of message and their place; made at its first message.
     pub(crate) fn message(&self, id: TypeId, name: &'static str) -> (usize, Arc<MessageStats>) {
-        let mut messages = lock(&self.messages);
+        let mut messages = self.messages.lock();
         let at = messages.iter().position(|message| message.id == id).unwrap_or_else(|| {
             let (wait, handling) = (Histogram::default(), Histogram::default());
             messages.push(Arc::new(MessageStats { id, name: short(name), wait, handling }));
@@ -363,12 +364,6 @@ fn short(name: &'static str) -> &'static str {
     let end = name.find('<').unwrap_or(name.len());
     let begin = name[..end].rfind("::").map_or(0, |at| at + 2);
     &name[begin..]
-}
-
-/// Locks, whatever happened to an earlier holder: what these locks guard is valid
-/// after every statement.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

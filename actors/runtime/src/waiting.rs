@@ -27,19 +27,19 @@ const TIME_MASK: u64 = (1 << TIME_BITS) - 1;
 
 /// The ring of one mailbox.
 #[derive(Debug)]
-pub(crate) struct Waiting {
+pub(crate) struct MailboxTimes {
     slots: [AtomicU64; SLOTS],
     /// When the message that was taken out last was told; 0 for never.
     taken_at: AtomicU64,
 }
 
-impl Default for Waiting {
+impl Default for MailboxTimes {
     fn default() -> Self {
         Self { slots: [const { AtomicU64::new(0) }; SLOTS], taken_at: AtomicU64::new(0) }
     }
 }
 
-impl Waiting {
+impl MailboxTimes {
     /// Message `number` is told at `at`; `taken` messages were taken out so far.
     pub(crate) fn told(&self, number: u64, taken: u64, at: u64) {
         if number.saturating_sub(taken) < SLOTS as u64 {
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn the_oldest_is_the_first_that_was_not_taken() {
-        let waiting = Waiting::default();
+        let waiting = MailboxTimes::default();
         assert_eq!(waiting.oldest(0, 0), None);
         for number in 0..10 {
             waiting.told(number, 0, 1000 + number);
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn while_one_is_handled_the_next_one_told_is_the_oldest() {
-        let waiting = Waiting::default();
+        let waiting = MailboxTimes::default();
         waiting.told(0, 0, 50);
         waiting.taken(50);
         assert_eq!(waiting.oldest(1, 1), None);
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn slots_are_used_again_and_old_times_are_not_taken_for_new_ones() {
-        let waiting = Waiting::default();
+        let waiting = MailboxTimes::default();
         for number in 0..1000 {
             waiting.told(number, number, 10_000 + number);
             assert_eq!(waiting.oldest(number + 1, number), Some(10_000 + number));
@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     fn in_a_deep_queue_the_message_before_stands_for_one_that_found_no_slot() {
-        let waiting = Waiting::default();
+        let waiting = MailboxTimes::default();
         for number in 0..100 {
             waiting.told(number, 0, 1000 + number);
         }

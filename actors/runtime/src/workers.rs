@@ -6,11 +6,11 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use loglog_platform::machine::{self, BlockingWork};
 use nix::sys::signal::{SigSet, Signal};
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
 
 use crate::catch::catch;
@@ -33,11 +33,11 @@ impl From<Panicked> for io::Error {
 
 struct Workers {
     most: usize,
-    queue: Mutex<Queue>,
+    queue: Mutex<JobQueue>,
     has_work: Condvar,
 }
 
-struct Queue {
+struct JobQueue {
     jobs: VecDeque<BlockingWork>,
     workers: usize,
     idle: usize,
@@ -50,7 +50,7 @@ static WORKERS: Workers = Workers::new(WORKERS_MAX);
 /// # Errors
 /// The system allows no further thread.
 pub fn start() -> io::Result<()> {
-    let mut queue = WORKERS.lock();
+    let mut queue = WORKERS.queue.lock();
     if queue.workers == 0 && machine::here().is_none() { WORKERS.add(&mut queue) } else { Ok(()) }
 }
 
@@ -72,7 +72,7 @@ pub async fn run_in_turn<T: Send + 'static>(
 
 impl Workers {
     const fn new(most: usize) -> Self {
-        let queue = Queue { jobs: VecDeque::new(), workers: 0, idle: 0 };
+        let queue = JobQueue { jobs: VecDeque::new(), workers: 0, idle: 0 };
         Self { most, queue: Mutex::new(queue), has_work: Condvar::new() }
     }
 
@@ -97,13 +97,8 @@ impl Workers {
         }
     }
 
-    /// No code that panics runs under the lock.
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn push(&'static self, job: BlockingWork) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         // Without a free worker, those that there are take the jobs one by one.
         if queue.idle <= queue.jobs.len() && queue.workers < self.most {
             let _ = self.add(&mut queue);
@@ -112,7 +107,7 @@ impl Workers {
         self.has_work.notify_one();
     }
 
-    fn add(&'static self, queue: &mut Queue) -> io::Result<()> {
+    fn add(&'static self, queue: &mut JobQueue) -> io::Result<()> {
         let is_first = queue.workers == 0;
         let work = move || self.work(is_first);
         std::thread::Builder::new().name("loglog-worker".to_owned()).spawn(work)?;
@@ -124,22 +119,20 @@ impl Workers {
         // `sendfile` to a closed connection raises it, and it ends a program whose `main` is not
         // Rust's. Where it is blocked, the call only fails.
         let _ = SigSet::from(Signal::SIGPIPE).thread_block();
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         loop {
             if let Some(job) = queue.jobs.pop_front() {
                 drop(queue);
                 // What the job caught is told; a result that panics when it is dropped is not worth
                 // a worker.
                 let _ = catch(job);
-                queue = self.lock();
+                queue = self.queue.lock();
                 continue;
             }
             queue.idle += 1;
-            let waited =
-                self.has_work.wait_timeout(queue, IDLE_MAX).unwrap_or_else(PoisonError::into_inner);
-            queue = waited.0;
+            let waited = self.has_work.wait_for(&mut queue, IDLE_MAX);
             queue.idle -= 1;
-            if waited.1.timed_out() && queue.jobs.is_empty() && !is_first {
+            if waited.timed_out() && queue.jobs.is_empty() && !is_first {
                 queue.workers -= 1;
                 return;
             }
@@ -172,6 +165,6 @@ mod tests {
         for (number, result) in results.into_iter().enumerate() {
             assert_eq!(result.await.unwrap(), number);
         }
-        assert_eq!(ONE.lock().workers, 1);
+        assert_eq!(ONE.queue.lock().workers, 1);
     }
 }

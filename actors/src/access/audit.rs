@@ -21,9 +21,9 @@ const LOGGED_MAX: usize = 300;
 #[derive(Debug)]
 pub(crate) struct Audit {
     log: Logger,
-    /// Refusals of strangers and of known clients are counted apart, so that a flood of the first
-    /// hides none of the second.
-    strangers: Seldom,
+    /// Refusals of unidentified connections and of known clients are counted apart, so that a flood
+    /// of the first hides none of the second.
+    unidentified: Seldom,
     known: Seldom,
     /// An open page repeats its requests every second.
     browsers: Seldom,
@@ -43,10 +43,10 @@ pub(crate) struct Usage {
 
 impl Audit {
     pub(super) fn new(log: &Logger) -> Self {
-        let [strangers, known] = [Duration::from_secs(1); 2].map(Seldom::within);
+        let [unidentified, known] = [Duration::from_secs(1); 2].map(Seldom::within);
         Self {
             log: log.new(o!("audit" => true)),
-            strangers,
+            unidentified,
             known,
             browsers: Seldom::default(),
             viewers: Seldom::default(),
@@ -58,7 +58,7 @@ impl Audit {
     }
 
     pub(crate) fn refused(&self, caller: &Caller, what: impl Display, why: &str) {
-        let limit = if caller.who == Who::Unknown { &self.strangers } else { &self.known };
+        let limit = if caller.who == Who::Unknown { &self.unidentified } else { &self.known };
         let (what, why) = (short(what), short(why));
         if let Some(left_out) = limit.may_log(&format!("{} {what} {why}", caller.from)) {
             info!(self.of(caller), #AUDIT_TAG, "refused";
@@ -75,13 +75,13 @@ impl Audit {
 
     /// Logs the number of refusals that no record has counted yet.
     pub(super) fn count_left_out(&self) {
-        let count = self.strangers.take_left_out() + self.known.take_left_out();
+        let count = self.unidentified.take_left_out() + self.known.take_left_out();
         if count > 0 {
             info!(self.log, #AUDIT_TAG, "refused more"; "left_out_before" => count);
         }
     }
 
-    /// A change that takes the word `trim` or `manage`.
+    /// A change that takes the right `trim` or `manage`.
     pub(crate) fn change(&self, caller: &Caller, what: impl Display) -> AuditedChange {
         AuditedChange(self.of(caller).new(o!("what" => short(what))))
     }

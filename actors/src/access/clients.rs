@@ -110,13 +110,13 @@ impl Access {
         self.rights.is_some()
     }
 
-    /// Whether a client without the word `manage` may use the writer or cursor `name` (S42).
+    /// Whether a client without the right `manage` may use the writer or cursor `name` (S42).
     pub(crate) fn owns(&self, who: &Who, name: &str) -> bool {
         self.access_file().is_some_and(|rights| rights.owns(&who.to_string(), name))
     }
 }
 
-/// Why a client has no words at all.
+/// Why a client has no rights at all.
 pub(super) fn why_unknown(who: &Who) -> String {
     match who {
         Who::Unknown => "say who you are: a certificate (--tls) or a token".to_owned(),
@@ -152,8 +152,8 @@ mod tests {
         access.set_members(vec![NodeId::new(1).unwrap()]);
         assert_eq!((access.rights_of(&here), access.rights_of(&gone)), (Some(Rights::ALL), None));
         let [new, old] = ["new", "old"].map(|token| Who::Token("reports".into(), hash(token)));
-        let words = access.rights_of(&new).unwrap();
-        assert!(words.has(Right::Read) && !words.has(Right::Append));
+        let rights = access.rights_of(&new).unwrap();
+        assert!(rights.has(Right::Read) && !rights.has(Right::Append));
         assert_eq!(access.rights_of(&old), None);
     }
 }

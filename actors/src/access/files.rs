@@ -1,8 +1,8 @@
 //! Keeps certificates and rights up to date while the node runs, and says when they need attention.
 
 use std::path::Path;
+use std::sync::Weak;
 use std::sync::atomic::Ordering;
-use std::sync::{PoisonError, Weak};
 use std::time::SystemTime;
 
 use loglog_platform::tls::{Credentials, CredentialsDir};
@@ -80,7 +80,7 @@ impl Access {
             });
         let error: Option<FileError> = tls.into_iter().chain(rights).find_map(Result::err);
         let error = error.map(|error| format!("new files cannot be used, old ones stay: {error}"));
-        let mut last = self.file_error.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.file_error.lock();
         if let Some(why) = error.as_ref().filter(|why| last.as_ref() != Some(why)) {
             error!(self.log, "{why}");
         }
@@ -95,7 +95,7 @@ impl Access {
 
     /// Why the files need attention, if they do.
     pub(crate) fn trouble(&self) -> Option<(Severity, String)> {
-        let error = self.file_error.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let error = self.file_error.lock().clone();
         if let Some(error) = error {
             return Some((Severity::Error, error));
         }

@@ -1,7 +1,8 @@
 //! Access: how connections are encrypted, who is at their other end, and what it may do.
 //!
 //! Owns:   the node's credentials, and the thread for handshakes.
-//! Never:  runs a handshake on the thread of consensus: strangers may begin thousands a second.
+//! Never:  runs a handshake on the thread of consensus: unidentified connections may begin
+//!         thousands a second.
 
 mod audit;
 mod clients;
@@ -12,12 +13,13 @@ mod start;
 mod who;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
 use loglog_proto::{ClusterId, NodeId};
 use loglog_runtime::thread::ThreadHandle;
+use parking_lot::{Mutex, RwLock};
 use slog::Logger;
 use tokio::sync::watch;
 
@@ -101,9 +103,9 @@ impl Access {
         self.tls.as_ref()?.current().certificate().cloned()
     }
 
-    /// From now on the certificates of these nodes have all words.
+    /// From now on the certificates of these nodes have all rights.
     pub(crate) fn set_members(&self, members: Vec<NodeId>) {
-        let mut known = self.members.write().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.members.write();
         // A node that waits to be taken in knows no members, and still accepts its own certificate.
         if !members.is_empty() && *known != members {
             *known = members;
@@ -112,7 +114,7 @@ impl Access {
     }
 
     fn is_member(&self, node: NodeId) -> bool {
-        self.members.read().unwrap_or_else(PoisonError::into_inner).contains(&node)
+        self.members.read().contains(&node)
     }
 
     /// Nodes have certificates for this cluster.

@@ -1,4 +1,5 @@
-//! Reads a node's certificates and rights, and refuses settings that let strangers in.
+//! Reads a node's certificates and rights, and refuses settings that let unidentified connections
+//! in.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use super::metrics::{self, Metrics};
-use super::newest::Turn;
+use super::newest::NewestLock;
 use super::reply::{Refused, Reply, json, text};
 use super::{answers, guard, health, legacy, page};
 use crate::access::{Caller, Right, Rights, Who};
@@ -44,7 +44,7 @@ pub(super) struct Api {
     address: SocketAddr,
     state: Arc<NodeState>,
     metrics: Metrics,
-    turn: Turn,
+    turn: NewestLock,
     /// Held while all actors or cursors are listed: 60 ms beside 10,000 connections. Other
     /// requests, such as a probe of health, wait for one such list at most.
     listing: Quota,
@@ -53,7 +53,7 @@ pub(super) struct Api {
 impl Api {
     pub(super) fn new(address: SocketAddr, state: Arc<NodeState>) -> Self {
         let metrics = Metrics::new(Arc::clone(&state));
-        Self { address, state, metrics, turn: Turn::new(), listing: Quota::new(1) }
+        Self { address, state, metrics, turn: NewestLock::new(), listing: Quota::new(1) }
     }
 
     /// `who` sends the request, as far as the connection tells.

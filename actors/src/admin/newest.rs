@@ -40,9 +40,9 @@ struct Entry {
 
 /// Lets one request look at a time.
 #[derive(Clone, Debug)]
-pub(super) struct Turn(Arc<Semaphore>);
+pub(super) struct NewestLock(Arc<Semaphore>);
 
-impl Turn {
+impl NewestLock {
     pub(super) fn new() -> Self {
         Self(Arc::new(Semaphore::new(1)))
     }

@@ -7,10 +7,11 @@
 //! Never:  makes anybody wait: how many connections a program opens to itself is its own business.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use loglog_proto::request::Request;
 use loglog_proto::response::Response;
+use parking_lot::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::connection::client_socket::{ClientSocket, LocalSocket};
@@ -41,7 +42,7 @@ impl LocalPort {
     /// Opens a connection; `None` once the node has ended.
     #[must_use]
     pub fn connect(&self) -> Option<LocalChannels> {
-        let port = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let port = self.0.lock();
         let (connections, services) = port.as_ref()?;
         let ((to_node, requests), (responses, from_node)) =
             (unbounded_channel(), unbounded_channel());
@@ -52,7 +53,7 @@ impl LocalPort {
 
     /// Nobody connects any more.
     pub(crate) fn close(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.0.lock().take();
     }
 }
 

@@ -56,7 +56,7 @@ impl Connection {
         match &manage.what {
             Change::List | Change::Names => None,
             Change::Name(NameChange::Writer { name, .. } | NameChange::Cursor { name, .. }) => {
-                // A reader may save its own place after every entry.
+                // A reader may save its own position after every entry.
                 let is_foreign = access.has_owners() && !access.owns(&self.caller.who, name);
                 is_foreign.then(|| access.audit.change(&self.caller, manage))
             }

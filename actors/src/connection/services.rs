@@ -5,8 +5,8 @@
 //! Never:  changes while the node runs, save through what it points to.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use loglog_core::consensus::{MemberRole, Order};
@@ -24,6 +24,7 @@ use loglog_runtime::handle::Handle;
 use loglog_runtime::seldom::Seldom;
 use loglog_runtime::workers;
 use loglog_storage::Member;
+use parking_lot::Mutex;
 
 use super::disk_jobs::DiskJobs;
 use super::quotas::Quotas;
@@ -56,7 +57,7 @@ struct Survey {
 
 impl Surveys {
     fn of(&self, state: &NodeState) -> Survey {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.0.lock();
         if let Some(survey) = last.as_ref().filter(|last| last.made.elapsed() < SURVEY_FRESH) {
             return survey.clone();
         }

@@ -13,6 +13,7 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
+// Not `parking_lot`: poisoning keeps everybody from a writer that has panicked in mid-write.
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::time::{Duration, Instant};
 

@@ -390,7 +390,7 @@ impl StorageGroup {
         parts.faults.enlist(segment_writer::NAME, &writer);
         parts.faults.enlist(segment_keeper::NAME, &keeper);
         let lives = [consensus.life(), writer.life(), keeper.life()];
-        parts.slot.set(Some(Arc::new(consensus)));
+        parts.slot.set(Some(consensus));
         self.members = Some(lives);
         self.keeper = Some(keeper);
         self.stats.set_state(State::Running);

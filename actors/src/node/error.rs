@@ -76,7 +76,7 @@ pub enum NodeError {
     /// The Unix socket cannot be listened to.
     #[error("cannot listen on {} (listen.unix): {source}", path.display())]
     BindUnix { path: PathBuf, source: io::Error },
-    /// Strangers could get in, or the files that keep them out cannot be used.
+    /// Unidentified connections could get in, or the files that keep them out cannot be used.
     #[error(transparent)]
     Access(#[from] AccessError),
     /// The peer port cannot be listened to.

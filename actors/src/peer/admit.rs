@@ -14,7 +14,6 @@ use loglog_core::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
-use loglog_runtime::stats::lock;
 use loglog_runtime::thread::spawn_here;
 use loglog_storage::{DataDir, IoFailure, Membership, Note};
 use slog::warn;
@@ -24,8 +23,8 @@ use super::receipts::Receipts;
 use super::{PeerIdentity, digest, socket};
 use crate::access::Proven;
 
-/// The members are asked who the members are no more often than this: any stranger may
-/// be the reason.
+/// The members are asked who the members are no more often than this: any unidentified connection
+/// may be the reason.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl PeerIdentity {
@@ -39,20 +38,20 @@ impl PeerIdentity {
         let shown = hello.receipts.iter().copied().find(|it| it.issuer == own);
         let mut hello = hello.clone();
         hello.receipts.retain(|it| it.issuer != own);
-        hello.receipts.extend(shown.filter(|it| lock(&self.receipts).has_issued(it)));
+        hello.receipts.extend(shown.filter(|it| self.receipts.lock().has_issued(it)));
         let checked = self.check_speaker(&hello).await;
         if checked.is_err() {
             self.admission_mut().note_refusal(&hello);
-            let is_related = shown.is_some_and(|it| lock(&self.receipts).is_from_any_copy(&it));
+            let is_related = shown.is_some_and(|it| self.receipts.lock().is_from_any_copy(&it));
             if is_related || !proven.is_plain() {
                 self.admission_mut().note_proven_claim(&hello);
             }
-            let old = shown.filter(|it| lock(&self.receipts).has_issued_before_restore(it));
+            let old = shown.filter(|it| self.receipts.lock().has_issued_before_restore(it));
             self.compare_with_unknown(&hello, old.map(|it| it.members)).await;
         }
         let is_new = checked?;
         let others = self.others();
-        lock(&self.receipts).hold(&hello, &others);
+        self.receipts.lock().hold(&hello, &others);
         self.keep_notes().await?;
         Ok(is_new)
     }
@@ -84,7 +83,7 @@ impl PeerIdentity {
     /// admitted.
     pub(super) fn expects(&self, hello: &PeerHello) -> bool {
         self.hears(hello.from, hello.secret)
-            || lock(&self.digests).get(&hello.from) == Some(&digest(hello.from, hello.secret))
+            || self.digests.lock().get(&hello.from) == Some(&digest(hello.from, hello.secret))
     }
 
     /// Reads the notes at the start, once the members of the log are known. Returns the outdated
@@ -102,7 +101,7 @@ impl PeerIdentity {
         if let Some(receipts) = Receipts::decode(&saved) {
             self.admission_mut().recall_former(receipts.former.clone());
             self.admission_mut().recall_unchanged(&receipts.unchanged);
-            *lock(&self.receipts) = receipts;
+            *self.receipts.lock() = receipts;
         }
         notes.receipts = Arc::new(saved.into());
         // The key has to be in every snapshot of the volume, also of a node that is alone.
@@ -151,7 +150,7 @@ impl PeerIdentity {
             // A write that is under way looks for changes when it ends.
             let Ok(mut saved) = notes.receipts.try_lock() else { return };
             loop {
-                let bytes = lock(&receipts).encode();
+                let bytes = receipts.lock().encode();
                 if bytes == *saved || notes.keep(Note::Receipts, bytes.clone()).await.is_err() {
                     return;
                 }
@@ -221,7 +220,7 @@ impl PeerIdentity {
             let asked = self.ask(address, hello.from, hello.secret).await;
             let Ok((answer, digest)) = asked else { continue };
             if answer.is_speaker || self.is_at(hello.from, address).await {
-                let mut digests = lock(&self.digests);
+                let mut digests = self.digests.lock();
                 digests.extend(digest.map(|digest| (hello.from, digest)));
                 digests.retain(|id, _| self.member(*id).is_some());
                 return Some(answer);

@@ -26,7 +26,6 @@ use loglog_proto::peer::{Copied, Copy, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, fail_as_told};
-use loglog_runtime::handle::Handle;
 use loglog_storage::Member;
 use serde_json::json;
 use slog::debug;
@@ -36,7 +35,7 @@ use super::parts::PeerParts;
 use super::pool::{Heard, Pool};
 use super::search::search;
 use super::{pool, socket};
-use crate::messages::{FetchPayloads, Payloads, SeekUpload, ToFetcher};
+use crate::messages::{FetchPayloads, Payloads, SeekUpload};
 use crate::view::LogView;
 
 /// The name of the one actor of this kind in a node.
@@ -322,8 +321,6 @@ fn slots_for(bytes: u64, window: u64) -> u64 {
     bytes.div_ceil(slot_bytes(window)).clamp(1, SLOTS)
 }
 
-impl ToFetcher for Handle<Fetcher> {}
-
 impl Actor for Fetcher {
     type Context = Ctx<Self>;
 
@@ -346,7 +343,7 @@ impl Handler<FetchPayloads> for Fetcher {
     fn handle(&mut self, fetch: FetchPayloads, ctx: &mut Self::Context) {
         self.transfers.borrow_mut().forget(self.parts.view.committed_index());
         if fetch.leader.is_some() && self.leader != fetch.leader {
-            // What another leader sent may not be wanted any more, and it may hold its place for
+            // What another leader sent may not be wanted any more, and it may hold its slot for
             // long if that one is frozen.
             for (_, running) in self.running.drain() {
                 ctx.cancel_future(running);

@@ -6,12 +6,12 @@
 //!
 //! Owns:   those connections: connecting, backing off, what waits to be sent.
 //! Keeps:  bounded memory: what a slow or absent peer would need is dropped, and consensus is told
-//!         (S32); a connection carries the words of one life of our storage (S23); one does not
+//!         (S32); a connection carries the messages of one life of our storage (S23); one does not
 //!         outlive the other.
 //! Never:  sends a message again: Raft does.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix::fut::wrap_future;
@@ -29,6 +29,7 @@ use loglog_proto::{Index, NodeId, RaftId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, Faults, fail_as_told};
 use loglog_storage::Member;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use slog::{debug, info, warn};
 use tokio_util::codec::FramedRead;
@@ -154,7 +155,7 @@ impl PeerLink {
         self.attempt += 1;
         self.unlink();
         self.backoff = BACKOFF.0;
-        self.peer = self.aim.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        self.peer = self.aim.lock().clone();
         self.connect(ctx);
     }
 

@@ -11,7 +11,7 @@
 //! Never:  sends anything of its own.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLockReadGuard};
+use std::sync::Arc;
 use std::time::Instant;
 
 use loglog_core::admission::Admission;
@@ -23,6 +23,7 @@ use loglog_runtime::handle::Handle;
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::ThreadHandle;
 use loglog_storage::{Member, Membership};
+use parking_lot::{Mutex, RwLockReadGuard};
 
 use super::SharedIdentity;
 use super::link::{Aim, Greet, Outgoing, PeerLink, Retarget};
@@ -83,7 +84,7 @@ impl Links {
     pub(crate) fn note_copy(&self) {
         let identity = &self.parts.identity;
         if identity.admission_mut().note_copy() {
-            lock(&identity.receipts).note_copy();
+            identity.receipts.lock().note_copy();
             self.parts.thread.spawn(Arc::clone(identity).save_receipts());
         }
     }
@@ -91,7 +92,7 @@ impl Links {
     /// Whether there is any other node to speak to.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.lock().values().all(|link| link.idle_since.is_some())
+        self.links.lock().values().all(|link| link.idle_since.is_some())
     }
 
     /// The log names these members: there is a link to each other one, and to nobody else.
@@ -99,7 +100,7 @@ impl Links {
         let is_change = self.admission().saved_members().index != membership.index;
         self.parts.identity.follow(membership);
         if is_change {
-            *lock(&self.greeted_with) = Index::ZERO;
+            *self.greeted_with.lock() = Index::ZERO;
             self.parts.thread.spawn(Arc::clone(&self.parts.identity).save_receipts());
         }
         self.aim();
@@ -120,11 +121,11 @@ impl Links {
 
     /// Aims a link at each other member that this node knows of by now.
     pub(super) fn aim(&self) {
-        let mut links = self.lock();
+        let mut links = self.links.lock();
         // Asked with the links locked: who comes last here knows most.
         let others = self.parts.identity.others();
         let newest = self.admission().index();
-        if std::mem::replace(&mut *lock(&self.greeted_with), newest) < newest {
+        if std::mem::replace(&mut *self.greeted_with.lock(), newest) < newest {
             // A link that is down says hello when it is up.
             links.values().for_each(|link| drop(link.handle.tell(Greet)));
         }
@@ -158,7 +159,7 @@ impl Links {
 
     /// Sends to one peer; to nobody if there is no link to him.
     pub fn send(&self, to: RaftId, send: Outgoing) {
-        let links = self.lock();
+        let links = self.links.lock();
         if let Some(link) = links.get(&to.node()).filter(|link| link.is_aimed_at(to)) {
             // A link that is down loses it, and says so when it is up.
             let _ = link.handle.tell(send);
@@ -167,7 +168,7 @@ impl Links {
 
     /// Tells every peer how we stand.
     pub fn tell_all(&self, life: u64, standing: PeerStanding) {
-        for link in self.lock().values() {
+        for link in self.links.lock().values() {
             // What is lost is told again soon.
             let _ =
                 link.handle.tell(Outgoing { life, messages: Vec::new(), standing: Some(standing) });
@@ -178,7 +179,7 @@ impl Links {
         let LinkParts { identity, consensus, view, traffic, supervisor, thread, faults } =
             &self.parts;
         let (name, aim) = (PeerLink::name(member.id.node()), Aim::default());
-        *lock(&aim) = Some(member.clone());
+        *aim.lock() = Some(member.clone());
         let own =
             (name.clone(), aim.clone(), Arc::clone(identity), consensus.clone(), faults.clone());
         let (view, traffic) = (Arc::clone(view), Arc::clone(traffic));
@@ -197,19 +198,15 @@ impl Links {
         faults.enlist(&name, &handle);
         Link { aim, handle, idle_since: None }
     }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Link>> {
-        lock(&self.links)
-    }
 }
 
 impl Link {
     fn is_aimed_at(&self, peer: RaftId) -> bool {
-        lock(&self.aim).as_ref().is_some_and(|member| member.id == peer)
+        self.aim.lock().as_ref().is_some_and(|member| member.id == peer)
     }
 
     fn point(&mut self, at: Option<Member>) {
-        let mut aim = lock(&self.aim);
+        let mut aim = self.aim.lock();
         if *aim != at {
             self.idle_since = at.is_none().then(Instant::now);
             *aim = at;
@@ -217,8 +214,4 @@ impl Link {
             let _ = self.handle.tell(Retarget);
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

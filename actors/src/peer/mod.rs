@@ -34,8 +34,8 @@ pub(crate) mod socket;
 pub mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant};
 
 use loglog_core::admission::{Admission, Predecessor};
@@ -44,8 +44,8 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId};
-use loglog_runtime::stats::lock;
 use loglog_storage::{Member, Membership};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use self::receipts::{Receipts, keyed_hash};
 use crate::access::{Access, SharedAccess};
@@ -78,7 +78,7 @@ pub struct PeerIdentity {
     admission: RwLock<Admission>,
     /// The first members as this node plans them, while its cluster forms (S24).
     planned: Mutex<Option<Membership>>,
-    /// The digest that was last answered at each member's address. It gives a hello a place among
+    /// The digest that was last answered at each member's address. It gives a hello a slot among
     /// a flood of false ones, and proves nothing.
     digests: Mutex<BTreeMap<RaftId, u64>>,
     receipts: Arc<Mutex<Receipts>>,
@@ -156,7 +156,7 @@ impl PeerIdentity {
     }
 
     pub(crate) fn plan(&self, members: Membership) {
-        *self.planned.lock().unwrap_or_else(PoisonError::into_inner) = Some(members);
+        *self.planned.lock() = Some(members);
     }
 
     /// The first message to a peer.
@@ -181,14 +181,14 @@ impl PeerIdentity {
 
     fn receipts_for(&self, listener: RaftId) -> Vec<Receipt> {
         self.update_receipts();
-        let (admission, receipts) = (self.admission(), lock(&self.receipts));
+        let (admission, receipts) = (self.admission(), self.receipts.lock());
         let own = receipts.issue(self.raft_id(), admission.saved_members());
         let all = std::iter::once(own).chain(receipts.held.values().copied());
         all.filter(|it| admission.passes_on(it, listener)).collect()
     }
 
     fn update_receipts(&self) {
-        let (admission, mut receipts) = (self.admission(), lock(&self.receipts));
+        let (admission, mut receipts) = (self.admission(), self.receipts.lock());
         receipts.former = admission.former().to_vec();
         receipts.unchanged = admission.unchanged();
         if admission.has_been_led() {
@@ -205,7 +205,7 @@ impl PeerIdentity {
         if !asked.taken_in_by.is_empty() {
             self.admission().check_waiting()?;
         }
-        let planned = self.planned.lock().unwrap_or_else(PoisonError::into_inner);
+        let planned = self.planned.lock();
         let admission = self.admission();
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
@@ -284,11 +284,11 @@ impl PeerIdentity {
     /// Whether our link has reached this peer.
     #[must_use]
     pub fn is_linked(&self, peer: RaftId) -> bool {
-        self.linked.lock().unwrap_or_else(PoisonError::into_inner).contains(&peer)
+        self.linked.lock().contains(&peer)
     }
 
     pub(crate) fn set_linked(&self, peer: RaftId, is_linked: bool) {
-        let mut linked = self.linked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut linked = self.linked.lock();
         if is_linked {
             linked.insert(peer);
         } else {
@@ -315,15 +315,15 @@ impl PeerIdentity {
     }
 
     fn told_addresses(&self) -> MutexGuard<'_, BTreeMap<RaftId, String>> {
-        self.admin_addresses.lock().unwrap_or_else(PoisonError::into_inner)
+        self.admin_addresses.lock()
     }
 
     fn admission(&self) -> RwLockReadGuard<'_, Admission> {
-        self.admission.read().unwrap_or_else(PoisonError::into_inner)
+        self.admission.read()
     }
 
     fn admission_mut(&self) -> RwLockWriteGuard<'_, Admission> {
-        self.admission.write().unwrap_or_else(PoisonError::into_inner)
+        self.admission.write()
     }
 
     fn membership_index(&self) -> Index {
@@ -434,12 +434,12 @@ mod tests {
     }
 
     #[actix::test]
-    async fn s22_a_stranger_stops_no_node_with_a_receipt_that_it_has_made_up() {
+    async fn s22_an_unidentified_connection_stops_no_node_with_a_receipt_that_it_has_made_up() {
         let identity = identity(true);
         let (own, members) =
             (identity.raft_id(), LogId { term: Term::new(2), index: Index::new(9) });
         let present = identity.hello(own).receipts[0];
-        let genuine = lock(&identity.receipts).issue(own, members);
+        let genuine = identity.receipts.lock().issue(own, members);
         for (shown, stops) in [
             (Receipts::draw().issue(own, members), false),
             (present, false),

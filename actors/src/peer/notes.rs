@@ -1,11 +1,11 @@
 //! Saves the notes on which peers this node believes (S22).
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use loglog_proto::error::{Code, Refusal};
-use loglog_runtime::stats::lock;
 use loglog_runtime::workers;
 use loglog_storage::{DataDir, Note};
+use parking_lot::Mutex;
 
 /// What the data directory holds of a node's notes.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +26,7 @@ impl Notes {
         let dir = self.dir.upgrade().ok_or_else(|| unavailable("this node is ending".into()))?;
         let writing = Arc::clone(&self.writing);
         let write = move || {
-            let _alone = lock(&writing);
+            let _alone = writing.lock();
             dir.keep_note(note, &content)
         };
         let kept = workers::run(write).await;

@@ -9,9 +9,11 @@
 //! Owns:   the account of what was taken; whoever shares a pace shares it.
 //! Never:  delays what an append waits for: that is not taken from here, or the pace is lifted.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// This much time's worth of bytes may be ahead of the pace.
 const BURST: Duration = Duration::from_millis(100);
@@ -62,7 +64,7 @@ impl Pace {
         }
         let micros = u128::from(bytes) * 1_000_000 / u128::from(self.bytes_per_second);
         let cost = Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX));
-        let mut paid = self.paid.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut paid = self.paid.lock();
         // Time in which nothing was taken is not saved up.
         let begin = paid.map_or(now, |paid| paid.max(now));
         *paid = Some(begin + cost);

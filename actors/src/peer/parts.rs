@@ -1,7 +1,7 @@
 //! Parts: what the connections of peers, and the fetcher, work with.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use loglog_core::turns::Turns;
@@ -10,6 +10,7 @@ use loglog_runtime::handle::Handle;
 use loglog_runtime::seldom::Seldom;
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::ThreadHandle;
+use parking_lot::Mutex;
 
 use super::SharedIdentity;
 use super::lending::Lending;

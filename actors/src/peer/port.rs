@@ -72,7 +72,7 @@ impl PeerPort {
             });
         faults.enlist(fetcher::NAME, &fetcher);
         faults.enlist(receiver::NAME, &receiver);
-        self.parts.fetcher.set(Arc::new(fetcher.clone()));
+        self.parts.fetcher.set(fetcher.clone());
         Peers { links: Arc::clone(links), fetcher, receiver, pace: pace.apart() }
     }
 }

@@ -4,7 +4,6 @@
 //!         gone.
 
 use std::io;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -19,7 +18,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{
     Copied, PEER_ANSWER_BYTES_MAX, PEER_FRAME_BYTES_MAX, PeerAccepted, PeerMessage,
 };
-use loglog_runtime::stats::lock;
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::{Decoder as _, Framed};
 
@@ -66,10 +65,10 @@ pub(crate) async fn open_link(
     peer: RaftId,
 ) -> io::Result<(Socket, PeerAccepted)> {
     let addresses = &identity.addresses(peer);
-    let at = |(place, address): (u32, String)| async move {
-        tokio::time::sleep(NEXT_ADDRESS * place).await;
+    let at = |(rank, address): (u32, String)| async move {
+        tokio::time::sleep(NEXT_ADDRESS * rank).await;
         // A hello gives this node's secret away, and a configured address may be out of date.
-        if place > 0 && identity.is_at(peer, &addresses[0]).await {
+        if rank > 0 && identity.is_at(peer, &addresses[0]).await {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
         until_served(|| open_at(&address, identity, peer)).await
@@ -143,12 +142,12 @@ pub(crate) async fn question(
             return Ok((answer, proven));
         }
         // The speaker may be at another address of this name.
-        lock(first_denial).get_or_insert((answer, proven));
+        first_denial.lock().get_or_insert((answer, proven));
         Err(io::ErrorKind::AddrNotAvailable.into())
     };
     let exchange = || identity.access.connect(address, identity.cluster, greet);
     let answered = within(identity.question_wait(), until_served(exchange)).await;
-    answered.or_else(|error| lock(first_denial).take().ok_or(error))
+    answered.or_else(|error| first_denial.lock().take().ok_or(error))
 }
 
 /// Whether a process belongs to another cluster, or was asked about a hello that it has not said.

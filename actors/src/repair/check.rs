@@ -14,7 +14,7 @@
 //!         group that found nothing is not repeated for a while.
 //! Never:  runs on the network's thread; writes; repairs.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_ingress::limits::client::COSTLY_REQUESTS_QUOTA;
@@ -25,6 +25,7 @@ use loglog_proto::{LogId, Offset};
 use loglog_runtime::thread::spawn_here;
 use loglog_runtime::workers::{self, Panicked};
 use loglog_storage::{DamagedBatch, LogReader, ReadError, SegmentCheck};
+use parking_lot::Mutex;
 use slog::{Logger, error, info, warn};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -185,7 +186,7 @@ impl DamageCheck {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Panicked> {
-        let rested = || self.rested.lock().unwrap_or_else(PoisonError::into_inner);
+        let rested = || self.rested.lock();
         let until = *rested();
         sleep_until(until).await;
         let began = Instant::now();
@@ -197,7 +198,7 @@ impl DamageCheck {
     /// The last repair came to nothing: recovery read all of the suspected segment and
     /// found it whole.
     pub(crate) fn was_fruitless(&self) {
-        *self.fruitless.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        *self.fruitless.lock() = Some(Instant::now());
         warn!(self.log, "a check found damage, and recovery found none: for a while no report of a \
             client starts a repair. Run `loglog verify`, and test this machine's memory and disk";
             "pause" => ?FRUITLESS_PAUSE);
@@ -277,7 +278,7 @@ impl DamageCheck {
     /// A node that gives the very batch, whole: so a repair that is begun now has something to go
     /// by. Else why there is none.
     async fn who_mends(&self, batch: LogId, at: Offset) -> Result<u32, String> {
-        let fruitless = *self.fruitless.lock().unwrap_or_else(PoisonError::into_inner);
+        let fruitless = *self.fruitless.lock();
         if fruitless.is_some_and(|since| since.elapsed() < FRUITLESS_PAUSE) {
             return Err("a repair was tried just now and found nothing to repair: look at this \
                 machine's memory and disk"

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::BytesMut;
 use loglog_core::batch::Content;
@@ -17,6 +17,7 @@ use loglog_sim::cluster::{CLIENT_PORT, PEER_PORT};
 use loglog_sim::{Said, World};
 use loglog_storage::vfs::{SimVfs, Survival};
 use loglog_storage::{Mark, Recovered};
+use parking_lot::{Mutex, MutexGuard};
 use rand::Rng;
 use rand::rngs::StdRng;
 
@@ -64,7 +65,7 @@ impl Promises {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn note(&self, what: String) {

@@ -3,7 +3,7 @@
 
 use loglog_integration_tests::appender::check_log;
 use loglog_integration_tests::cluster::CLUSTER;
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 use loglog_integration_tests::{Appender, Cluster, RawClient};
 use loglog_proto::Offset;
 use loglog_proto::error::Code;
@@ -43,7 +43,7 @@ fn s22_a_node_that_waits_to_be_taken_in_believes_no_stranger() {
     let mut cluster = Cluster::alone(program());
     cluster.join(2);
     let mut hello = stranger(&cluster, 2, "127.0.0.1:0");
-    hello.address = Place::here().peer;
+    hello.address = NodeLocation::here().peer;
     let _liar = liar(&hello, &[hello.from, hello.to]);
     let refusal = take_over(Stranger::at(&cluster, 2), &hello).expect("a refusal");
     assert_eq!(refusal.code, Code::Unavailable, "{refusal}");

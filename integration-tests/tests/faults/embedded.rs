@@ -7,7 +7,7 @@ use std::time::Instant;
 use futures_util::TryStreamExt;
 use futures_util::future::join_all;
 use loglog::{Client, Entry, Error, NewMember, Node, NodeId, Offset, PipelineOptions};
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 
 use crate::kit::LOGLOGD;
 use crate::kit::embedded::{DEADLINE, builder, entries, places, runtime};
@@ -145,7 +145,7 @@ fn a_program_grows_from_the_library_to_a_cluster_of_three() {
         let log = first.log();
         let mut nodes = vec![first];
         for number in [2_u32, 3] {
-            let Place { client, peer, .. } = &places[number as usize - 1];
+            let NodeLocation { client, peer, .. } = &places[number as usize - 1];
             let newcomer = builder(&dir.path().join(number.to_string())).id(number).join(cluster);
             let newcomer = newcomer.member(1, &places[0].peer, &places[0].client);
             let newcomer = newcomer.listen(client).listen_peers(peer);

@@ -209,7 +209,7 @@ fn s41_a_writer_leaves_no_gap_in_a_log_that_was_put_back() {
     // The copy is taken before the name exists, before its first row, and after it.
     for copied_at in 0..3 {
         let dir = tempfile::tempdir().unwrap();
-        let address = loglog_integration_tests::layout::Place::here().client;
+        let address = loglog_integration_tests::layout::NodeLocation::here().client;
         let mut options = daemon(&dir).set(&format!("listen.client={address}")).set("listen.peer=");
         let node = options.start();
         let copy = dir.path().join("copy");

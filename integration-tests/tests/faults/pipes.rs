@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
 use loglog_integration_tests::daemon::signal;
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 use loglog_integration_tests::{RawClient, raw, until};
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
@@ -21,7 +21,7 @@ fn a_node_goes_on_after_a_panic_and_ends_though_nobody_reads_its_log() {
     let filling = std::thread::spawn(move || {
         let _ = full.write_all(&[b'.'; 1 << 20]);
     });
-    let address = Place::here().client;
+    let address = NodeLocation::here().client;
     let settings = [
         format!("data.dir={}", dir.path().display()),
         format!("listen.client={address}"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use loglog_integration_tests::appender::{Appender, check_log, payload};
 use loglog_integration_tests::cluster::final_log;
 use loglog_integration_tests::daemon::{Daemon, DaemonOptions};
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 use loglog_integration_tests::{Cluster, RawClient, within};
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
@@ -60,13 +60,13 @@ fn the_log_of_the_last_machine_goes_on_as_a_new_cluster() {
     let made: Value = serde_json::from_str(&made).unwrap();
     let cluster = made["cluster"].as_str().unwrap();
 
-    let options = |id: u32, dir: &str, place: &Place| {
+    let options = |id: u32, dir: &str, place: &NodeLocation| {
         let options = DaemonOptions::new(LOGLOGD, dir).set(&format!("node.id={id}"));
         options
             .set(&format!("listen.peer={}", place.peer))
             .set(&format!("listen.client={}", place.client))
     };
-    let place = Place::here();
+    let place = NodeLocation::here();
     let node = options(survivor, to, &place).start();
     let mut after = Appender::new(2, vec![node.address().to_owned()]);
     append(&mut after, 2, 50);
@@ -79,10 +79,10 @@ fn the_log_of_the_last_machine_goes_on_as_a_new_cluster() {
     );
 
     // What the command says comes next.
-    let (joining, empty) = (Place::here(), new.path().join("joining"));
+    let (joining, empty) = (NodeLocation::here(), new.path().join("joining"));
     let id = survivor + 10;
     let options = options(id, empty.to_str().unwrap(), &joining);
-    let Place { peer, client, .. } = &place;
+    let NodeLocation { peer, client, .. } = &place;
     let members = format!("cluster.nodes=[{{id={survivor},peer={peer:?},client={client:?}}}]");
     let options = options.set("cluster.join=true").set(&members);
     let other = options.set(&format!("cluster.id={cluster}")).start();

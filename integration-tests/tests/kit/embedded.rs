@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::TryStreamExt;
 use loglog::{Client, Entry, Node, NodeBuilder};
-use loglog_integration_tests::layout::{Layout, Place};
+use loglog_integration_tests::layout::{Layout, NodeLocation};
 use tokio::runtime::{Builder, Runtime};
 
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -19,7 +19,7 @@ pub(crate) fn builder(dir: &Path) -> NodeBuilder {
 }
 
 /// Where three nodes can listen.
-pub(crate) fn places() -> Vec<Place> {
+pub(crate) fn places() -> Vec<NodeLocation> {
     Layout::new("", 3).places.into_values().collect()
 }
 

@@ -19,10 +19,11 @@ mod states;
 
 use std::error::Error;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread;
 
 use loglog_client::StateMachine;
+use parking_lot::Mutex;
 
 pub use self::plan::Host;
 use self::plan::{Invariant, Plan};
@@ -86,19 +87,19 @@ where
         let (plan, seeds) = (Arc::new(self.0), Mutex::new(seeds.into_iter()));
         let (failed, total) = (Mutex::new(None), Mutex::new(Total::default()));
         let work = || {
-            while lock(&failed).is_none()
+            while failed.lock().is_none()
                 && let Some(seed) = next(&seeds)
             {
                 let story = seed::run(&plan, seed);
-                lock(&total).add(&story);
+                total.lock().add(&story);
                 if story.failure.is_some() || only.is_some() {
-                    lock(&failed).get_or_insert(story);
+                    failed.lock().get_or_insert(story);
                 }
             }
         };
         let threads = thread::available_parallelism().map_or(1, usize::from);
         thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
-        let (story, total) = (lock(&failed).take(), lock(&total));
+        let (story, total) = (failed.lock().take(), total.lock());
         println!("{total}");
         match story {
             Some(story) if story.failure.is_some() => Err(story.describe(only.is_some())),
@@ -122,9 +123,5 @@ fn seed_to_repeat() -> Result<Option<u64>, String> {
 }
 
 fn next(seeds: &Mutex<impl Iterator<Item = u64>>) -> Option<u64> {
-    lock(seeds).next()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    seeds.lock().next()
 }

@@ -20,7 +20,7 @@ use crate::simulation::World;
 pub(super) const NODES: u32 = 3;
 
 /// Where programs and replicas run.
-pub(super) struct Place {
+pub(super) struct ProgramHost {
     pub(super) world: World,
     pub(super) events: Events,
     /// Whether nothing fails any more.
@@ -31,7 +31,7 @@ pub(super) struct Place {
     has_finished: Notify,
 }
 
-impl Place {
+impl ProgramHost {
     pub(super) fn new(world: World, events: Events) -> Self {
         Self {
             world,

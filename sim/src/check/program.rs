@@ -8,7 +8,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{sleep, timeout};
 
-use super::place::{Place, connect, draw_clock_error, draw_time};
+use super::place::{ProgramHost, connect, draw_clock_error, draw_time};
 use super::plan::{Host, Program};
 
 /// How long a client waits for an append: shorter than many faults last.
@@ -19,7 +19,7 @@ const LIFE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_sec
 const REST: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(800));
 
 /// Runs a program again and again, until all programs have returned `Ok` while nothing fails.
-pub(super) async fn supervise(place: Rc<Place>, program: Program, number: u32, dir: PathBuf) {
+pub(super) async fn supervise(place: Rc<ProgramHost>, program: Program, number: u32, dir: PathBuf) {
     let mut chance = place.world.chance(&format!("program {number}"));
     place.expect(number);
     loop {

@@ -11,7 +11,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{sleep, timeout};
 
-use super::place::{Place, connect, draw_clock_error, draw_time};
+use super::place::{ProgramHost, connect, draw_clock_error, draw_time};
 use super::states::{Origin, States};
 
 /// How long a replica runs before it is killed.
@@ -23,7 +23,7 @@ const SNAPSHOT: u32 = 5;
 type Saved = Rc<RefCell<Option<(Offset, Vec<u8>)>>>;
 
 /// Runs a replica again and again, until nothing fails any more.
-pub(super) async fn supervise<S>(place: Rc<Place>, states: Rc<States<S>>, number: u32)
+pub(super) async fn supervise<S>(place: Rc<ProgramHost>, states: Rc<States<S>>, number: u32)
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {

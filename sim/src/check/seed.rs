@@ -12,7 +12,7 @@ use loglog_client::{Length, StateMachine};
 use rand::Rng;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::place::{NODES, Place, connect, draw_time};
+use super::place::{NODES, ProgramHost, connect, draw_time};
 use super::plan::Plan;
 use super::report::{Events, Story};
 use super::states::States;
@@ -47,7 +47,7 @@ where
     let run = simulation::run(Seed(seed), Detail::Hash, move |world| async move {
         let events = Events::new(world.transcript().clone());
         let states = Rc::new(States::new(plan, events.clone()));
-        let place = Rc::new(Place::new(world, events.clone()));
+        let place = Rc::new(ProgramHost::new(world, events.clone()));
         let result = tokio::select! {
             biased;
             why = states.failed() => Err(why),
@@ -62,7 +62,11 @@ where
     Story { seed, failure: panic.or(failure), time: run.time, events, entries }
 }
 
-async fn live<S>(place: &Rc<Place>, states: &Rc<States<S>>, dirs: PathBuf) -> Result<(), String>
+async fn live<S>(
+    place: &Rc<ProgramHost>,
+    states: &Rc<States<S>>,
+    dirs: PathBuf,
+) -> Result<(), String>
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {
@@ -105,7 +109,7 @@ fn adjust(options: &mut NodeOptions) {
 }
 
 /// Faults strike one after the other.
-async fn rage(place: &Place, cluster: &mut Cluster) -> Result<(), String> {
+async fn rage(place: &ProgramHost, cluster: &mut Cluster) -> Result<(), String> {
     let slow = Duration::from_millis(cluster.chance.random_range(2..60));
     let loss = if cluster.chance.random() { 0.0 } else { 0.02 };
     let latency = (Duration::from_millis(1), slow);
@@ -128,7 +132,7 @@ async fn rage(place: &Place, cluster: &mut Cluster) -> Result<(), String> {
     Ok(())
 }
 
-async fn strike(place: &Place, cluster: &mut Cluster) {
+async fn strike(place: &ProgramHost, cluster: &mut Cluster) {
     let at = cluster.chance.random_range(0..cluster.nodes.len());
     let node = at + 1;
     let what = match cluster.chance.random_range(0..9) {

@@ -10,8 +10,9 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use rustix::fs::CWD;
 use rustix::io::fcntl_dupfd_cloexec;
 
@@ -50,7 +51,7 @@ impl LockedDir {
     }
 
     fn reserve(&self) -> MutexGuard<'_, Vec<OwnedFd>> {
-        self.reserve.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reserve.lock()
     }
 
     /// Keeps the descriptor of a file that is closed, unless the reserve is full. No other thread

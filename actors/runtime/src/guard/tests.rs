@@ -416,7 +416,7 @@ fn payloads_become_text_and_only_our_own_location_is_kept() {
     let of = |f: fn()| catch(f).unwrap_err();
     let here = of(|| panic!("plain"));
     assert_eq!(here.text, "plain");
-    assert!(here.location.as_ref().unwrap().contains("guard_test.rs:"), "{here}");
+    assert!(here.location.as_ref().unwrap().contains("guard/tests.rs:"), "{here}");
     assert_eq!(of(|| panic!("formatted {}", 1)).text, "formatted 1");
     assert_eq!(of(|| std::panic::panic_any(7)).text, "a panic without text");
     // `resume_unwind` runs no hook: the location of an earlier panic must not be taken for its own.

@@ -2,7 +2,7 @@
 
 use loglog::Node;
 use loglog_integration_tests::cluster::CLUSTER;
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 use loglog_proto::NodeId;
 use loglog_proto::certificates::PEER_PROTOCOL;
 use loglog_proto::manage::{Change, NewMember};
@@ -15,7 +15,7 @@ use crate::kit::access::{
 #[tokio::test]
 async fn a_follower_inside_a_program_appends_under_its_own_name() {
     let (certs, dir) = (Certs::new(), tempfile::tempdir().unwrap());
-    let (first, second) = (Place::here(), Place::here());
+    let (first, second) = (NodeLocation::here(), NodeLocation::here());
     let leader = certs.daemon_with("").set(&format!("listen.peer={}", first.peer)).start();
     let builder = Node::builder().data_dir(dir.path()).join(CLUSTER.parse().unwrap());
     let builder = builder.set("node.id", "2").set("tls.dir", certs.node(2).to_str().unwrap());
@@ -33,7 +33,7 @@ async fn a_follower_inside_a_program_appends_under_its_own_name() {
 #[test]
 fn what_answers_with_a_clients_certificate_is_not_taken_in() {
     let certs = Certs::new();
-    let node = certs.daemon().set(&format!("listen.peer={}", Place::here().peer)).start();
+    let node = certs.daemon().set(&format!("listen.peer={}", NodeLocation::here().peer)).start();
     let impostor = Impostor::start(&certs.client("orders"), PEER_PROTOCOL, None);
     let address = Some(impostor.address.clone());
     let new = NewMember { node: NodeId::new(2).unwrap(), peer: address.clone(), client: address };

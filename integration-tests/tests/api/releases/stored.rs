@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use loglog::{ApplyError, Entry, StateMachine};
-use loglog_integration_tests::layout::Place;
+use loglog_integration_tests::layout::NodeLocation;
 use loglog_integration_tests::{http, until};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -70,15 +70,16 @@ impl Stored {
     /// Starts all nodes at new addresses, as after a move to other machines, and waits until the
     /// members are ready.
     pub(super) fn start(&self) -> Running {
-        let places: Vec<_> = self.nodes().into_iter().map(|id| (id, Place::here())).collect();
-        let members = places.iter().map(|(id, Place { peer, client, .. })| {
+        let places: Vec<_> =
+            self.nodes().into_iter().map(|id| (id, NodeLocation::here())).collect();
+        let members = places.iter().map(|(id, NodeLocation { peer, client, .. })| {
             format!("{{ id = {id}, peer = \"{peer}\", client = \"{client}\" }}")
         });
         let members: Vec<_> = members.filter(|_| places.len() > 1).collect();
         // A copy waits some ticks before it votes. A single node cannot lose an election by haste.
         let tick_ms = if members.is_empty() { 10 } else { 50 };
-        let start = |(id, place): &(String, Place)| {
-            let admin = Place::here().client;
+        let start = |(id, place): &(String, NodeLocation)| {
+            let admin = NodeLocation::here().client;
             let settings = [
                 format!("node.id={id}"),
                 format!("data.dir={id}"),

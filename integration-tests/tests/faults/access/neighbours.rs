@@ -20,7 +20,7 @@ use crate::writers::with_crc;
 async fn s42_named_writers_and_cursors_belong_to_the_clients_that_list_them() {
     let certs = Certs::new();
     let options = certs.daemon_with(RIGHTS);
-    let address = loglog_integration_tests::layout::Place::here().client;
+    let address = loglog_integration_tests::layout::NodeLocation::here().client;
     let options = options.set(&format!("listen.client={address}"));
     let node = options.start();
     // Another client made this name, so its writer id is none of `orders`.

@@ -20,6 +20,7 @@ mod state;
 use std::ffi::OsString;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+// Not `parking_lot`: `loglog-sim` exports these types as unwind safe, which takes poisoning.
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rand::Rng;
