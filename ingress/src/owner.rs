@@ -25,6 +25,12 @@ impl Owner {
         Self::hashed(("name", name))
     }
 
+    /// Counts this owner's TLS handshakes, so that its open connections do not wait behind them.
+    #[must_use]
+    pub fn handshakes(self) -> Self {
+        Self::hashed(("handshakes", self))
+    }
+
     /// A number that tells owners apart.
     #[must_use]
     pub const fn get(self) -> u64 {

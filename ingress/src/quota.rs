@@ -126,13 +126,14 @@ impl Quota {
 }
 
 impl Permit {
-    /// Holds exactly `units` from now on. False if the owner may not have so many.
+    /// Holds exactly `units` from now on. False if too few are free, or the owner would have
+    /// more than half. What is resized cannot wait, so it need not leave as much free as it holds.
     #[must_use]
     pub fn resize(&mut self, units: usize) -> bool {
         if units < self.units {
             self.quota.0.lock().release(self.owner, self.units - units);
         } else if units > self.units
-            && !self.quota.0.lock().try_grant(self.owner, units - self.units)
+            && !self.quota.0.lock().try_grow(self.owner, units - self.units)
         {
             return false;
         }
@@ -184,10 +185,24 @@ impl Ledger {
             None => units <= self.free,
         };
         if is_allowed {
-            self.accounts.entry(owner).or_default().held += units;
-            self.free -= units;
+            self.grant(owner, units);
         }
         is_allowed
+    }
+
+    fn try_grow(&mut self, owner: Owner, units: usize) -> bool {
+        let held = self.accounts.get(&owner).map_or(0, |account| account.held);
+        let is_allowed =
+            self.ring.is_empty() && units <= self.free && held + units <= self.total / 2;
+        if is_allowed {
+            self.grant(owner, units);
+        }
+        is_allowed
+    }
+
+    fn grant(&mut self, owner: Owner, units: usize) {
+        self.accounts.entry(owner).or_default().held += units;
+        self.free -= units;
     }
 
     /// Returns the request's number, and the units that it will get.
@@ -395,6 +410,15 @@ mod tests {
             });
             prop_assert!(is_untouched(&quota));
         }
+    }
+
+    #[test]
+    fn a_modest_owner_can_grow_to_its_half_after_others_have_come() {
+        let quota = Quota::new(900);
+        let mut permits = [1, 2, 3].map(|owner| quota.empty_permit(numbered(owner)));
+        permits.iter_mut().for_each(|permit| assert!(permit.resize(permit.modest_size())));
+        assert_eq!(permits.each_ref().map(|permit| permit.units), [300, 200, 133]);
+        assert!(permits[0].resize(450) && !permits[0].resize(451));
     }
 
     #[tokio::test]

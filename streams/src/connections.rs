@@ -53,6 +53,10 @@ impl Connection {
         self.port.scheduler.in_turns(self.slot.owner(), work).await
     }
 
+    pub(crate) async fn shake_hands<T>(&self, handshake: impl Future<Output = T>) -> T {
+        self.port.scheduler.in_turns(self.slot.owner().handshakes(), handshake).await
+    }
+
     /// A caller with rights uses the connection.
     pub(crate) fn note_use(&self) {
         self.slot.identify(self.slot.owner());

@@ -16,7 +16,9 @@ use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_client::Client;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
-use loglog_ingress::limits::{ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, unsent_bytes_max};
+use loglog_ingress::limits::{
+    ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, unsent_bytes_max,
+};
 use loglog_ingress::rights::Right;
 use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections};
 use loglog_platform::tls::{Certificate, ClientAuth};
@@ -86,9 +88,10 @@ impl Server {
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let listener = Listener::bind(options.listen, BACKLOG).map_err(refused)?;
         let gateway = Gateway::open(log, &options).await?;
+        let per_turn = if access.tls.is_some() { SLOW_ACCEPTS_PER_TURN } else { ACCEPTS_PER_TURN };
         let is_stopping = watch::Sender::new(false);
         Ok(Self {
-            incoming: IncomingConnections::new(&listener, ACCEPTS_PER_TURN).map_err(refused)?,
+            incoming: IncomingConnections::new(&listener, per_turn).map_err(refused)?,
             address: listener.local_addr().unwrap_or(options.listen),
             cursor: options.cursor,
             routes: Arc::new(Routes {
@@ -171,7 +174,8 @@ impl Routes {
         socket.limit_unsent(unsent_bytes_max(self.port.table.count() as u64))?;
         if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.current()) {
             let accepting = tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional);
-            socket = timeout(HANDSHAKE_TIMEOUT, connection.in_turns(Box::pin(accepting))).await??;
+            socket =
+                timeout(HANDSHAKE_TIMEOUT, connection.shake_hands(Box::pin(accepting))).await??;
         }
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {

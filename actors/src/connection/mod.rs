@@ -321,7 +321,13 @@ impl Connection {
     /// Goes on once the socket is writable.
     fn flush_later(&mut self, socket: Arc<SendHalf>, ctx: &mut Ctx<Self>) {
         self.is_flushing = true;
-        let writable = Box::pin(async move { socket.writable().await });
+        let writable = Box::pin(async move {
+            match *socket {
+                // Over TCP the kernel keeps this limit.
+                SendHalf::Unix(_) => tokio::time::timeout(GONE_AFTER, socket.writable()).await?,
+                _ => socket.writable().await,
+            }
+        });
         ctx.spawn(wrap_future::<_, Self>(writable).map(|result, connection, ctx| {
             connection.is_flushing = false;
             match result {

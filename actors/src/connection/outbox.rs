@@ -421,7 +421,7 @@ mod tests {
         let ours = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (theirs, _) = listener.accept().await.unwrap();
         let (_receive, send) = Socket::from(ours).into_split();
-        let permit = Quota::new(64 << 20).empty_permit(Owner::SERVER);
+        let permit = Quota::new(128 << 20).empty_permit(Owner::SERVER);
         let mut outbox = Outbox::new(Arc::new(send), permit, watch::channel(false).0);
         let body = ResponseBody::Refused(Refusal::new(Code::Busy, "x".repeat(32 << 20)));
         outbox.push(Response { id: RequestId::new(1), body }, false);

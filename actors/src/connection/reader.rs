@@ -207,7 +207,7 @@ impl RequestReader {
         if let Poll::Ready(readable) = poll!(readable.as_mut()) {
             return readable.map(|()| true);
         }
-        if self.received.is_empty() {
+        if self.received.is_empty() && self.to_skip == 0 {
             (self.received, self.memory) = (BytesMut::new(), Memory::Own);
             return readable.await.map(|()| true);
         }

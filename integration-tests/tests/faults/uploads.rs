@@ -203,7 +203,7 @@ fn searches_that_one_node_has_answered_do_not_wait_for_another() {
 
 /// Regression: appends behind a slow search held all shared memory.
 #[test]
-fn a_slow_search_is_given_up_if_much_memory_waits_for_it() {
+fn a_slow_search_is_given_up_at_its_deadline() {
     let Some(netns) = Netns::new(3) else { return };
     let cluster = Cluster::form(Layout::new(LOGLOGD, 3).within(&netns));
     let (leader, follower) = (cluster.leader().0, cluster.follower());
