@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use loglog::config::{Effective, Sources};
 use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
+use loglog_bench_kit::cluster::{Addresses, Layout};
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::signals;
@@ -216,20 +217,10 @@ fn admin(at: u16) -> SocketAddr {
 
 /// A node's configuration.
 fn configured(args: &Args, at: u16) -> Outcome<Effective> {
-    let member = |at: u16| {
-        let (peer, client) = (address(at, 1), address(at, 0));
-        format!("{{ id = {}, peer = \"{peer}\", client = \"{client}\" }}", at + 1)
-    };
-    let members: Vec<String> = (0..args.nodes).map(member).collect();
-    let set = vec![
-        format!("cluster.id={CLUSTER}"),
-        format!("cluster.nodes=[{}]", members.join(", ")),
-        format!("node.id={}", at + 1),
-        format!("listen.client={}", address(at, 0)),
-        format!("listen.peer={}", address(at, 1)),
-        format!("listen.admin={}", admin(at)),
-        format!("log.level={}", args.log),
-    ];
+    let addresses = |at| Addresses { client: address(at, 0), peer: address(at, 1) };
+    let layout = Layout::fixed(CLUSTER, (0..args.nodes).map(addresses).collect());
+    let mut set = layout.settings(usize::from(at) + 1);
+    set.extend([format!("listen.admin={}", admin(at)), format!("log.level={}", args.log)]);
     // Environment variables for a daemon would apply to all nodes.
     let sources = Sources { file: None, environment: Some(Default::default()), set };
     let mut effective = sources.load().map_err(|error| Stop::failed(error.to_string()))?;

@@ -13,25 +13,25 @@ use loglog_cli_common::signals;
 use loglog_client::{Client, Entry, Error};
 use rustix::fs::{MemfdFlags, memfd_create};
 
-use crate::place::Place;
+use crate::checkpoint::Checkpoint;
 use crate::read::explain;
 
 /// Runs `command` for each of the `entries`, one after the other, until one fails. What is done is
-/// saved in `place`.
+/// saved in `checkpoint`.
 pub(crate) async fn run(
     client: &Client,
     command: &str,
     entries: LocalBoxStream<'_, Result<Entry, Error>>,
-    mut place: Option<Place>,
+    mut checkpoint: Option<Checkpoint>,
 ) -> Outcome {
-    let outcome = until_stopped(client, command, entries, &mut place).await;
-    save(&mut place).await?;
+    let outcome = until_stopped(client, command, entries, &mut checkpoint).await;
+    save(&mut checkpoint).await?;
     outcome
 }
 
-async fn save(place: &mut Option<Place>) -> Outcome {
-    match place {
-        Some(place) => place.save().await,
+async fn save(checkpoint: &mut Option<Checkpoint>) -> Outcome {
+    match checkpoint {
+        Some(checkpoint) => checkpoint.save().await,
         None => Ok(()),
     }
 }
@@ -41,13 +41,13 @@ async fn until_stopped(
     client: &Client,
     command: &str,
     mut entries: LocalBoxStream<'_, Result<Entry, Error>>,
-    place: &mut Option<Place>,
+    checkpoint: &mut Option<Checkpoint>,
 ) -> Outcome {
     loop {
         let next = match poll!(entries.next()) {
             Poll::Ready(next) => next,
             Poll::Pending => {
-                save(place).await?;
+                save(checkpoint).await?;
                 tokio::select! {
                     next = entries.next() => next,
                     () = signals::asked() => return Ok(()),
@@ -57,15 +57,15 @@ async fn until_stopped(
         let Some(entry) = next else { return Ok(()) };
         let entry = match entry {
             Ok(entry) => entry,
-            Err(error) => return Err(explain(client, &error, place.as_ref()).await),
+            Err(error) => return Err(explain(client, &error, checkpoint.as_ref()).await),
         };
         let outcome = run_for(command, &entry).await;
         // The command may have got the signal as well.
         let is_stopped = signals::is_asked();
         match outcome {
             Ok(()) => {
-                if place.as_mut().is_some_and(|place| place.is_done(entry)) {
-                    save(place).await?;
+                if checkpoint.as_mut().is_some_and(|checkpoint| checkpoint.is_done(entry)) {
+                    save(checkpoint).await?;
                 }
             }
             Err(failure) if !is_stopped => return Err(failure),

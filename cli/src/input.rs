@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
-use loglog_cli_common::stdio::Waiting;
+use loglog_cli_common::stdio::BlockingIo;
 use loglog_cli_common::tell;
 use loglog_proto::limits::PAYLOAD_BYTES_MAX;
 use serde::de::IgnoredAny;
@@ -55,7 +55,7 @@ impl Chunk {
 }
 
 pub(crate) struct Input {
-    file: Waiting<File>,
+    file: BlockingIo<File>,
     name: String,
     /// Length of the input, if it is known.
     pub(crate) size: Option<u64>,
@@ -90,7 +90,7 @@ impl Input {
             return Err(format!("{name} is a directory: name a file"));
         }
         let size = metadata.is_file().then_some(metadata.len());
-        Ok(Self { file: Waiting(file), name, size })
+        Ok(Self { file: BlockingIo(file), name, size })
     }
 
     /// Reads on a thread of its own until the end, an error, or until the receiver is dropped.

@@ -11,8 +11,8 @@ use loglog_client::{Client, Entry, Error};
 use loglog_proto::limits::{ENTRY_BYTES_MAX, READ_BYTES_MAX};
 use loglog_proto::{Length, Offset};
 
+use crate::checkpoint::Checkpoint;
 use crate::moment;
-use crate::place::Place;
 use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
@@ -148,12 +148,12 @@ pub(crate) fn no_leader(stop: Stop) -> Stop {
     }
 }
 
-/// Prints the entries from `from` on, also those to come. What was printed is saved in `place`.
+/// Prints the entries from `from` on, also those to come. `checkpoint` saves what was printed.
 pub(crate) async fn follow(
     client: &Client,
     from: Offset,
     wanted: Wanted,
-    mut place: Option<Place>,
+    mut checkpoint: Option<Checkpoint>,
 ) -> Outcome {
     let (mut stream, mut unread) = (pin!(client.follow(from)), pin!(unread()));
     let (mut output, mut left, mut at) = (Output::new(), wanted.number, from);
@@ -167,7 +167,7 @@ pub(crate) async fn follow(
             Poll::Ready(next) => next,
             Poll::Pending => {
                 // Print what there is before waiting for more.
-                save(&mut output, &mut place).await?;
+                save(&mut output, &mut checkpoint).await?;
                 tokio::select! {
                     next = stream.next() => next,
                     () = &mut unread => return Err(Stop::Unread),
@@ -179,35 +179,35 @@ pub(crate) async fn follow(
         let entry = match entry {
             Ok(entry) => entry,
             Err(error) => {
-                save(&mut output, &mut place).await?;
-                return Err(explain(client, &error, place.as_ref()).await);
+                save(&mut output, &mut checkpoint).await?;
+                return Err(explain(client, &error, checkpoint.as_ref()).await);
             }
         };
         if entry.offset >= wanted.to {
             break;
         }
         (left, at) = (left - 1, entry.end);
-        print(entry, wanted.form, &mut output, &mut place).await?;
+        print(entry, wanted.form, &mut output, &mut checkpoint).await?;
     }
-    save(&mut output, &mut place).await
+    save(&mut output, &mut checkpoint).await
 }
 
 async fn print(
     entry: Entry,
     form: Form,
     output: &mut Output,
-    place: &mut Option<Place>,
+    checkpoint: &mut Option<Checkpoint>,
 ) -> Outcome {
     output.entry(&entry, form)?;
-    let is_due = place.as_mut().is_some_and(|place| place.is_done(entry));
-    if is_due { save(output, place).await } else { Ok(()) }
+    let is_due = checkpoint.as_mut().is_some_and(|checkpoint| checkpoint.is_done(entry));
+    if is_due { save(output, checkpoint).await } else { Ok(()) }
 }
 
 /// Writes what was printed, and then saves that.
-async fn save(output: &mut Output, place: &mut Option<Place>) -> Outcome {
+async fn save(output: &mut Output, checkpoint: &mut Option<Checkpoint>) -> Outcome {
     output.flush()?;
-    match place {
-        Some(place) => place.save().await,
+    match checkpoint {
+        Some(checkpoint) => checkpoint.save().await,
         None => Ok(()),
     }
 }
@@ -239,12 +239,12 @@ async fn raw(client: &Client, from: Offset, until: Offset) -> Outcome {
     output.flush()
 }
 
-/// Prints the data entries in `range`. What was printed is saved in `place`.
+/// Prints the data entries in `range`. What was printed is saved in `checkpoint`.
 pub(crate) async fn entries(
     client: &Client,
     range: Range<Offset>,
     wanted: Wanted,
-    mut place: Option<Place>,
+    mut checkpoint: Option<Checkpoint>,
 ) -> Outcome {
     let (from, mut output) = (range.start, Output::new());
     tell_time(client, from, wanted, &mut output).await?;
@@ -259,22 +259,26 @@ pub(crate) async fn entries(
             Ok(entry) if wanted.is_late(output.time_of(&entry)) => break,
             Ok(entry) => {
                 first.get_or_insert(from);
-                print(entry, wanted.form, &mut output, &mut place).await?;
+                print(entry, wanted.form, &mut output, &mut checkpoint).await?;
             }
             Err(error) => {
-                save(&mut output, &mut place).await?;
-                return Err(explain(client, &error, place.as_ref()).await);
+                save(&mut output, &mut checkpoint).await?;
+                return Err(explain(client, &error, checkpoint.as_ref()).await);
             }
         }
         left -= 1;
     }
-    save(&mut output, &mut place).await
+    save(&mut output, &mut checkpoint).await
 }
 
 /// The outcome for `error`. If no entry begins at the given offset, it names the nearest ones.
-pub(crate) async fn explain(client: &Client, error: &Error, place: Option<&Place>) -> Stop {
-    if let (Error::Trimmed { offset, start }, Some(place)) = (error, place) {
-        return place.trimmed(*offset, *start);
+pub(crate) async fn explain(
+    client: &Client,
+    error: &Error,
+    checkpoint: Option<&Checkpoint>,
+) -> Stop {
+    if let (Error::Trimmed { offset, start }, Some(checkpoint)) = (error, checkpoint) {
+        return checkpoint.trimmed(*offset, *start);
     }
     let Error::NotAnEntry { offset, .. } = error else { return stop(error) };
     match around(client, *offset).await {

@@ -5,7 +5,7 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::signals;
 
-use crate::place::Place;
+use crate::checkpoint::Checkpoint;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
 use crate::{each, moment, names};
 
@@ -59,31 +59,31 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     {
         names::set(&client, name, from).await?;
     }
-    let place = match &args.cursor {
-        Some(name) => Some(Place::find(&client, name, args.follow).await?),
+    let checkpoint = match &args.cursor {
+        Some(name) => Some(Checkpoint::find(&client, name, args.follow).await?),
         None => None,
     };
     let ends = client.ends().await.map_err(|error| no_leader(stop(&error)))?;
-    let from = match &place {
-        Some(place) => From::At(place.at()),
+    let from = match &checkpoint {
+        Some(checkpoint) => From::At(checkpoint.at()),
         None => args.from.unwrap_or(From::Last(args.last.unwrap_or(args.number))),
     };
     let from = from.find(&client, ends).await?;
     let wanted = Wanted::all(args.form.form());
-    match (args.each, place) {
-        (Some(command), place) => {
+    match (args.each, checkpoint) {
+        (Some(command), checkpoint) => {
             let entries = match args.follow {
                 true => client.follow(from).boxed_local(),
                 false => client.entries(from..ends.end).boxed_local(),
             };
             // Otherwise no later run does the rest, so a signal must not look like success.
-            if args.follow || place.is_some() {
+            if args.follow || checkpoint.is_some() {
                 signals::listen_without_limit();
             }
-            each::run(&client, &command, entries, place).await
+            each::run(&client, &command, entries, checkpoint).await
         }
-        (None, place) if args.follow => read::follow(&client, from, wanted, place).await,
-        (None, place) => read::entries(&client, from..ends.end, wanted, place).await,
+        (None, checkpoint) if args.follow => read::follow(&client, from, wanted, checkpoint).await,
+        (None, checkpoint) => read::entries(&client, from..ends.end, wanted, checkpoint).await,
     }
 }
 

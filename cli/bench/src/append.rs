@@ -166,7 +166,7 @@ fn tell(args: &Args, source: &Source, tally: &Tally, report: &mut Report) {
     report.number("entries_per_s", per_s);
     report.number("events_per_s", per_s * events);
     report.number("mb_per_s", mb_per_s);
-    tally.latencies.tell(report, "");
+    report.latencies("", &tally.latencies);
     report.count("latency_every", every);
     report.count("unsent", tally.unsent);
     report.count("errors", tally.errors);

@@ -7,15 +7,16 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use loglog::{AppendError, Client, Node, PipelineOptions, Ticket};
+use loglog_bench_kit::folder::Folder;
+use loglog_bench_kit::process::own_cpu_time;
 use loglog_proto::entry::OVERHEAD;
 use loglog_proto::limits::WRITER_SEQUENCES_MAX;
 use rand::RngCore;
 use serde::Serialize;
 
-use crate::folder::Folder;
 use crate::load::in_flight;
 use crate::payload::payload_bytes;
-use crate::probe::own_cpu_time as cpu_time;
+use crate::report::median;
 use loglog::units::parse_duration;
 use loglog_cli_common::connect::{stop, stop_append};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
@@ -69,7 +70,7 @@ struct Report {
 const LOOK_EVERY: u64 = 16;
 
 pub(crate) async fn run(args: &Args) -> Outcome {
-    let folder = Folder::make(&args.data)?;
+    let folder = Folder::make(&args.data).map_err(Stop::failed)?;
     let node = Node::builder().data_dir(folder.path()).listen("127.0.0.1:0").start().await;
     let node = node.map_err(|error| Stop::failed(error.to_string()))?;
     let measured = measure(args, &node).await;
@@ -134,7 +135,7 @@ async fn rate(log: &Client, args: &Args) -> Result<Rate, AppendError> {
     let bytes_max = args.in_flight.saturating_mul(args.payload + 1024);
     let pipeline =
         log.pipeline(PipelineOptions::default().entries_max(args.in_flight).bytes_max(bytes_max));
-    let (began, cpu, mut appended) = (Instant::now(), cpu_time(), 0);
+    let (began, cpu, mut appended) = (Instant::now(), own_cpu_time(), 0);
     let mut flying: VecDeque<Ticket> = VecDeque::with_capacity(args.in_flight);
     // Reading the clock costs about as much as an append.
     while appended % LOOK_EVERY != 0 || began.elapsed() < args.duration {
@@ -152,15 +153,9 @@ async fn rate(log: &Client, args: &Args) -> Result<Rate, AppendError> {
     }
     Ok(Rate {
         per_s: appended as f64 / began.elapsed().as_secs_f64(),
-        cpu_us: (cpu_time() - cpu).as_secs_f64() * 1e6 / appended as f64,
+        cpu_us: (own_cpu_time() - cpu).as_secs_f64() * 1e6 / appended as f64,
         appended,
     })
-}
-
-pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
 }
 
 impl Report {

@@ -157,8 +157,8 @@ async fn wake(args: &Args, client: &Client, address: &str, report: &mut Report) 
     report.count("woken", u64::from(args.woken));
     report.count("wakes", u64::from(args.wakes));
     report.count("payload_bytes", args.payload as u64);
-    round.times.tell(report, "wake_");
-    round.last.tell(report, "last_");
+    report.latencies("wake_", &round.times);
+    report.latencies("last_", &round.last);
     report.row(
         "wakes",
         format!(
@@ -174,19 +174,19 @@ async fn wake(args: &Args, client: &Client, address: &str, report: &mut Report) 
 }
 
 /// Dropping it ends all followers.
-struct Waiting {
+struct IdleFollowers {
     crowd: Rc<Crowd>,
     tasks: Vec<AbortHandle>,
 }
 
-impl Drop for Waiting {
+impl Drop for IdleFollowers {
     fn drop(&mut self) {
         self.tasks.iter().for_each(AbortHandle::abort);
     }
 }
 
-async fn open(address: &str, count: u32, end: Offset) -> Outcome<Waiting> {
-    let mut waiting = Waiting { crowd: Crowd::new(), tasks: Vec::new() };
+async fn open(address: &str, count: u32, end: Offset) -> Outcome<IdleFollowers> {
+    let mut waiting = IdleFollowers { crowd: Crowd::new(), tasks: Vec::new() };
     let (mut opening, mut left) = (FuturesUnordered::new(), count);
     let failed = |error: &dyn std::fmt::Display| {
         Stop::new(

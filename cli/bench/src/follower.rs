@@ -7,13 +7,13 @@ use std::io;
 use std::rc::Rc;
 use std::time::Instant;
 
+use loglog_bench_kit::quantiles::Latencies;
 use loglog_proto::limits::READ_WAIT_MS_MAX;
 use loglog_proto::{Length, Offset};
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
 
-use crate::latency::Latencies;
 use crate::wire::{self, Head};
 
 /// More than one small entry and its header.
@@ -55,8 +55,8 @@ impl Crowd {
             began: Instant::now(),
             end: Offset::ZERO,
             left: 0,
-            times: Latencies::new(),
-            last: Latencies::new(),
+            times: Latencies::default(),
+            last: Latencies::default(),
             failed: None,
         };
         let (buffer, round) = (RefCell::new(vec![0; BUFFER].into()), RefCell::new(round));

@@ -1,16 +1,13 @@
 //! Starts `loglogd` processes to measure. They end with the bench, and their files are removed.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use loglog_bench_kit::cluster::Layout;
+use loglog_bench_kit::folder::Folder;
+use loglog_bench_kit::process::Process;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-
-use crate::folder::Folder;
-use crate::ports::Ports;
 
 /// How often to start a cluster again because another program took one of its ports.
 const TRIES: usize = 5;
@@ -41,8 +38,7 @@ pub(crate) struct OwnNodes {
 
 #[derive(Debug)]
 struct OwnNode {
-    child: Child,
-    log: PathBuf,
+    process: Process,
     client: String,
     admin: String,
 }
@@ -50,7 +46,7 @@ struct OwnNode {
 impl OwnNodes {
     /// Starts nodes in a new directory below `data`, and waits until all of them serve.
     pub(crate) async fn start(plan: Plan, data: &Path) -> Outcome<Self> {
-        let folder = Folder::make(data)?;
+        let folder = Folder::make(data).map_err(Stop::failed)?;
         let mut nodes = Self { running: Vec::new(), folder, plan, program: program()? };
         nodes.start_again().await?;
         Ok(nodes)
@@ -74,9 +70,12 @@ impl OwnNodes {
     }
 
     async fn try_start(&mut self) -> Outcome {
-        let ports = Ports::choose(self.plan.nodes)?;
+        let layout = match self.plan.nodes {
+            1 => Layout::on_any_port(),
+            nodes => Layout::on_free_ports(nodes.into()).map_err(Stop::failed)?,
+        };
         for number in 1..=self.plan.nodes {
-            let node = self.spawn(number, &ports)?;
+            let node = self.spawn(number, &layout)?;
             self.running.push(node);
         }
         let deadline = Instant::now() + self.plan.patience;
@@ -90,25 +89,15 @@ impl OwnNodes {
         self.folder.path().join(number.to_string())
     }
 
-    fn spawn(&self, number: u16, ports: &Ports) -> Outcome<OwnNode> {
-        let log = self.data(number).with_extension("log");
-        let failed =
-            |what: &Path, error| Stop::failed(format!("cannot run {}: {error}", what.display()));
-        let words = File::create(&log).map_err(|error| failed(&log, error))?;
-        let mut command = Command::new(&self.program);
-        let dir = format!("data.dir={}", self.data(number).display());
-        for setting in ports.settings(number).iter().chain([&dir]).chain(&self.plan.set) {
-            command.arg("--set").arg(setting);
-        }
-        // Variables for a daemon would apply to all of them.
-        for (name, _) in std::env::vars_os() {
-            if name.to_str().is_some_and(|name| name.starts_with("LOGLOGD_")) {
-                command.env_remove(name);
-            }
-        }
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(words);
-        let child = command.spawn().map_err(|error| failed(&self.program, error))?;
-        Ok(OwnNode { child, log, client: String::new(), admin: String::new() })
+    fn spawn(&self, number: u16, layout: &Layout) -> Outcome<OwnNode> {
+        let data = self.data(number);
+        let mut settings =
+            vec!["listen.admin=127.0.0.1:0".to_owned(), "log.format=json".to_owned()];
+        settings.extend_from_slice(&self.plan.set);
+        let mut command = layout.command(&self.program, number.into(), &data, &settings);
+        let process =
+            Process::start(&mut command, data.with_extension("log")).map_err(Stop::failed)?;
+        Ok(OwnNode { process, client: String::new(), admin: String::new() })
     }
 
     /// The client addresses, separated by commas.
@@ -127,8 +116,8 @@ impl OwnNodes {
 
     /// Stops the nodes in order.
     pub(crate) async fn stop(&mut self) -> Outcome {
-        for node in &self.running {
-            node.signal(Signal::TERM);
+        for node in &mut self.running {
+            node.process.terminate();
         }
         let deadline = Instant::now() + END;
         for node in &mut self.running {
@@ -148,13 +137,15 @@ impl OwnNode {
     /// Waits until the node serves, and notes its addresses.
     async fn serves(&mut self, deadline: Instant) -> Outcome {
         loop {
-            let log = std::fs::read_to_string(&self.log).unwrap_or_default();
+            // In this order, so that the log of a node that has ended is complete.
+            let ended = self.process.exit_status();
+            let log = self.process.output();
             if let Some(record) = serving(&log) {
                 let text = |name: &str| record[name].as_str().unwrap_or_default().to_owned();
                 (self.client, self.admin) = (text("clients"), text("admin"));
                 return Ok(());
             }
-            if let Ok(Some(status)) = self.child.try_wait() {
+            if let Some(status) = ended {
                 let last = last_words(&log);
                 let exit = if status.code() == Some(Exit::Usage as i32) {
                     Exit::Usage
@@ -177,15 +168,8 @@ impl OwnNode {
         }
     }
 
-    fn signal(&self, signal: Signal) {
-        // The process may have ended by itself.
-        if let Some(pid) = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw) {
-            let _ = kill_process(pid, signal);
-        }
-    }
-
     async fn ended(&mut self, deadline: Instant) -> Outcome {
-        while let Ok(None) = self.child.try_wait() {
+        while self.process.exit_status().is_none() {
             if Instant::now() > deadline {
                 return Err(Stop::failed(
                     "a node of the bench did not stop in time and was killed",
@@ -194,14 +178,6 @@ impl OwnNode {
             tokio::time::sleep(LOOK).await;
         }
         Ok(())
-    }
-}
-
-impl Drop for OwnNode {
-    fn drop(&mut self) {
-        // Both fail if it has ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crate::report::{Report, rounded};
 use crate::window::Window;
 use loglog::units::about_bytes;
+use loglog_bench_kit::process::own_cpu_time;
 use loglog_cli_common::admin;
 use loglog_cli_common::exit::{Outcome, Stop};
 
@@ -189,12 +190,6 @@ impl Usage {
             );
         }
     }
-}
-
-/// Processor time of this process.
-pub(crate) fn own_cpu_time() -> Duration {
-    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-    Duration::try_from(time).unwrap_or_default()
 }
 
 #[cfg(test)]

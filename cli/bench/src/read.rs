@@ -8,12 +8,11 @@ use loglog_proto::Length;
 use loglog_proto::limits::READ_BYTES_MAX;
 
 use crate::disk;
-use crate::embedded::median;
 use crate::fill::{check_room, fill};
 use crate::payload::{Mix, Source};
 use crate::probe::Usage;
 use crate::raw::{self, Plan};
-use crate::report::{Form, Report, rounded};
+use crate::report::{Form, Report, median, rounded};
 use crate::sendfile::Sendfile;
 use crate::target::{Target, Where};
 use loglog::units::{about_bytes, parse_bytes_or_plain};

@@ -5,16 +5,15 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use loglog_bench_kit::quantiles::time;
 use loglog_client::Client;
 
 use crate::disk;
-use crate::embedded::median;
 use crate::fill::{check_room, fill};
-use crate::latency::time;
 use crate::load::{Writer, in_flight};
 use crate::payload::{Mix, Source};
 use crate::probe::Usage;
-use crate::report::{Form, Report, rounded};
+use crate::report::{Form, Report, median, rounded};
 use crate::target::{Target, Where};
 use crate::window::Window;
 use loglog::units::{about_bytes, parse_bytes, parse_duration};

@@ -1,5 +1,6 @@
 //! The result of a bench, for people, as JSON and as CSV. JSON and CSV have the same fields.
 
+use loglog_bench_kit::quantiles::{self, Latencies};
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::facts;
@@ -32,6 +33,18 @@ pub(crate) struct Report {
 }
 
 impl Report {
+    /// Adds the quantiles under names that begin with `prefix`.
+    pub(crate) fn latencies(&mut self, prefix: &str, latencies: &Latencies) {
+        for (name, value) in [
+            ("p50_us", latencies.at(0.5)),
+            ("p99_us", latencies.at(0.99)),
+            ("p999_us", latencies.at(0.999)),
+            ("max_us", latencies.max()),
+        ] {
+            self.number(&format!("{prefix}{name}"), value);
+        }
+    }
+
     /// A whole number.
     pub(crate) fn count(&mut self, name: &str, value: u64) {
         self.figures.push((name.to_owned(), Figure::Count(value)));
@@ -143,6 +156,11 @@ impl Form {
 )]
 pub(crate) fn rounded(value: f64) -> u64 {
     value.round() as u64
+}
+
+/// The median of the rounds' figures, or 0 if there was no round.
+pub(crate) fn median(rounds: impl Iterator<Item = f64>) -> f64 {
+    quantiles::median(rounds).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -4,16 +4,15 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use loglog_bench_kit::quantiles::Latencies;
 use loglog_client::Client;
 
 use crate::disk;
-use crate::embedded::median;
 use crate::follow::descriptors;
-use crate::latency::Latencies;
 use crate::load::{Writer, in_flight};
 use crate::payload::{Mix, Source};
 use crate::probe::Usage;
-use crate::report::{Form, Report, rounded};
+use crate::report::{Form, Report, median, rounded};
 use crate::tally::Tally;
 use crate::target::{Target, Where};
 use crate::window::Window;
@@ -143,7 +142,7 @@ impl Way {
         report.number(&format!("{name}_per_s"), per_s);
         let mut words = format!("{} entries/s", grouped(rounded(per_s)));
         if let Some(latencies) = &self.latencies {
-            latencies.tell(report, &format!("{name}_"));
+            report.latencies(&format!("{name}_"), latencies);
             words = format!("{words}, {}", latencies.words());
         }
         if let Some(usage) = &self.usage {

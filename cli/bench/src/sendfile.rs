@@ -5,10 +5,10 @@ use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 
+use loglog_bench_kit::folder::Folder;
 use loglog_cli_common::exit::{Outcome, Stop};
 use rustix::fs::sendfile;
 
-use crate::folder::Folder;
 use crate::raw::BUFFER;
 
 /// Bytes given to the system at once.
@@ -23,7 +23,7 @@ pub(crate) struct Sendfile {
 impl Sendfile {
     /// Writes a file of `bytes` bytes below `within`.
     pub(crate) fn new(within: &Path, bytes: u64) -> Outcome<Self> {
-        let folder = Folder::make(within)?;
+        let folder = Folder::make(within).map_err(Stop::failed)?;
         let file = Self { folder, bytes };
         file.write().map_err(|error| {
             Stop::failed(format!(

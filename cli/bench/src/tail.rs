@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{join_all, select};
+use loglog_bench_kit::quantiles::Latencies;
 use loglog_client::{Client, Offset};
 
 use crate::disk;
-use crate::latency::Latencies;
 use crate::load::Writer;
 use crate::payload::{Mix, Source};
 use crate::report::{Form, Report};
@@ -162,13 +162,13 @@ async fn append(args: &Args, writer: &mut Writer, window: Window) -> Outcome<Vec
 }
 
 fn tell(args: &Args, appends: &[Append], readers: &[Reader], report: &mut Report) -> Outcome {
-    let mut own = Latencies::new();
+    let mut own = Latencies::default();
     appends.iter().for_each(|(_, sent, answered)| own.record(*answered - *sent));
     report.number("payload_bytes", args.payload.mean());
     report.number("every_us", args.every.as_secs_f64() * 1e6);
     report.number("seconds", args.duration.as_secs_f64());
     report.count("entries", own.len());
-    own.tell(report, "append_");
+    report.latencies("append_", &own);
     report.row(
         "load",
         format!(
@@ -183,8 +183,8 @@ fn tell(args: &Args, appends: &[Append], readers: &[Reader], report: &mut Report
     for name in ["leader", "follower"] {
         let reader = readers.iter().find(|reader| reader.name == name);
         let times = reader.map(|reader| reader.times(appends)).transpose()?;
-        let times = times.unwrap_or_else(Latencies::new);
-        times.tell(report, &format!("{name}_"));
+        let times = times.unwrap_or_default();
+        report.latencies(&format!("{name}_"), &times);
         let ratio = times.at(0.5) / own.at(0.5);
         report.maybe(&format!("{name}_ratio"), reader.map(|_| ratio));
         if reader.is_some() {
@@ -199,7 +199,7 @@ impl Reader {
     /// The time from each append to this reader.
     fn times(&self, appends: &[Append]) -> Outcome<Latencies> {
         let had: HashMap<Offset, Instant> = self.had.borrow().iter().copied().collect();
-        let mut times = Latencies::new();
+        let mut times = Latencies::default();
         for (offset, sent, _) in appends {
             let missing = || {
                 let message = format!(

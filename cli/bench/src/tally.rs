@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use loglog_bench_kit::quantiles::Latencies;
 use loglog_client::{AppendError, Appended, Offset};
 use loglog_proto::entry::OVERHEAD;
 
-use crate::latency::Latencies;
 use crate::payload::payload_of;
 use crate::window::Window;
 
@@ -30,7 +30,7 @@ pub(crate) struct Tally {
 impl Tally {
     pub(crate) fn new() -> Self {
         Self {
-            latencies: Latencies::new(),
+            latencies: Latencies::default(),
             measured: 0,
             measured_bytes: 0,
             acknowledged: 0,

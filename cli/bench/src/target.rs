@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use loglog::units::parse_duration;
+use loglog_bench_kit::disk::{self, Disk};
 use loglog_cli_common::admin;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::signals;
 use loglog_client::Client;
 
-use crate::disk::{self, Disk};
 use crate::nodes::{OwnNodes, Plan};
 use crate::probe::Probe;
 
@@ -159,7 +159,7 @@ impl Target {
 
     /// The speed of the disk, if it may be measured.
     pub(crate) fn disk(&self) -> Outcome<Option<Disk>> {
-        self.data.as_deref().map(disk::measure).transpose()
+        self.data.as_deref().map(disk::measure).transpose().map_err(Stop::failed)
     }
 
     /// The client address of each member, and whether it leads.

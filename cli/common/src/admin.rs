@@ -1,18 +1,26 @@
-//! Sends requests to a node's admin endpoint, with just enough HTTP for it.
+//! Sends requests to a node's admin endpoint.
 
-use std::io::{Read, Write};
+use std::error::Error;
+use std::io;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-use loglog_proto::certificates::HTTP_PROTOCOL;
+use http_body_util::BodyExt as _;
+use hyper::body::Body as _;
+use hyper::client::conn::http1;
+use hyper::{Request, header};
+use hyper_util::rt::TokioIo;
+use loglog_platform::Socket;
+use loglog_proto::certificates::{HTTP_PROTOCOL, NODE_NAME};
 use serde_json::Value;
+use tokio::time::timeout;
 
-use crate::connect::{Endpoints, is_encrypted, protect, stop, token};
+use crate::connect::{Endpoints, credentials, is_encrypted, stop, token};
 use crate::exit::{Exit, Outcome, Stop};
 use crate::statuses::every;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The limit for each part of the answer.
+/// The limit for the TLS handshake, and for each part of the answer.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// Enough to describe over ten thousand connections.
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
@@ -116,7 +124,9 @@ fn unavailable(host: &str, what: &str) -> Stop {
 }
 
 /// Status and body.
-fn ask(admin: &str, path: &str) -> Outcome<(u16, Vec<u8>)> {
+type Answer = (u16, Vec<u8>);
+
+fn ask(admin: &str, path: &str) -> Outcome<Answer> {
     let host = host(admin);
     if host.rsplit_once(':').is_none_or(|(_, port)| port.parse::<u16>().is_err()) {
         return Err(Stop::new(Exit::Usage, format!("'{host}' is not an address: write host:port")));
@@ -128,23 +138,27 @@ fn ask(admin: &str, path: &str) -> Outcome<(u16, Vec<u8>)> {
         .map_err(|error| unavailable(host, &format!("no admin endpoint: {error}")))?;
     let is_private = is_encrypted()
         || socket.peer_addr().is_ok_and(|address| address.ip().to_canonical().is_loopback());
-    let authorization = match token()? {
-        Some(token) if is_private => format!("Authorization: Bearer {}\r\n", token.reveal()),
+    let request = Request::get(path)
+        .header(header::HOST, host)
+        .header(header::ACCEPT, "application/json, */*")
+        .header(header::CONNECTION, "close");
+    let request = match token()? {
+        Some(token) if is_private => {
+            request.header(header::AUTHORIZATION, format!("Bearer {}", token.reveal()))
+        }
         Some(_) => {
             let message = format!("a token is sent to {host} only with --tls");
             return Err(Stop::new(Exit::Usage, message));
         }
-        None => String::new(),
+        None => request,
     };
-    let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: application/json, */*\r\n\
-         {authorization}Connection: close\r\n\r\n"
-    );
-    let answer = exchange(socket, &request).map_err(|error| {
+    let request = request
+        .body(String::new())
+        .map_err(|error| Stop::new(Exit::Usage, format!("cannot ask {host}: {error}")))?;
+    let answer = exchange_blocking(socket, request).map_err(|error| {
         unavailable(host, &format!("no answer from the admin endpoint: {error}"))
     })?;
-    let (status, body) = split(&answer).ok_or_else(|| no_endpoint(admin))?;
-    Ok((status, body.to_vec()))
+    answer.ok_or_else(|| no_endpoint(admin))
 }
 
 /// Encodes `text` as one part of a path.
@@ -161,8 +175,8 @@ pub fn in_path(text: &str) -> String {
     out
 }
 
-fn connect(addresses: impl Iterator<Item = SocketAddr>) -> std::io::Result<TcpStream> {
-    let mut last = std::io::ErrorKind::AddrNotAvailable.into();
+fn connect(addresses: impl Iterator<Item = SocketAddr>) -> io::Result<TcpStream> {
+    let mut last = io::ErrorKind::AddrNotAvailable.into();
     for address in addresses {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(socket) => return Ok(socket),
@@ -172,40 +186,84 @@ fn connect(addresses: impl Iterator<Item = SocketAddr>) -> std::io::Result<TcpSt
     Err(last)
 }
 
-fn exchange(socket: TcpStream, request: &str) -> std::io::Result<Vec<u8>> {
-    socket.set_read_timeout(Some(READ_TIMEOUT))?;
-    socket.set_write_timeout(Some(READ_TIMEOUT))?;
-    let mut socket = protect(socket, HTTP_PROTOCOL)?;
-    socket.write_all(request.as_bytes())?;
-    let mut answer = Vec::new();
-    socket.take(ANSWER_BYTES_MAX).read_to_end(&mut answer)?;
-    Ok(answer)
+/// Uses a thread of its own, since the caller's thread may already run a runtime.
+fn exchange_blocking(tcp: TcpStream, request: Request<String>) -> io::Result<Option<Answer>> {
+    let thread = std::thread::Builder::new().spawn(|| {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(async { exchange(protect(tcp).await?, request).await })
+    })?;
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-/// Status and body of a complete answer. The endpoint always sends the length of the body.
-fn split(answer: &[u8]) -> Option<(u16, &[u8])> {
-    let end = answer.windows(4).position(|window| window == b"\r\n\r\n")?;
-    let head = std::str::from_utf8(&answer[..end]).ok()?;
-    let body = &answer[end + 4..];
-    let mut lines = head.split("\r\n");
-    let status = lines.next()?.strip_prefix("HTTP/1.1 ")?.split(' ').next()?.parse().ok()?;
-    let length = lines.filter_map(|line| line.split_once(':')).find_map(|(name, value)| {
-        name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>().ok())?
-    })?;
-    (body.len() == length).then_some((status, body))
+/// Encrypts the connection, if --tls asks for it.
+async fn protect(tcp: TcpStream) -> io::Result<Socket> {
+    tcp.set_nonblocking(true)?;
+    let socket = Socket::from(tokio::net::TcpStream::from_std(tcp)?);
+    let Some(credentials) = credentials()? else { return Ok(socket) };
+    timeout(READ_TIMEOUT, credentials.connect(socket, HTTP_PROTOCOL, NODE_NAME)).await?
+}
+
+/// `None` if what comes back is not a whole answer of an admin endpoint.
+async fn exchange(socket: Socket, request: Request<String>) -> io::Result<Option<Answer>> {
+    let (mut sender, connection) =
+        http1::handshake(TokioIo::new(socket)).await.map_err(io::Error::other)?;
+    // Its errors reach the request or the body.
+    tokio::spawn(connection);
+    let (head, mut body) = match timeout(READ_TIMEOUT, sender.send_request(request)).await? {
+        Ok(response) => response.into_parts(),
+        Err(error) => return socket_error(&error).map_or(Ok(None), Err),
+    };
+    // The endpoint always sends the length of the body.
+    if body.size_hint().exact().is_none_or(|length| length > ANSWER_BYTES_MAX) {
+        return Ok(None);
+    }
+    let mut bytes = Vec::new();
+    while let Some(frame) = timeout(READ_TIMEOUT, body.frame()).await? {
+        match frame {
+            Ok(frame) => bytes.extend_from_slice(&frame.into_data().unwrap_or_default()),
+            Err(error) => return socket_error(&error).map_or(Ok(None), Err),
+        }
+    }
+    Ok(Some((head.status.as_u16(), bytes)))
+}
+
+/// The failure of TCP or TLS behind `error`. There is none if the answer was malformed or short.
+fn socket_error(error: &hyper::Error) -> Option<io::Error> {
+    std::iter::successors(error.source(), |&cause| cause.source())
+        .find_map(|cause| cause.downcast_ref::<io::Error>())
+        .filter(|cause| cause.kind() != io::ErrorKind::UnexpectedEof)
+        .map(|cause| io::Error::new(cause.kind(), cause.to_string()))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::TcpListener;
+
     use super::*;
+
+    /// Asks a server that answers with these bytes and closes.
+    fn answered(bytes: &[u8]) -> Option<Answer> {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let (mut server, _) = listener.accept().unwrap();
+        std::thread::scope(|scope| {
+            scope.spawn(move || {
+                BufReader::new(&server).lines().map(Result::unwrap).find(String::is_empty);
+                // The client may close before it has read everything.
+                let _ = server.write_all(bytes);
+            });
+            exchange_blocking(client, Request::default()).unwrap()
+        })
+    }
 
     #[test]
     fn an_answer_is_taken_apart_and_half_of_one_is_none() {
         let whole = b"HTTP/1.1 404 Not Found\r\ncontent-type: x\r\nContent-Length: 2\r\n\r\n{}";
-        assert_eq!(split(whole), Some((404, &b"{}"[..])));
-        assert_eq!(split(&whole[..whole.len() - 1]), None);
-        assert_eq!(split(b"HTTP/1.1 200 OK\r\n\r\n"), None, "no length");
-        assert_eq!(split(b"SSH-2.0-x\r\n"), None);
+        assert_eq!(answered(whole), Some((404, b"{}".to_vec())));
+        assert_eq!(answered(&whole[..whole.len() - 1]), None);
+        assert_eq!(answered(b"HTTP/1.1 200 OK\r\n\r\n"), None, "no length");
+        assert_eq!(answered(b"SSH-2.0-x\r\n"), None);
     }
 
     #[test]

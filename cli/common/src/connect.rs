@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -12,7 +12,7 @@ use loglog_archive::{ArchiveError, is_archive_url};
 use loglog_client::{AppendError, Client, ClientBuilder, Code, Error};
 use loglog_platform::path::unquoted;
 use loglog_platform::read_token;
-use loglog_platform::tls::CredentialsDir;
+use loglog_platform::tls::{Credentials, CredentialsDir};
 use loglog_proto::certificates::{NODE_NAME, Token};
 
 use crate::exit::{Exit, Outcome, Stop};
@@ -52,10 +52,15 @@ pub fn is_encrypted() -> bool {
     TLS.get().is_some()
 }
 
+/// What the folder of --tls holds now, if there is one.
+pub(crate) fn credentials() -> io::Result<Option<Arc<Credentials>>> {
+    let Some(dir) = TLS.get() else { return Ok(None) };
+    Ok(Some(CredentialsDir::open(dir).map_err(io::Error::other)?.current()))
+}
+
 /// Encrypts a connection to a node's port that speaks `protocol`, if --tls asks for it.
 pub fn protect(socket: TcpStream, protocol: &[u8]) -> io::Result<Box<dyn Stream>> {
-    let Some(dir) = TLS.get() else { return Ok(Box::new(socket)) };
-    let credentials = CredentialsDir::open(dir).map_err(io::Error::other)?.current();
+    let Some(credentials) = credentials()? else { return Ok(Box::new(socket)) };
     Ok(Box::new(credentials.blocking(socket, protocol, NODE_NAME)?))
 }
 

@@ -11,7 +11,7 @@ use tokio::io::Interest;
 use tokio::net::unix::pipe;
 
 use crate::exit::{Exit, Outcome, Stop};
-use crate::stdio::Waiting;
+use crate::stdio::BlockingIo;
 use crate::tell;
 
 /// Large enough to make writes cheap, and small enough for the cache.
@@ -38,7 +38,7 @@ pub enum Shape {
 }
 
 pub struct Output {
-    to: BufWriter<Waiting<BorrowedFd<'static>>>,
+    to: BufWriter<BlockingIo<BorrowedFd<'static>>>,
     /// When the log last told the time before the first entry.
     time: Option<SystemTime>,
 }
@@ -51,7 +51,7 @@ impl Default for Output {
 
 impl Output {
     pub fn new() -> Self {
-        let to = BufWriter::with_capacity(BUFFER, Waiting(rustix::stdio::stdout()));
+        let to = BufWriter::with_capacity(BUFFER, BlockingIo(rustix::stdio::stdout()));
         Self { to, time: None }
     }
 

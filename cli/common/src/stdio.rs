@@ -9,12 +9,12 @@ use rustix::io::{Errno, read, write};
 
 /// Writes a line to standard error, if it can: the work matters more than its messages.
 pub fn write_stderr(line: std::fmt::Arguments<'_>) {
-    let _ = Waiting(io::stderr()).write_all(format!("{line}\n").as_bytes());
+    let _ = BlockingIo(io::stderr()).write_all(format!("{line}\n").as_bytes());
 }
 
-pub struct Waiting<T>(pub T);
+pub struct BlockingIo<T>(pub T);
 
-impl<T: AsFd> Waiting<T> {
+impl<T: AsFd> BlockingIo<T> {
     fn until_done(
         &self,
         ready: PollFlags,
@@ -33,13 +33,13 @@ impl<T: AsFd> Waiting<T> {
     }
 }
 
-impl<T: AsFd> Read for Waiting<T> {
+impl<T: AsFd> Read for BlockingIo<T> {
     fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
         self.until_done(PollFlags::IN, |file| read(file, &mut *to))
     }
 }
 
-impl<T: AsFd> Write for Waiting<T> {
+impl<T: AsFd> Write for BlockingIo<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.until_done(PollFlags::OUT, |file| write(file, bytes))
     }
@@ -60,9 +60,9 @@ mod tests {
         let (from, to) = pipe_with(PipeFlags::NONBLOCK).unwrap();
         let bytes: Vec<u8> = (0..1 << 20).map(|at: u32| at.to_le_bytes()[1]).collect();
         let sent = bytes.clone();
-        let writer = std::thread::spawn(move || Waiting(to).write_all(&sent));
+        let writer = std::thread::spawn(move || BlockingIo(to).write_all(&sent));
         let mut received = Vec::new();
-        Waiting(from).read_to_end(&mut received).unwrap();
+        BlockingIo(from).read_to_end(&mut received).unwrap();
         writer.join().unwrap().unwrap();
         assert!(received == bytes);
     }

@@ -1,4 +1,4 @@
-//! A reader's place, saved in the log under a name: often enough, and not for each entry.
+//! A reader's position, saved in the log under a name: often enough, and not for each entry.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ const SAVE_EVERY: Duration = Duration::from_secs(1);
 /// How long a save may take at least, however long ago a signal has come.
 const LAST_SAVE_WAIT: Duration = Duration::from_secs(5);
 
-pub(crate) struct Place {
+pub(crate) struct Checkpoint {
     name: String,
     cursor: Cursor,
     outage_max: Duration,
@@ -26,8 +26,8 @@ pub(crate) struct Place {
     saved: Instant,
 }
 
-impl Place {
-    /// The place with this name, if it can be saved there again. A reader that `follows` the log
+impl Checkpoint {
+    /// The cursor with this name, if it can be saved there again. A reader that `follows` the log
     /// waits through outages when it saves.
     pub(crate) async fn find(client: &Client, name: &str, follows: bool) -> Outcome<Self> {
         let cursor = client.cursor(name).await.map_err(|error| stop(&error))?;
