@@ -4,49 +4,20 @@
 //!         run.
 //! Never:  ends a process that it has not started, or by a name.
 
-use std::fs::{self, File};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::fs;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
+
+use loglog_bench_kit::folder::Folder;
+use loglog_bench_kit::process::Process;
 
 /// How long a server may take to stop before it is killed: its data is thrown away, so
 /// it loses nothing.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 /// Lines of a server's own words that go into an error.
 const WORDS: usize = 8;
-
-/// A folder that goes when this is dropped.
-#[derive(Debug)]
-pub(crate) struct Folder(PathBuf);
-
-impl Folder {
-    pub(crate) fn make(path: PathBuf) -> Result<Self, String> {
-        fs::create_dir(&path)
-            .map_err(|error| format!("cannot make {}: {error}", path.display()))?;
-        // Servers are told absolute paths, wherever they change to.
-        let path = path.canonicalize().map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok(Self(path))
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir_all(&self.0) {
-            eprintln!("compare: {} is left behind: {error}", self.0.display());
-        }
-    }
-}
-
-#[derive(Debug)]
-struct Process {
-    child: Child,
-    log: PathBuf,
-}
 
 /// Servers, and where clients reach them. Fields go in this order: processes before what
 /// they write to.
@@ -58,8 +29,8 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn new(folder: PathBuf) -> Result<Self, String> {
-        Ok(Self { processes: Vec::new(), clients: Vec::new(), folder: Folder::make(folder)? })
+    pub(crate) fn new(within: &Path) -> Result<Self, String> {
+        Ok(Self { processes: Vec::new(), clients: Vec::new(), folder: Folder::make(within)? })
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -76,27 +47,22 @@ impl Cluster {
     /// Starts one server; what it says goes to a file.
     pub(crate) fn start(&mut self, command: &mut Command) -> Result<(), String> {
         let log = self.path().join(format!("server-{}.log", self.processes.len() + 1));
-        let out = File::create(&log).map_err(|error| format!("{}: {error}", log.display()))?;
-        let err = out.try_clone().map_err(|error| format!("{}: {error}", log.display()))?;
-        let child = command.stdin(Stdio::null()).stdout(out).stderr(err).spawn();
-        let child =
-            child.map_err(|error| format!("cannot start {}: {error}", command_name(command)))?;
-        self.processes.push(Process { child, log });
+        self.processes.push(Process::start(command, log)?);
         Ok(())
     }
 
     pub(crate) fn pids(&self) -> Vec<u32> {
-        self.processes.iter().map(|process| process.child.id()).collect()
+        self.processes.iter().map(Process::id).collect()
     }
 
     /// Whether all of them still run. The error has their last words.
     pub(crate) fn alive(&mut self) -> Result<(), String> {
         for (at, process) in self.processes.iter_mut().enumerate() {
-            if let Ok(Some(status)) = process.child.try_wait() {
+            if let Some(status) = process.exit_status() {
                 return Err(format!(
                     "server {} ended ({status}):\n{}",
                     at + 1,
-                    last_words(&process.log)
+                    last_words(process)
                 ));
             }
         }
@@ -105,7 +71,7 @@ impl Cluster {
 
     /// What every server said last.
     pub(crate) fn last_words(&self) -> String {
-        self.processes.iter().map(|process| last_words(&process.log)).collect::<Vec<_>>().join("\n")
+        self.processes.iter().map(last_words).collect::<Vec<_>>().join("\n")
     }
 }
 
@@ -116,58 +82,18 @@ impl Drop for Cluster {
         }
         let deadline = Instant::now() + STOP_WITHIN;
         for process in &mut self.processes {
-            process.wait_until(deadline);
-        }
-    }
-}
-
-impl Process {
-    fn terminate(&mut self) {
-        // Not waited for yet: its id is still its own.
-        if let Ok(None) = self.child.try_wait() {
-            let pid = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw);
-            if let Some(pid) = pid {
-                let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
+            while process.exit_status().is_none() && Instant::now() < deadline {
+                std::thread::sleep(Duration::from_millis(5));
             }
         }
     }
-
-    fn wait_until(&mut self, deadline: Instant) {
-        while matches!(self.child.try_wait(), Ok(None)) {
-            if Instant::now() >= deadline {
-                let _ = self.child.kill();
-                let _ = self.child.wait();
-                return;
-            }
-            std::thread::sleep(Duration::from_millis(5));
-        }
-    }
 }
 
-fn command_name(command: &Command) -> String {
-    command.get_program().to_string_lossy().into_owned()
-}
-
-fn last_words(log: &Path) -> String {
-    let text =
-        fs::read(log).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default();
+fn last_words(process: &Process) -> String {
+    let text = process.output();
     let lines: Vec<&str> = text.lines().collect();
     let words = &lines[lines.len().saturating_sub(WORDS)..];
     words.iter().map(|line| format!("    {line}")).collect::<Vec<_>>().join("\n")
-}
-
-/// Ports of 127.0.0.1 that nobody uses now, all different.
-pub(crate) fn free_ports(count: usize) -> Result<Vec<SocketAddr>, String> {
-    let bind = |_| {
-        TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| {
-            let address = listener.local_addr()?;
-            Ok((listener, address))
-        })
-    };
-    let bound: Result<Vec<_>, _> = (0..count).map(bind).collect();
-    // Held until all are there, so that none is given twice.
-    let bound = bound.map_err(|error| format!("no free port: {error}"))?;
-    Ok(bound.into_iter().map(|(_, address)| address).collect())
 }
 
 #[cfg(test)]
@@ -177,8 +103,8 @@ mod tests {
     #[test]
     fn a_cluster_leaves_nothing_behind() {
         let within = tempfile::tempdir().expect("a folder");
-        let path = within.path().join("run");
-        let mut cluster = Cluster::new(path.clone()).expect("made");
+        let mut cluster = Cluster::new(within.path()).expect("made");
+        let path = cluster.path().to_owned();
         cluster.start(Command::new("sleep").arg("600")).expect("started");
         assert_eq!(cluster.alive(), Ok(()));
         let pid = cluster.pids()[0];
@@ -190,7 +116,7 @@ mod tests {
     #[test]
     fn a_server_that_ends_says_why() {
         let within = tempfile::tempdir().expect("a folder");
-        let mut cluster = Cluster::new(within.path().join("run")).expect("made");
+        let mut cluster = Cluster::new(within.path()).expect("made");
         cluster
             .start(Command::new("sh").args(["-c", "echo no luck >&2; exit 3"]))
             .expect("started");
@@ -205,13 +131,5 @@ mod tests {
                 .start(&mut Command::new("/nowhere/at/all"))
                 .is_err_and(|e| e.contains("/nowhere/at/all"))
         );
-    }
-
-    #[test]
-    fn ports_are_all_different() {
-        let mut ports = free_ports(9).expect("nine");
-        ports.sort();
-        ports.dedup();
-        assert_eq!(ports.len(), 9);
     }
 }

@@ -6,11 +6,13 @@
 //!         one atomic read and one write an append.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use hdrhistogram::Histogram;
+use loglog_bench_kit::process::own_cpu_time;
+use loglog_bench_kit::quantiles::Latencies;
+use parking_lot::Mutex;
 use rand::RngCore;
 
 use crate::plan::Load;
@@ -35,7 +37,7 @@ pub(crate) struct Gauge {
     failed: AtomicBool,
     one_in: u64,
     counts: Mutex<Vec<Arc<AtomicU64>>>,
-    latencies: Mutex<Histogram<u64>>,
+    latencies: Mutex<Latencies>,
 }
 
 /// One connection's share of a run. What it counted is the gauge's when it is dropped.
@@ -46,7 +48,7 @@ pub(crate) struct Lane {
     shared: Arc<AtomicU64>,
     sent: u64,
     acknowledged: u64,
-    latencies: Histogram<u64>,
+    latencies: Latencies,
 }
 
 /// What a window came to.
@@ -60,10 +62,6 @@ pub(crate) struct Window {
     pub(crate) server_peak: u64,
 }
 
-fn histogram() -> Histogram<u64> {
-    Histogram::new_with_max(600_000_000_000, 3).expect("bounds that hold")
-}
-
 impl Gauge {
     pub(crate) fn new(load: Load) -> Arc<Self> {
         Arc::new(Self {
@@ -71,14 +69,20 @@ impl Gauge {
             failed: AtomicBool::new(false),
             one_in: if load.in_flight <= ALL_UP_TO { 1 } else { ONE_IN },
             counts: Mutex::default(),
-            latencies: Mutex::new(histogram()),
+            latencies: Mutex::default(),
         })
     }
 
     pub(crate) fn lane(self: &Arc<Self>) -> Lane {
         let shared = Arc::new(AtomicU64::new(0));
-        self.counts.lock().unwrap_or_else(PoisonError::into_inner).push(shared.clone());
-        Lane { gauge: self.clone(), shared, sent: 0, acknowledged: 0, latencies: histogram() }
+        self.counts.lock().push(shared.clone());
+        Lane {
+            gauge: self.clone(),
+            shared,
+            sent: 0,
+            acknowledged: 0,
+            latencies: Latencies::default(),
+        }
     }
 
     /// Ends the run early: what fails once is no load any more.
@@ -87,9 +91,9 @@ impl Gauge {
         self.phase.store(OVER, Relaxed);
     }
 
-    /// Latencies within the window, nanoseconds; of those lanes that are gone.
-    pub(crate) fn quantile(&self, quantile: f64) -> u64 {
-        self.latencies.lock().unwrap_or_else(PoisonError::into_inner).value_at_quantile(quantile)
+    /// Latencies within the window, microseconds; of those lanes that are gone.
+    pub(crate) fn quantile(&self, quantile: f64) -> f64 {
+        self.latencies.lock().at(quantile)
     }
 
     /// Measures on a thread of its own, so that no runtime's load delays it: once all lanes run and
@@ -136,7 +140,7 @@ impl Gauge {
     fn wait_for_all_lanes(&self) -> Result<(), String> {
         let began = Instant::now();
         let all_run = || {
-            let counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+            let counts = self.counts.lock();
             !counts.is_empty() && counts.iter().all(|count| count.load(Relaxed) > 0)
         };
         while !all_run() {
@@ -162,13 +166,13 @@ impl Gauge {
     }
 
     fn snapshot(&self, pids: &[u32]) -> Result<Snapshot, String> {
-        let counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let counts = self.counts.lock();
         let server_cpu: Result<Vec<Duration>, String> =
             pids.iter().map(|pid| proc::cpu_of(*pid)).collect();
         Ok(Snapshot {
             at: Instant::now(),
             appends: counts.iter().map(|count| count.load(Relaxed)).sum(),
-            client_cpu: proc::cpu_of_self(),
+            client_cpu: own_cpu_time(),
             server_cpu: server_cpu?.iter().sum(),
         })
     }
@@ -200,16 +204,14 @@ impl Lane {
         if let Some(sent) = sent
             && self.gauge.phase.load(Relaxed) == MEASURING
         {
-            self.latencies
-                .saturating_record(u64::try_from(sent.elapsed().as_nanos()).unwrap_or(u64::MAX));
+            self.latencies.record(sent.elapsed());
         }
     }
 }
 
 impl Drop for Lane {
     fn drop(&mut self) {
-        let mut all = self.gauge.latencies.lock().unwrap_or_else(PoisonError::into_inner);
-        let _ = all.add(&self.latencies);
+        self.gauge.latencies.lock().add(&self.latencies);
     }
 }
 
@@ -321,6 +323,6 @@ mod tests {
         };
         assert!(window.appends > 0 && window.appends < all, "{window:?} of {all}");
         assert!(window.elapsed >= duration && window.server_peak > 0, "{window:?}");
-        assert!(gauge.quantile(0.5) >= 1_000_000, "{}", gauge.quantile(0.5));
+        assert!(gauge.quantile(0.5) >= 1000.0, "{}", gauge.quantile(0.5));
     }
 }

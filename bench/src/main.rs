@@ -6,7 +6,6 @@
 
 mod args;
 mod cluster;
-mod disk;
 mod gauge;
 mod plan;
 mod proc;
@@ -16,15 +15,17 @@ mod stats;
 mod systems;
 mod table;
 
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
+use loglog_bench_kit::disk;
+use loglog_bench_kit::folder::Folder;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use args::Args;
-use cluster::Folder;
 use gauge::Gauge;
 use plan::{Kind, Load, Plan, System};
 use report::{Figures, Run};
@@ -50,8 +51,8 @@ fn main() -> ExitCode {
 fn compare(args: &Args) -> Result<bool, String> {
     let signalled = signals()?;
     let (plans, servers) = who_is_there(args)?;
-    let folder = Folder::make(args.data.join(format!("loglog-compare-{}", std::process::id())))?;
-    if disk::in_memory(folder.path()) {
+    let folder = Folder::make(&args.data)?;
+    if in_memory(folder.path()) {
         eprintln!(
             "compare: --data {} is in memory: nothing is durable there, these figures say nothing",
             args.data.display()
@@ -78,6 +79,13 @@ fn compare(args: &Args) -> Result<bool, String> {
         plans.iter().zip(&done).for_each(|(plan, runs)| print!("{}", table::table(plan, runs)));
     }
     Ok(well)
+}
+
+/// Whether that folder is in memory, where nothing is durable and every figure is worthless.
+fn in_memory(folder: &Path) -> bool {
+    /// `TMPFS_MAGIC` of Linux.
+    const TMPFS: u32 = 0x0102_1994;
+    rustix::fs::statfs(folder).is_ok_and(|stat| u32::try_from(stat.f_type) == Ok(TMPFS))
 }
 
 /// The plans without whom nobody asked for by name and who is not there.
@@ -186,7 +194,7 @@ async fn measure(
     load: Load,
     folder: &Folder,
 ) -> Result<Figures, String> {
-    let mut cluster = systems::start(system, server, args.connections, folder.path().join("run"))?;
+    let mut cluster = systems::start(system, server, args.connections, folder.path())?;
     systems::answers(system, &mut cluster).await?;
     let gauge = Gauge::new(load);
     let window = gauge.window(cluster.pids(), args.warmup, args.duration);

@@ -22,12 +22,6 @@ pub(crate) fn peak_of(pid: u32) -> Result<u64, String> {
     status_peak(&text).ok_or_else(|| format!("{path} says nothing of VmHWM"))
 }
 
-/// Processor time that this process has used.
-pub(crate) fn cpu_of_self() -> Duration {
-    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-    Duration::try_from(time).unwrap_or_default()
-}
-
 /// utime + stime. The command's name comes before, in parentheses, and may contain anything.
 fn stat_ticks(text: &str) -> Option<u64> {
     let (_, rest) = text.rsplit_once(')')?;

@@ -3,9 +3,10 @@
 //! Owns:   the shape of one run and of the summary, as JSON and CSV name them.
 //! Never:  lays out what people read: `table` does.
 
+use loglog_bench_kit::disk::Disk;
+use loglog_bench_kit::quantiles::median;
 use serde::Serialize;
 
-use crate::disk::Disk;
 use crate::gauge::Window;
 use crate::plan::{Load, Plan, System};
 use crate::stats::{self, Ratio};
@@ -72,15 +73,15 @@ pub(crate) struct Beside {
 
 #[expect(clippy::cast_precision_loss, reason = "a rate needs few digits")]
 impl Figures {
-    pub(crate) fn new(load: Load, window: &Window, p50_ns: u64, p99_ns: u64) -> Self {
+    pub(crate) fn new(load: Load, window: &Window, p50_us: f64, p99_us: f64) -> Self {
         let appends = window.appends as f64;
         let per_s = appends / window.elapsed.as_secs_f64();
         let each = |time: std::time::Duration| time.as_secs_f64() * 1e6 / appends.max(1.0);
         Self {
             appends_per_s: per_s,
             mb_per_s: per_s * load.payload as f64 / 1e6,
-            p50_us: p50_ns as f64 / 1e3,
-            p99_us: p99_ns as f64 / 1e3,
+            p50_us,
+            p99_us,
             client_cpu_us: each(window.client_cpu),
             server_cpu_us: each(window.server_cpu),
             server_peak_mb: window.server_peak as f64 / 1e6,
@@ -88,7 +89,7 @@ impl Figures {
     }
 
     fn median(all: &[Self]) -> Option<Self> {
-        let of = |take: fn(&Self) -> f64| stats::median(all.iter().map(take));
+        let of = |take: fn(&Self) -> f64| median(all.iter().map(take));
         Some(Self {
             appends_per_s: of(|one| one.appends_per_s)?,
             mb_per_s: of(|one| one.mb_per_s)?,
@@ -117,9 +118,8 @@ pub(crate) fn medians(plan: &Plan, runs: &[Run]) -> Vec<Median> {
                 continue;
             }
             let figures: Vec<Figures> = good.iter().map(|run| run.figures).collect();
-            let disk = |take: fn(&Disk) -> f64| {
-                stats::median(of().filter_map(|run| run.disk.as_ref().map(take)))
-            };
+            let disk =
+                |take: fn(&Disk) -> f64| median(of().filter_map(|run| run.disk.as_ref().map(take)));
             all.push(Median {
                 system: *system,
                 load: *load,

@@ -1,16 +1,9 @@
 //! Stats: what many figures come to.
 //!
-//! Owns:   medians, ratios, and how numbers look.
+//! Owns:   ratios, and how numbers look.
 //! Never:  knows what they measure.
 
-/// The middle of the values, or between the two that are there. Nothing of nothing.
-pub(crate) fn median(values: impl IntoIterator<Item = f64>) -> Option<f64> {
-    let mut values: Vec<f64> = values.into_iter().collect();
-    values.sort_by(f64::total_cmp);
-    let middle = values.len() / 2;
-    let upper = *values.get(middle)?;
-    Some(if values.len() % 2 == 1 { upper } else { f64::midpoint(values[middle - 1], upper) })
-}
+use loglog_bench_kit::quantiles::median;
 
 /// The least, the median and the most of the rounds' ratios: each is of two figures that one round
 /// gave, one after the other.
@@ -68,14 +61,6 @@ pub(crate) fn micros_text(micros: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_median_is_the_middle() {
-        assert_eq!(median([]), None);
-        assert_eq!(median([3.0]), Some(3.0));
-        assert_eq!(median([9.0, 1.0, 2.0]), Some(2.0));
-        assert_eq!(median([4.0, 1.0, 2.0, 100.0]), Some(3.0));
-    }
 
     #[test]
     fn a_ratio_is_taken_within_each_round() {

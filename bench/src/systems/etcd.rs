@@ -9,8 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use etcd_client::Client;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use loglog_bench_kit::cluster::free_ports;
 
-use crate::cluster::{Cluster, free_ports};
+use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
 use crate::servers::Server;

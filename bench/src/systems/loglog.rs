@@ -3,15 +3,14 @@
 //! Owns:   the cheapest closed loop over a pipeline: one task a connection, tickets in order.
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
+use loglog_bench_kit::cluster::Layout;
 use loglog_client::{Client, PipelineOptions};
 
 use crate::args::Connections;
-use crate::cluster::{Cluster, free_ports};
+use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
 use crate::servers::Server;
@@ -22,35 +21,14 @@ pub(super) fn start(
     nodes: usize,
     busy_poll: Duration,
 ) -> Result<(), String> {
-    let addresses = free_ports(2 * nodes)?;
-    let (clients, peers) = addresses.split_at(nodes);
-    let mut members = String::new();
-    for (at, (client, peer)) in clients.iter().zip(peers).enumerate() {
-        let _ = writeln!(
-            members,
-            "    {{ id = {}, peer = \"{peer}\", client = \"{client}\" }},",
-            at + 1
-        );
+    let layout = Layout::on_free_ports(nodes)?;
+    let settings =
+        ["listen.admin=".to_owned(), format!("connection.busy_poll={} us", busy_poll.as_micros())];
+    for number in 1..=nodes {
+        let data = cluster.node_path(number)?.join("data");
+        cluster.start(&mut layout.command(&server.program, number, &data, &settings))?;
     }
-    for (at, (client, peer)) in clients.iter().zip(peers).enumerate() {
-        let path = cluster.node_path(at + 1)?;
-        let mut config = String::new();
-        if nodes > 1 {
-            let _ = write!(config, "[cluster]\nid = \"c0c0c0c0\"\nnodes = [\n{members}]\n");
-        }
-        let _ = write!(
-            config,
-            "[node]\nid = {}\n[listen]\nclient = \"{client}\"\npeer = \"{peer}\"\nadmin \
-             = \"\"\n[connection]\nbusy_poll = \"{} us\"\n[data]\ndir = \"{}\"\n",
-            at + 1,
-            busy_poll.as_micros(),
-            path.join("data").display()
-        );
-        let file = path.join("config.toml");
-        std::fs::write(&file, config).map_err(|error| format!("{}: {error}", file.display()))?;
-        cluster.start(Command::new(&server.program).arg("--config").arg(&file))?;
-    }
-    cluster.clients = clients.to_vec();
+    cluster.clients = layout.clients();
     Ok(())
 }
 

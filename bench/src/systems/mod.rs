@@ -12,7 +12,7 @@ mod nats;
 mod redis;
 mod resp;
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -32,9 +32,9 @@ pub(crate) fn start(
     system: System,
     server: &Server,
     connections: Connections,
-    folder: PathBuf,
+    within: &Path,
 ) -> Result<Cluster, String> {
-    let mut cluster = Cluster::new(folder)?;
+    let mut cluster = Cluster::new(within)?;
     match system.kind {
         Kind::LogLog => loglog::start(&mut cluster, server, system.nodes, connections.busy_poll)?,
         Kind::Redis => redis::start(&mut cluster, server)?,

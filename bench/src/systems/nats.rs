@@ -13,8 +13,9 @@ use std::time::Duration;
 use async_nats::jetstream::context::{ContextBuilder, PublishAckFuture};
 use async_nats::jetstream::stream::{Config, StorageType};
 use async_nats::jetstream::{self, Context};
+use loglog_bench_kit::cluster::free_ports;
 
-use crate::cluster::{Cluster, free_ports};
+use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
 use crate::servers::Server;

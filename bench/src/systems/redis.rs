@@ -8,12 +8,13 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use loglog_bench_kit::cluster::free_ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::yield_now;
 
 use super::resp;
-use crate::cluster::{Cluster, free_ports};
+use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
 use crate::servers::Server;
