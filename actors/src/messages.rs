@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actix::Message;
 use bytes::Bytes;
 use loglog_core::Append;
-use loglog_core::consensus::{Flow, Order};
+use loglog_core::consensus::{AdminRequest, Flow};
 use loglog_core::payloads::Want;
 use loglog_proto::error::Refusal;
 use loglog_proto::peer::{PeerAccepted, PeerStanding, RaftMessage, Seek};
@@ -106,7 +106,7 @@ pub struct Ordered {
     /// Who waits for the answer.
     pub ticket: Ticket,
     /// What is asked, all looked up.
-    pub order: Order,
+    pub order: AdminRequest,
     /// Only say what would happen.
     pub dry_run: bool,
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use loglog_core::names::{Cursor, NamedWriters};
+use loglog_core::log::names::{Cursor, NamedWriters};
 use loglog_core::{Committed, ConsensusStatus, PeerProgress};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;

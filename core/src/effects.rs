@@ -11,11 +11,11 @@ use loglog_proto::response::Appended;
 use loglog_proto::{Index, LogId, Offset, RaftId, TermTag};
 use loglog_storage::{LogStart, Mark, Membership, MetaState};
 
-use crate::batch::Reference;
-use crate::control::SnapshotContent;
+use crate::log::batch::Reference;
+use crate::log::control::SnapshotContent;
+use crate::log::write_queue::WriteGroup;
 use crate::payloads::fingerprint::Key;
 use crate::payloads::{LoggedPayload, Want};
-use crate::write_queue::WriteGroup;
 
 /// One thing that a node has to do. `T` says where an answer goes.
 ///
@@ -53,8 +53,8 @@ pub enum Effect<T> {
     FollowMembers(Box<Membership>),
     /// Send Raft's messages, in order.
     SendToPeers(Vec<RaftMessage>),
-    /// Tell every other member how this node stands.
-    TellStanding(PeerStanding),
+    /// Send this node's report to every other member.
+    SendReport(PeerStanding),
     /// Give the leader's start, with those of our segments, to
     /// [`Consensus::free_space`](crate::Consensus::free_space) (S36).
     FreeSpace(LogStart),
@@ -97,7 +97,7 @@ pub enum Reason {
     /// The disk has no room for an append that others have room for.
     DiskFull,
     /// Heartbeats arrive, batches do not.
-    LineLossy,
+    LinkLossy,
 }
 
 impl fmt::Display for Reason {
@@ -105,7 +105,7 @@ impl fmt::Display for Reason {
         f.write_str(match self {
             Self::DiskStuck => "this node's disk has not finished a write for long",
             Self::DiskFull => "this node's disk is nearly full",
-            Self::LineLossy => {
+            Self::LinkLossy => {
                 "heartbeats reach the other nodes and entries do not: does the network lose large \
                  packets?"
             }

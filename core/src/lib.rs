@@ -9,41 +9,21 @@
 //!         its own: time, randomness and completed effects are passed in, so that a simulator
 //!         drives what production runs.
 
-pub mod admission;
-pub mod append;
-pub mod batch;
-pub mod chunk;
+pub mod cluster;
 pub mod consensus;
-pub mod control;
-pub mod copies;
 pub mod effects;
-pub mod favourite;
-pub mod formation;
-pub mod line;
-pub mod membership;
-pub mod names;
-pub mod old_batches;
+pub mod log;
 pub mod payloads;
-pub mod repair;
-pub mod retention;
-pub mod silence;
-pub mod sources;
-pub mod start;
-pub mod times;
-pub mod transfer;
-pub mod turns;
-pub mod waiters;
-pub mod witnesses;
-mod write_queue;
-pub mod writers;
+pub mod recovery;
+pub mod replication;
 
-pub use append::Append;
 pub use consensus::{Consensus, ConsensusStatus, Moment, PeerProgress, Recovery, Role, Settings};
 pub use effects::{Answer, Committed, Effect};
-pub use times::Times;
-pub use waiters::Waiters;
-pub use write_queue::{Truncation, WriteGroup};
-pub use writers::Writers;
+pub use log::append::Append;
+pub use log::times::Times;
+pub use log::waiters::Waiters;
+pub use log::write_queue::{Truncation, WriteGroup};
+pub use log::writers::Writers;
 
 #[cfg(test)]
 mod cluster_test;

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use loglog_client::{Compression, PackBuilder, PackOptions};
-use loglog_core::batch::{Content, Reference};
-use loglog_core::control::{Control, SnapshotContent, encode_membership};
-use loglog_core::names::{Named, Statement};
+use loglog_core::log::batch::{Content, Reference};
+use loglog_core::log::control::{Control, SnapshotContent, encode_membership};
+use loglog_core::log::names::{Named, Statement};
 use loglog_fuzz::base;
 use loglog_proto::check::{Checked, Verdict};
 use loglog_proto::error::{Code, Refusal};

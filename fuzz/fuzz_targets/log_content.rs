@@ -3,8 +3,8 @@
 
 use bytes::Bytes;
 use libfuzzer_sys::fuzz_target;
-use loglog_core::batch::Content;
-use loglog_core::control::{Control, MEMBERS_MAX, SnapshotContent};
+use loglog_core::log::batch::Content;
+use loglog_core::log::control::{Control, MEMBERS_MAX, SnapshotContent};
 
 fuzz_target!(|bytes: &[u8]| {
     let shared = Bytes::copy_from_slice(bytes);

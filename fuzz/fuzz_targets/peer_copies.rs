@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use libfuzzer_sys::fuzz_target;
-use loglog_core::copies;
-use loglog_core::transfer::Transfer;
+use loglog_core::replication::copies;
+use loglog_core::replication::transfer::Transfer;
 use loglog_fuzz::base::{self, DIR, Files, GROUP};
 use loglog_fuzz::input::Input;
 use loglog_fuzz::{alter, look};

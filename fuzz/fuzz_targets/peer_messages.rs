@@ -3,9 +3,9 @@
 
 use bytes::Bytes;
 use libfuzzer_sys::fuzz_target;
-use loglog_core::batch::Content;
-use loglog_core::control::{Control, SnapshotContent, decode_membership, encode_membership};
-use loglog_core::transfer::Transfer;
+use loglog_core::log::batch::Content;
+use loglog_core::log::control::{Control, SnapshotContent, decode_membership, encode_membership};
+use loglog_core::replication::transfer::Transfer;
 use loglog_fuzz::frames::{comes_back, each_frame};
 use loglog_proto::peer::{PEER_FRAME_BYTES_MAX, PeerMessage, RAFT_ENTRIES_MAX};
 use loglog_proto::{Index, LogId};

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use loglog_core::control::Control;
+use loglog_core::log::control::Control;
 use loglog_proto::entry::Kind;
 use loglog_proto::{
     ClusterId, Incarnation, Index, Length, LogId, NodeId, Offset, RaftId, Sequence, Term, WriterId,

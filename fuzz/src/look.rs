@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use loglog_core::start::{read_history, terms_of};
+use loglog_core::recovery::start::{read_history, terms_of};
 use loglog_proto::limits::{POSITION_MAX, WRITER_MEMORY};
 use loglog_proto::{Length, LogId, Offset, Term};
 use loglog_storage::verify::{VerifyReport, verify_with};

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use loglog_core::Role;
-use loglog_core::consensus::Order;
-use loglog_core::membership::{self, MemberChange};
-use loglog_core::retention::CommittedLog;
+use loglog_core::cluster::membership::{self, MemberChange};
+use loglog_core::consensus::AdminRequest;
+use loglog_core::log::retention::CommittedLog;
 use loglog_ingress::Owner;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, Managed, NewMember, SegmentStatus};
@@ -36,32 +36,34 @@ pub(crate) async fn order(
     owner: Owner,
     services: &Services,
     log: &Logger,
-) -> Result<Order, Refusal> {
+) -> Result<AdminRequest, Refusal> {
     let (view, identity) = (&services.state.view, &services.identity);
     if matches!(manage.what, Change::Add(_) | Change::Replace(_) | Change::Upgrade) {
         check_leads(view, identity)?;
     }
     Ok(match manage.what {
-        Change::List => Order::List,
+        Change::List => AdminRequest::List,
         Change::Since { .. } | Change::Segment(_) => unreachable!("the connection answers it"),
         Change::Trim(before) => trim(before, owner, services).await?,
-        Change::Promote(node) => Order::Members(MemberChange::Promote(node)),
-        Change::Remove(node) => Order::Members(MemberChange::Remove(node)),
-        Change::Lead(node) => Order::Lead(node),
-        Change::Names => Order::Names,
-        Change::Name(change) => Order::Name(change),
-        Change::Upgrade => Order::Upgrade(common_level(identity).await?),
+        Change::Promote(node) => AdminRequest::Members(MemberChange::Promote(node)),
+        Change::Remove(node) => AdminRequest::Members(MemberChange::Remove(node)),
+        Change::Lead(node) => AdminRequest::Lead(node),
+        Change::Names => AdminRequest::Names,
+        Change::Name(change) => AdminRequest::Name(change),
+        Change::Upgrade => AdminRequest::Upgrade(common_level(identity).await?),
         Change::Add(new) => {
             let (Some(peer), Some(client)) = (new.peer, new.client) else {
                 let message = "a node that is taken in needs a peer address and a client address";
                 return Err(Refusal::new(Code::BadRequest, message));
             };
-            Order::Members(MemberChange::Add(find(new.node, (peer, client), identity, log).await?))
+            AdminRequest::Members(MemberChange::Add(
+                find(new.node, (peer, client), identity, log).await?,
+            ))
         }
         Change::Replace(new) => {
             let (peer, client) = addresses(&new, identity)?;
             let found = find(new.node, (peer, client), identity, log).await?;
-            Order::Members(MemberChange::Replace(found))
+            AdminRequest::Members(MemberChange::Replace(found))
         }
     })
 }
@@ -76,14 +78,14 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
 }
 
 /// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
-async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<Order, Refusal> {
+async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<AdminRequest, Refusal> {
     let turn = Some((&services.trim_searches, owner));
     let end = services.state.view.committed();
     let Some(age) = services.never_before else {
         return services.with_log(turn, end, move |log| log.trim(before).0).await;
     };
     check_leads(&services.state.view, &services.identity)?;
-    let Some(now_ms) = services.order(Order::List).await?.clock_ms else {
+    let Some(now_ms) = services.order(AdminRequest::List).await?.clock_ms else {
         let message = "keep.never_before needs the time, and the members' clocks do not agree on \
             it yet: try again, or set the clock that `loglog status` names";
         return Err(Refusal::new(Code::Unavailable, message));

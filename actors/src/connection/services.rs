@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use loglog_core::consensus::{MemberRole, Order};
-use loglog_core::membership::Reached;
-use loglog_core::retention::CommittedLog;
+use loglog_core::cluster::membership::Reached;
+use loglog_core::consensus::{AdminRequest, MemberRole};
+use loglog_core::log::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
 use loglog_ingress::{Owner, Scheduler};
 use loglog_proto::Offset;
@@ -117,7 +117,7 @@ pub struct Services {
 
 impl Services {
     /// Gives consensus an order of the node's own, and waits for the answer.
-    pub(crate) async fn order(&self, order: Order) -> Result<Managed, Refusal> {
+    pub(crate) async fn order(&self, order: AdminRequest) -> Result<Managed, Refusal> {
         let (ticket, mut replies) = Ticket::own(Arc::clone(&self.state));
         let ordered = Ordered { ticket, order, dry_run: false };
         // An order that is lost in a dying actor's mailbox is answered by its ticket.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
-use loglog_core::retention::CommittedLog;
+use loglog_core::log::retention::CommittedLog;
 use loglog_ingress::Owner;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};

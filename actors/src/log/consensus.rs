@@ -16,7 +16,8 @@ use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message, SpawnHandle};
 use loglog_core::effects::Fetch;
 use loglog_core::payloads::Want;
-use loglog_core::{Consensus as Core, Effect, Moment, Role, WriteGroup, old_batches};
+use loglog_core::replication::old_batches;
+use loglog_core::{Consensus as Core, Effect, Moment, Role, WriteGroup};
 use loglog_platform::clock::{since_boot_ms, unix_ms};
 use loglog_proto::peer::RaftMessage;
 use loglog_proto::{Index, Offset, RaftId, Term};
@@ -236,7 +237,7 @@ impl Consensus {
         // Armed anew after each tick: time lost to a stall is not made up for in a burst (S18).
         let timer = ctx.run_later(self.tick_interval(), |consensus, ctx| {
             consensus.rest_tick = None;
-            consensus.parts.peers.links.correct(|admission| consensus.core.correct(admission));
+            consensus.parts.peers.links.correct(|peer_auth| consensus.core.correct(peer_auth));
             consensus.core.tick();
             consensus.turn(ctx);
             consensus.publish_peers();
@@ -259,9 +260,9 @@ impl Actor for Consensus {
         if self.meta.is_in_doubt() {
             self.parts.peers.links.note_copy();
         }
-        self.parts.peers.links.correct(|admission| {
-            admission.forget_uncompared();
-            self.core.correct(admission);
+        self.parts.peers.links.correct(|peer_auth| {
+            peer_auth.forget_uncompared();
+            self.core.correct(peer_auth);
             true
         });
         self.parts.peers.links.set_life(self.core.status().accepted.life);
@@ -321,12 +322,12 @@ impl Consensus {
                 info!(ctx.log(), "the members changed"; "index" => membership.index.get(),
                     "voters" => nodes(&membership.voters),
                     "learners" => nodes(&membership.learners));
-                parts.peers.links.correct(|admission| self.core.correct(admission));
+                parts.peers.links.correct(|peer_auth| self.core.correct(peer_auth));
                 parts.peers.links.follow(&membership);
             }
             Effect::SendToPeers(messages) => self.say(messages),
-            Effect::TellStanding(standing) => {
-                parts.peers.links.tell_all(self.core.life(), standing)
+            Effect::SendReport(standing) => {
+                parts.peers.links.tell_all(self.core.storage_epoch(), standing)
             }
             Effect::FreeSpace(theirs) => {
                 let ours = parts.reader.segments();
@@ -409,7 +410,7 @@ impl Consensus {
         for message in messages {
             by_peer.entry(message.to).or_default().push(message);
         }
-        let life = self.core.life();
+        let life = self.core.storage_epoch();
         for (peer, messages) in by_peer {
             self.parts.peers.links.send(peer, Outgoing { life, messages, standing: None });
         }
@@ -548,9 +549,9 @@ impl Handler<PeerSays> for Consensus {
 
     fn handle(&mut self, says: PeerSays, ctx: &mut Self::Context) {
         let PeerSays { from, life, messages, standing } = says;
-        self.core.heed(&self.parts.peers.links.admission());
+        self.core.heed(&self.parts.peers.links.peer_auth());
         if let Some(standing) = standing {
-            self.core.stands(from, standing, moment());
+            self.core.peer_reports(from, standing, moment());
         }
         for message in messages {
             if let Err(error) = self.core.step(life, message) {

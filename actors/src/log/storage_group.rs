@@ -18,8 +18,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::{Duration, Instant};
 
-use loglog_core::membership::Reached;
-use loglog_core::start::{self, History};
+use loglog_core::cluster::membership::Reached;
+use loglog_core::recovery::start::{self, Replayed};
 use loglog_core::{Consensus as Core, Recovery, Settings};
 use loglog_proto::{ClusterId, Offset};
 use loglog_runtime::backoff::Restart;
@@ -103,7 +103,7 @@ pub(crate) struct StorageGroup {
     /// The other nodes have trimmed what lies before. Damage there is left until this one does.
     pub(crate) trimmed_elsewhere: Offset,
     /// Between recovery and the start of what it found.
-    recovered: Option<(Recovered, History)>,
+    recovered: Option<(Recovered, Replayed)>,
     /// The living members, consensus first.
     members: Option<[Life; 3]>,
     /// Of the newest generation.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message};
 use bytes::Bytes;
-use loglog_core::batch::Reference;
+use loglog_core::log::batch::Reference;
 use loglog_core::payloads::upload::{ClientId, UploadLimits};
 use loglog_core::payloads::{Appender, Delivery, Join, Joined, LoggedPayload, Want};
 use loglog_core::{Answer, Role};

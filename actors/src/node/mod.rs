@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::LocalBoxFuture;
 use loglog_core::Role;
-use loglog_core::membership::Reached;
+use loglog_core::cluster::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_ingress::limits::BACKLOG;
 use loglog_ingress::limits::client::DISK_JOBS_QUOTA;

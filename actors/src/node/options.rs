@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use loglog_core::Settings;
-use loglog_core::retention::seal_interval;
+use loglog_core::log::retention::seal_interval;
 use loglog_storage::{OsVfs, Vfs};
 use tokio::sync::watch;
 

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler};
-use loglog_core::consensus::Order;
-use loglog_core::retention::{Keep, Plan, Retention};
+use loglog_core::consensus::AdminRequest;
+use loglog_core::log::retention::{Keep, Plan, Retention};
 use loglog_proto::Offset;
 use loglog_proto::error::Refusal;
 use loglog_proto::versions::SEALS;
@@ -106,7 +106,7 @@ async fn trim(
     let view = &services.state.view;
     // Taken first, so that the cursors are at least as new.
     let end = view.committed();
-    let known = services.order(Order::Cursors).await?;
+    let known = services.order(AdminRequest::Cursors).await?;
     let now = known.clock_ms.map(Duration::from_millis);
     let is_full = view.consensus().is_some_and(|it| it.is_majority_full);
     let mut retention =

@@ -1,7 +1,7 @@
 //! Admitting: asks back what a node has to know before it believes a speaker (S22).
 //!
 //! Owns:   the questions, and when they may be asked again.
-//! Never:  decides who is believed: `core::admission` does.
+//! Never:  decides who is believed: `core::cluster::peer_auth` does.
 
 use std::io;
 use std::sync::Arc;
@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use loglog_core::admission::{Confirmation, Verdict};
-use loglog_core::control::{decode_membership, encode_membership};
+use loglog_core::cluster::peer_auth::{Confirmation, Verdict};
+use loglog_core::log::control::{decode_membership, encode_membership};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Confirm, PeerHello, PeerMessage};
 use loglog_proto::{Index, LogId, RaftId};
@@ -41,10 +41,10 @@ impl PeerIdentity {
         hello.receipts.extend(shown.filter(|it| self.receipts.lock().has_issued(it)));
         let checked = self.check_speaker(&hello).await;
         if checked.is_err() {
-            self.admission_mut().note_refusal(&hello);
+            self.peer_auth_mut().note_refusal(&hello);
             let is_related = shown.is_some_and(|it| self.receipts.lock().is_from_any_copy(&it));
             if is_related || !proven.is_plain() {
-                self.admission_mut().note_proven_claim(&hello);
+                self.peer_auth_mut().note_proven_claim(&hello);
             }
             let old = shown.filter(|it| self.receipts.lock().has_issued_before_restore(it));
             self.compare_with_unknown(&hello, old.map(|it| it.members)).await;
@@ -58,10 +58,10 @@ impl PeerIdentity {
 
     /// `restored` names the members of the speaker's receipt, if that is from before a restore.
     async fn compare_with_unknown(&self, hello: &PeerHello, restored: Option<LogId>) {
-        let is_asked = self.admission().should_ask_witness(hello.from)
-            || restored.is_some_and(|it| self.admission().has_joined_later(hello, it));
+        let is_asked = self.peer_auth().should_ask_witness(hello.from)
+            || restored.is_some_and(|it| self.peer_auth().has_joined_later(hello, it));
         if is_asked && let Ok((answer, _)) = self.ask(&hello.address, hello.from, 0).await {
-            self.admission_mut().note_answer_of_unknown(answer, restored);
+            self.peer_auth_mut().note_answer_of_unknown(answer, restored);
         }
     }
 
@@ -91,16 +91,16 @@ impl PeerIdentity {
     pub(crate) async fn recall(&self, dir: &Arc<DataDir>) -> Result<Vec<String>, IoFailure> {
         let mut notes = self.notes.lock().await;
         notes.dir = Arc::downgrade(dir);
-        if self.admission().members().is_none_or(|it| it.voters.is_empty()) {
+        if self.peer_auth().members().is_none_or(|it| it.voters.is_empty()) {
             match dir.note(Note::Introduction)?.and_then(|bytes| decode_membership(&bytes)) {
-                Some(members) => self.admission_mut().learn(&[members]),
+                Some(members) => self.peer_auth_mut().learn(&[members]),
                 None => notes.lacks_introduction = true,
             }
         }
         let saved = dir.note(Note::Receipts)?.unwrap_or_default();
         if let Some(receipts) = Receipts::decode(&saved) {
-            self.admission_mut().recall_former(receipts.former.clone());
-            self.admission_mut().recall_unchanged(&receipts.unchanged);
+            self.peer_auth_mut().recall_former(receipts.former.clone());
+            self.peer_auth_mut().recall_unchanged(&receipts.unchanged);
             *self.receipts.lock() = receipts;
         }
         notes.receipts = Arc::new(saved.into());
@@ -108,18 +108,18 @@ impl PeerIdentity {
         self.keep_receipts(&notes).await;
         let spent = dir.note(Note::Spent)?.unwrap_or_default();
         notes.spent = String::from_utf8(spent).unwrap_or_default();
-        Ok(self.admission_mut().recall_spent(&notes.spent))
+        Ok(self.peer_auth_mut().recall_spent(&notes.spent))
     }
 
     /// Saves what has changed, before a member is heard.
     async fn keep_notes(&self) -> Result<(), Refusal> {
         let mut notes = self.notes.lock().await;
         if notes.lacks_introduction {
-            let members = encode_membership(self.admission().members());
+            let members = encode_membership(self.peer_auth().members());
             notes.keep(Note::Introduction, members.to_vec()).await?;
             notes.lacks_introduction = false;
         }
-        let spent = self.admission().spent();
+        let spent = self.peer_auth().spent();
         // A node with a full disk must still hear its peers. The next hello tries again.
         if spent != notes.spent {
             match notes.keep(Note::Spent, spent.clone().into()).await {
@@ -162,7 +162,7 @@ impl PeerIdentity {
     async fn check_speaker(&self, hello: &PeerHello) -> Result<bool, Refusal> {
         let (mut has_asked, is_new) = (false, !self.hears(hello.from, hello.secret));
         loop {
-            let verdict = self.admission_mut().judge(hello, has_asked)?;
+            let verdict = self.peer_auth_mut().judge(hello, has_asked)?;
             match verdict {
                 Verdict::Heard => return Ok(false),
                 Verdict::AskMembers => {
@@ -171,7 +171,7 @@ impl PeerIdentity {
                 }
                 Verdict::Confirm(addresses) => {
                     let answer = self.ask_speaker(&addresses, hello).await;
-                    return self.admission_mut().confirm(hello, answer).map(|()| is_new);
+                    return self.peer_auth_mut().confirm(hello, answer).map(|()| is_new);
                 }
             }
         }
@@ -184,7 +184,7 @@ impl PeerIdentity {
         if self.membership_index() >= until || asked.is_some_and(|at| at.elapsed() < ASK_INTERVAL) {
             return;
         }
-        let addresses = self.admission().sources();
+        let addresses = self.peer_auth().sources();
         // 0 is nobody's secret: this is about the members only.
         let mut asking: FuturesUnordered<_> =
             addresses.iter().map(|address| self.ask(address, self.raft_id(), 0)).collect();
@@ -194,23 +194,23 @@ impl PeerIdentity {
             while let Some(answer) = asking.next().await {
                 let Ok((answer, _)) = answer else { continue };
                 is_enough |= answer.members.as_ref().is_some_and(|it| it.index >= until)
-                    && self.admission().is_sound(&answer);
+                    && self.peer_auth().is_sound(&answer);
                 answers.push(answer);
-                if is_enough && self.admission().needs_no_more(&answers) {
+                if is_enough && self.peer_auth().needs_no_more(&answers) {
                     // The other voters were not waited for, so they must not count as absent.
-                    let admission = self.admission();
+                    let peer_auth = self.peer_auth();
                     return answers.retain(|it| {
-                        admission.is_member_address(&it.address) || admission.is_sound(it)
+                        peer_auth.is_member_address(&it.address) || peer_auth.is_sound(it)
                     });
                 }
             }
         };
         // Later answers are ignored, since a speaker may wait. But a node that waits to be taken in
         // can do nothing without an answer.
-        let wait = self.question_wait() / if self.admission().is_taken() { 2 } else { 1 };
+        let wait = self.question_wait() / if self.peer_auth().is_taken() { 2 } else { 1 };
         let _ = tokio::time::timeout(wait, gathering).await;
         *asked = Some(Instant::now());
-        self.admission_mut().learn_from_answers(answers);
+        self.peer_auth_mut().learn_from_answers(answers);
     }
 
     /// Asks the node of a hello whether it said that. Another node may answer at the address that
@@ -249,7 +249,7 @@ impl PeerIdentity {
     ) -> io::Result<(Confirmation, Option<u64>)> {
         let question = PeerMessage::Confirm(self.question(speaker, secret));
         let (answer, proven) = socket::question(address, self, &question).await?;
-        if proven.node().is_some_and(|it| self.admission().is_impostor(it, address)) {
+        if proven.node().is_some_and(|it| self.peer_auth().is_impostor(it, address)) {
             return Err(io::Error::other("a removed node answers there"));
         }
         match answer {
@@ -268,7 +268,7 @@ impl PeerIdentity {
 
     fn question(&self, speaker: RaftId, secret: u64) -> Confirm {
         let (levels, cluster) = (self.levels(), self.cluster);
-        let committed = self.admission().committed();
+        let committed = self.peer_auth().committed();
         Confirm { levels, cluster, speaker, secret, taken_in_by: String::new(), committed }
     }
 }

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use loglog_core::admission::Admission;
-use loglog_core::control::MEMBERS_MAX;
+use loglog_core::cluster::peer_auth::PeerAuth;
+use loglog_core::log::control::MEMBERS_MAX;
 use loglog_proto::peer::PeerStanding;
 use loglog_proto::{Index, NodeId, RaftId};
 use loglog_runtime::faults::Faults;
@@ -83,7 +83,7 @@ impl Links {
     /// This node's directory is a copy (S39).
     pub(crate) fn note_copy(&self) {
         let identity = &self.parts.identity;
-        if identity.admission_mut().note_copy() {
+        if identity.peer_auth_mut().note_copy() {
             identity.receipts.lock().note_copy();
             self.parts.thread.spawn(Arc::clone(identity).save_receipts());
         }
@@ -97,7 +97,7 @@ impl Links {
 
     /// The log names these members: there is a link to each other one, and to nobody else.
     pub fn follow(&self, membership: &Membership) {
-        let is_change = self.admission().saved_members().index != membership.index;
+        let is_change = self.peer_auth().saved_members().index != membership.index;
         self.parts.identity.follow(membership);
         if is_change {
             *self.greeted_with.lock() = Index::ZERO;
@@ -107,13 +107,13 @@ impl Links {
     }
 
     /// Who the members are, as far as this node was told.
-    pub(crate) fn admission(&self) -> RwLockReadGuard<'_, Admission> {
-        self.parts.identity.admission()
+    pub(crate) fn peer_auth(&self) -> RwLockReadGuard<'_, PeerAuth> {
+        self.parts.identity.peer_auth()
     }
 
     /// Lets consensus correct what this node was told. `correct` says whether the members changed.
-    pub(crate) fn correct(&self, correct: impl FnOnce(&mut Admission) -> bool) {
-        let has_changed = correct(&mut self.parts.identity.admission_mut());
+    pub(crate) fn correct(&self, correct: impl FnOnce(&mut PeerAuth) -> bool) {
+        let has_changed = correct(&mut self.parts.identity.peer_auth_mut());
         if has_changed {
             self.aim();
         }
@@ -124,7 +124,7 @@ impl Links {
         let mut links = self.links.lock();
         // Asked with the links locked: who comes last here knows most.
         let others = self.parts.identity.others();
-        let newest = self.admission().index();
+        let newest = self.peer_auth().index();
         if std::mem::replace(&mut *self.greeted_with.lock(), newest) < newest {
             // A link that is down says hello when it is up.
             links.values().for_each(|link| drop(link.handle.tell(Greet)));

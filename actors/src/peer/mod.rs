@@ -38,8 +38,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use loglog_core::admission::{Admission, Predecessor};
-use loglog_core::control::encode_membership;
+use loglog_core::cluster::peer_auth::{PeerAuth, Predecessor};
+use loglog_core::log::control::encode_membership;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
 use loglog_proto::versions::Versions;
@@ -75,7 +75,7 @@ pub struct PeerIdentity {
     /// Drawn at the start of this process; told to members only, it proves who speaks.
     secret: u64,
     /// Who is believed, and who the members are.
-    admission: RwLock<Admission>,
+    peer_auth: RwLock<PeerAuth>,
     /// The first members as this node plans them, while its cluster forms (S24).
     planned: Mutex<Option<Membership>>,
     /// The digest that was last answered at each member's address. It gives a hello a slot among
@@ -117,7 +117,7 @@ impl PeerIdentity {
             access: Arc::new(Access::unprotected()),
             // 0 is nobody's.
             secret: rand::random::<u64>().max(1),
-            admission: RwLock::new(Admission::new(cluster, id)),
+            peer_auth: RwLock::new(PeerAuth::new(cluster, id)),
             planned: Mutex::default(),
             digests: Mutex::default(),
             receipts: Arc::new(Mutex::new(Receipts::draw())),
@@ -139,7 +139,7 @@ impl PeerIdentity {
     /// The cluster levels that this node can speak, from that of its cluster on.
     #[must_use]
     pub fn levels(&self) -> Versions {
-        self.admission().levels()
+        self.peer_auth().levels()
     }
 
     /// What we say of ourselves.
@@ -150,7 +150,7 @@ impl PeerIdentity {
             cluster: self.cluster,
             node: self.node,
             incarnation: self.incarnation,
-            is_formed: self.admission().is_taken(),
+            is_formed: self.peer_auth().is_taken(),
             segment_bytes_max: self.segment_bytes_max,
         }
     }
@@ -181,17 +181,17 @@ impl PeerIdentity {
 
     fn receipts_for(&self, listener: RaftId) -> Vec<Receipt> {
         self.update_receipts();
-        let (admission, receipts) = (self.admission(), self.receipts.lock());
-        let own = receipts.issue(self.raft_id(), admission.saved_members());
+        let (peer_auth, receipts) = (self.peer_auth(), self.receipts.lock());
+        let own = receipts.issue(self.raft_id(), peer_auth.saved_members());
         let all = std::iter::once(own).chain(receipts.held.values().copied());
-        all.filter(|it| admission.passes_on(it, listener)).collect()
+        all.filter(|it| peer_auth.passes_on(it, listener)).collect()
     }
 
     fn update_receipts(&self) {
-        let (admission, mut receipts) = (self.admission(), self.receipts.lock());
-        receipts.former = admission.former().to_vec();
-        receipts.unchanged = admission.unchanged();
-        if admission.has_been_led() {
+        let (peer_auth, mut receipts) = (self.peer_auth(), self.receipts.lock());
+        receipts.former = peer_auth.former().to_vec();
+        receipts.unchanged = peer_auth.unchanged();
+        if peer_auth.has_been_led() {
             receipts.drop_inherited();
         }
     }
@@ -201,17 +201,17 @@ impl PeerIdentity {
     /// # Errors
     /// The refusal to answer with.
     pub fn confirm(&self, asked: &Confirm) -> Result<Confirmed, Refusal> {
-        self.admission().check(asked.levels, asked.cluster)?;
+        self.peer_auth().check(asked.levels, asked.cluster)?;
         if !asked.taken_in_by.is_empty() {
-            self.admission().check_waiting()?;
+            self.peer_auth().check_waiting()?;
         }
         let planned = self.planned.lock();
-        let admission = self.admission();
+        let peer_auth = self.peer_auth();
         Ok(Confirmed {
             is_speaker: (asked.speaker, asked.secret) == (self.raft_id(), self.secret),
-            members: encode_membership(admission.answer().or(planned.as_ref())),
+            members: encode_membership(peer_auth.answer().or(planned.as_ref())),
             digest: Some(digest(self.raft_id(), self.secret)),
-            history: Some(admission.history_for(asked.committed)),
+            history: Some(peer_auth.history_for(asked.committed)),
         })
     }
 
@@ -233,52 +233,52 @@ impl PeerIdentity {
     /// Every member but this node, also where the log does not know it yet.
     #[must_use]
     pub fn others(&self) -> Vec<Member> {
-        self.admission().known().filter(|member| member.id != self.raft_id()).cloned().collect()
+        self.peer_auth().known().filter(|member| member.id != self.raft_id()).cloned().collect()
     }
 
     /// The membership as a whole, once there is one.
     #[must_use]
     pub fn membership(&self) -> Option<Membership> {
-        self.admission().members().filter(|membership| membership.index > Index::ZERO).cloned()
+        self.peer_auth().members().filter(|membership| membership.index > Index::ZERO).cloned()
     }
 
     /// Whether another node has claimed newer members than this one knows.
     pub(crate) fn has_newer_members_claim(&self) -> bool {
         let known = self.membership_index();
-        self.admission().claimed() > known
+        self.peer_auth().claimed() > known
     }
 
     /// Where a member may be, the likeliest address first.
     pub(crate) fn addresses(&self, id: RaftId) -> Vec<String> {
-        self.admission().addresses(id)
+        self.peer_auth().addresses(id)
     }
 
     /// This node's configuration names these peer addresses.
     pub(crate) fn configure(&self, addresses: BTreeMap<NodeId, String>) {
-        self.admission_mut().configure(addresses);
+        self.peer_auth_mut().configure(addresses);
     }
 
     /// Whether the members say that this node is none any more.
     #[must_use]
     pub fn is_removed(&self) -> bool {
-        self.admission().is_removed()
+        self.peer_auth().is_removed()
     }
 
     /// Whose place this node has taken, if somebody has called it by that.
     pub(crate) fn predecessor(&self) -> Option<Predecessor> {
-        self.admission().predecessor().cloned()
+        self.peer_auth().predecessor().cloned()
     }
 
     /// Whether the process that said hello with that secret is heard still.
     pub(crate) fn hears(&self, speaker: RaftId, secret: u64) -> bool {
-        self.admission().hears(speaker, secret)
+        self.peer_auth().hears(speaker, secret)
     }
 
     /// The log names these members.
     pub(crate) fn follow(&self, membership: &Membership) {
         let Membership { voters, learners, .. } = membership;
         self.access.set_members(voters.iter().chain(learners).map(|it| it.id.node()).collect());
-        self.admission_mut().follow(membership.clone());
+        self.peer_auth_mut().follow(membership.clone());
     }
 
     /// Whether our link has reached this peer.
@@ -318,16 +318,16 @@ impl PeerIdentity {
         self.admin_addresses.lock()
     }
 
-    fn admission(&self) -> RwLockReadGuard<'_, Admission> {
-        self.admission.read()
+    fn peer_auth(&self) -> RwLockReadGuard<'_, PeerAuth> {
+        self.peer_auth.read()
     }
 
-    fn admission_mut(&self) -> RwLockWriteGuard<'_, Admission> {
-        self.admission.write()
+    fn peer_auth_mut(&self) -> RwLockWriteGuard<'_, PeerAuth> {
+        self.peer_auth.write()
     }
 
     fn membership_index(&self) -> Index {
-        self.admission().index()
+        self.peer_auth().index()
     }
 
     /// Every member, once there are members.
@@ -342,7 +342,7 @@ impl PeerIdentity {
     /// # Errors
     /// The refusal to answer with.
     pub fn check_announcement(&self, theirs: &Announcement) -> Result<(), Refusal> {
-        self.admission().check(theirs.levels, theirs.cluster)?;
+        self.peer_auth().check(theirs.levels, theirs.cluster)?;
         // The same incarnation is this very node: an address of its own was asked.
         if theirs.node == self.node && theirs.incarnation != self.incarnation {
             let message = format!("node {} is here: two nodes have the same node.id", self.node);
@@ -427,7 +427,7 @@ mod tests {
     fn s40_a_receipt_names_only_members_that_are_saved() {
         let identity = identity(true);
         let newer = Membership { index: Index::new(9), ..identity.membership().unwrap() };
-        identity.admission_mut().learn(&[newer]);
+        identity.peer_auth_mut().learn(&[newer]);
         let hello = identity.hello(raft_id(2, 8));
         assert_eq!((hello.membership.get(), hello.receipts[0].members.index.get()), (9, 1));
         assert_eq!(identity.hello(raft_id(3, 8)).receipts, [], "it was removed meanwhile");
@@ -449,7 +449,7 @@ mod tests {
             let hello =
                 PeerHello { from: raft_id(3, 5), receipts: vec![shown], ..identity.hello(own) };
             identity.admit(&hello, Proven::default()).await.unwrap_err();
-            assert_eq!(identity.admission().forgotten().is_some(), stops, "{shown:?}");
+            assert_eq!(identity.peer_auth().forgotten().is_some(), stops, "{shown:?}");
         }
     }
 

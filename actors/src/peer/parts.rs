@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
-use loglog_core::turns::Turns;
+use loglog_core::replication::turns::Turns;
 use loglog_runtime::faults::Faults;
 use loglog_runtime::handle::Handle;
 use loglog_runtime::seldom::Seldom;

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_core::consensus::Flow;
-use loglog_core::favourite::Favourite;
-use loglog_core::line::{LineEstimate, RateSample};
-use loglog_core::sources::{self, Failure};
+use loglog_core::replication::favourite::Favourite;
+use loglog_core::replication::link::{LinkEstimate, RateSample};
+use loglog_core::replication::sources::{self, Failure};
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::peer::PeerMessage;
@@ -51,7 +51,7 @@ pub(super) struct Pool {
 struct Peer {
     idle: Vec<Socket>,
     turns: Arc<Semaphore>,
-    line: LineEstimate,
+    line: LinkEstimate,
     /// When it last let a request wait, if it has answered none since. See [`FAILURE_PAUSE`].
     silent: Option<Instant>,
     /// When it refused a request or a connection last, if it has given nothing since.
@@ -67,7 +67,7 @@ impl Default for Peer {
         Self {
             idle: Vec::new(),
             turns: Arc::new(Semaphore::new(SEARCHES_MAX)),
-            line: LineEstimate::default(),
+            line: LinkEstimate::default(),
             silent: None,
             refused: None,
             opening: Duration::ZERO,

@@ -1,6 +1,6 @@
 //! Receipts: issues this node's own, and holds those of other members (S22, S40).
 //!
-//! Only this directory and its copies have the key. `core::admission` decides what receipts prove.
+//! Only this directory and its copies have the key. `core::cluster::peer_auth` decides what receipts prove.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -25,7 +25,7 @@ pub(super) struct Receipts {
     key: u64,
     /// The keys of the directories that this one was copied from. The first one is never dropped.
     old_keys: Vec<u64>,
-    /// Admission's former members, for the file.
+    /// The former members, for the file.
     pub(super) former: Vec<RaftId>,
     /// The same for its memberships that name the present nodes.
     pub(super) unchanged: RangeInclusive<Index>,

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use loglog_core::control::MEMBERS_MAX;
+use loglog_core::log::control::MEMBERS_MAX;
 use loglog_ingress::limits::peer::{COPIES_MAX, HELLOS_MAX, LINKS_MAX, UNIDENTIFIED_MAX};
 use loglog_ingress::{ConnectionTable, Owner, Slot};
 use loglog_proto::RaftId;

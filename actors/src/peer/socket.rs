@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{SinkExt as _, StreamExt as _};
-use loglog_core::silence::Silence;
+use loglog_core::replication::silence::Silence;
 use loglog_platform::Socket;
 use loglog_proto::RaftId;
 use loglog_proto::codec::Codec;

@@ -9,9 +9,9 @@
 
 use std::sync::Arc;
 
-use loglog_core::chunk::Chunk;
-use loglog_core::sources::Rounds;
-use loglog_core::transfer::Transfer;
+use loglog_core::replication::chunk::Chunk;
+use loglog_core::replication::sources::Rounds;
+use loglog_core::replication::transfer::Transfer;
 use loglog_proto::{Index, LogId, Offset};
 use loglog_runtime::handle::Handle;
 use loglog_runtime::workers::{self, Panicked};

@@ -18,10 +18,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use loglog_core::repair::{self, PeerAnswer, Step, Why};
-use loglog_core::sources::Rounds;
-use loglog_core::transfer::Transfer;
-use loglog_core::witnesses::Witnesses;
+use loglog_core::recovery::repair::{self, PeerAnswer, Step, Why};
+use loglog_core::recovery::witnesses::Witnesses;
+use loglog_core::replication::sources::Rounds;
+use loglog_core::replication::transfer::Transfer;
 use loglog_proto::error::Code;
 use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_runtime::workers;

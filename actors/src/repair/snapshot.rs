@@ -17,10 +17,10 @@ use std::time::Duration;
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message};
-use loglog_core::chunk::Chunk;
 use loglog_core::effects::Install;
-use loglog_core::sources::{self, Failure, Rounds};
-use loglog_core::transfer::Transfer;
+use loglog_core::replication::chunk::Chunk;
+use loglog_core::replication::sources::{self, Failure, Rounds};
+use loglog_core::replication::transfer::Transfer;
 use loglog_proto::{LogId, Offset, RaftId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, Faults, fail_as_told};

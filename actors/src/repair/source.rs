@@ -12,12 +12,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use loglog_core::chunk::Chunk;
-use loglog_core::line::{LineEstimate, RateSample};
-use loglog_core::repair::PeerAnswer;
-use loglog_core::sources::Failure;
-use loglog_core::transfer::Transfer;
-use loglog_core::witnesses::VoterReport;
+use loglog_core::recovery::repair::PeerAnswer;
+use loglog_core::recovery::witnesses::VoterReport;
+use loglog_core::replication::chunk::Chunk;
+use loglog_core::replication::link::{LinkEstimate, RateSample};
+use loglog_core::replication::sources::Failure;
+use loglog_core::replication::transfer::Transfer;
 use loglog_platform::Socket;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::peer::{Copied, Copy, Locate, Located, PeerAccepted, PeerMessage};
@@ -43,7 +43,7 @@ pub(crate) struct BulkSource {
     accepted: Option<PeerAccepted>,
     /// Its batch at the index about which it was asked last.
     located: Option<LogId>,
-    line: LineEstimate,
+    line: LinkEstimate,
 }
 
 /// Why there is no chunk.
@@ -85,7 +85,7 @@ impl BulkSource {
     /// The source that `peer` is; nothing is opened yet.
     #[must_use]
     pub(crate) fn new(identity: SharedIdentity, peer: Member) -> Self {
-        let line = LineEstimate::default();
+        let line = LinkEstimate::default();
         Self { identity, peer, connection: None, accepted: None, located: None, line }
     }
 

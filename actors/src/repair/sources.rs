@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use loglog_core::chunk::Chunk;
-use loglog_core::favourite::Favourite;
-use loglog_core::transfer::Transfer;
+use loglog_core::replication::chunk::Chunk;
+use loglog_core::replication::favourite::Favourite;
+use loglog_core::replication::transfer::Transfer;
 use loglog_proto::{LogId, RaftId};
 use loglog_storage::Member;
 

@@ -162,13 +162,13 @@ impl Cluster {
                     node.payloads(&want, payloads).expect("what the references say");
                 }
             }
-            Effect::TellStanding(standing) => {
+            Effect::SendReport(standing) => {
                 let from = raft_id(u32::try_from(at + 1).expect("few nodes"));
                 let others = self.nodes.iter_mut().enumerate().filter(|(other, _)| *other != at);
-                others.for_each(|(_, other)| other.stands(from, standing, Moment::default()));
+                others.for_each(|(_, other)| other.peer_reports(from, standing, Moment::default()));
             }
             Effect::SendToPeers(messages) => {
-                let life = node.life();
+                let life = node.storage_epoch();
                 self.messages.extend(messages.into_iter().map(|message| (life, message)));
                 return false;
             }

@@ -74,7 +74,7 @@ impl Faults {
                 MemberChange::Add(member(id))
             }
         };
-        self.cluster.order(leader, Order::Members(change));
+        self.cluster.request(leader, AdminRequest::Members(change));
     }
 
     /// Loses all messages on one link.
@@ -114,7 +114,7 @@ impl Faults {
     }
 }
 
-/// Seeds 14 and 23 fail if a change of members is ordered while another one is not committed.
+/// Seeds 14 and 23 fail if a change of members is requested while another one is not committed.
 #[test]
 fn s12_nothing_is_lost_and_appends_go_on_whatever_fails_while_members_change() {
     for seed in 14..24 {

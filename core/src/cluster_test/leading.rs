@@ -29,7 +29,7 @@ fn s26_a_leader_hands_over_to_a_voter_that_has_the_log() {
     panic!("{first:?} leads for ever");
 }
 
-/// Found by an adversary: the voter that lagged was asked, again and again.
+/// Regression: the voter that lagged was asked, again and again.
 #[test]
 fn a_damaged_leader_asks_one_complete_voter_and_then_pauses() {
     let (mut cluster, at) = settled();
@@ -71,7 +71,7 @@ fn a_follower_passes_on_who_is_to_lead() {
     let (mut cluster, at) = settled();
     let (follower, next) = ((at + 1) % 3, (at + 2) % 3);
     let node = cluster.nodes[next].id.node();
-    cluster.order(follower, Order::Lead(node));
+    cluster.request(follower, AdminRequest::Lead(node));
     calm(&mut cluster, 100);
     assert_eq!(cluster.leader(), Some(next));
 }
@@ -137,7 +137,7 @@ fn a_leader_whose_disk_hangs_again_and_again_is_followed_by_one_whose_disk_does_
     assert_eq!(cluster.leaders.len(), 2, "there is no fight");
 }
 
-/// Found by reading: each leader handed over at once, for as long as the disks had hung before.
+/// Regression: each leader handed over at once, for as long as the disks had hung before.
 #[test]
 fn disks_that_all_hung_or_are_slow_lead_to_no_fight() {
     // The disk that goes on first may get the lead.
@@ -192,7 +192,7 @@ fn s37_a_full_leader_is_followed_by_one_that_has_room() {
     panic!("nothing is committed while the leader's disk is full");
 }
 
-/// Found by an adversary: it refused all names, and after a minute trimmed what cursors held.
+/// Regression: it refused all names, and after a minute trimmed what cursors held.
 #[test]
 fn s37_a_leader_below_its_reserve_hands_over_though_nobody_appends() {
     let (mut cluster, at) = settled();
@@ -240,8 +240,8 @@ fn s37_a_full_leader_leads_on_where_nobody_has_room() {
     let start = (Offset::ZERO, Index::new(2), Term::new(1));
     let peers = (0..3).filter(|it| *it != at).map(|it| cluster.nodes[it].id).collect::<Vec<_>>();
     for peer in peers {
-        let standing = PeerStanding { free: 1000, start, ..PeerStanding::default() };
-        cluster.nodes[at].consensus.stands(peer, standing, Moment::default());
+        let report = PeerStanding { free: 1000, start, ..PeerStanding::default() };
+        cluster.nodes[at].consensus.peer_reports(peer, report, Moment::default());
     }
     cluster.nodes[at].consensus.set_available(Settings::default().free_min);
     let (mut end, leaders) = (Offset::ZERO, cluster.leaders.len());
@@ -279,7 +279,7 @@ fn a_leader_goes_on_while_a_large_batch_is_on_its_way() {
     assert!(cluster.nodes.iter().all(|node| node.consensus.status().leader.is_none()));
 }
 
-/// Found in tests: after a power cut a node whose clock was a year ahead led first. For a year
+/// Regression: after a power cut a node whose clock was a year ahead led first. For a year
 /// nothing was old enough to be trimmed.
 #[test]
 fn a_leader_tells_no_time_until_it_has_heard_other_clocks() {

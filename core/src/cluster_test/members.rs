@@ -9,7 +9,7 @@ fn s40_no_change_of_members_counts_on_a_node_with_another_history() {
     let leader = cluster.nodes[at].id;
     let core = &mut cluster.nodes[at].consensus;
     let remove = |core: &mut Consensus<u64>| {
-        core.manage(7, Order::Members(MemberChange::Remove(other.node())), true);
+        core.manage(7, AdminRequest::Members(MemberChange::Remove(other.node())), true);
         core.answers().into_iter().find_map(|(token, answer)| (token == 7).then_some(answer))
     };
     assert!(matches!(remove(core), Some(Answer::Managed(_))));
@@ -32,7 +32,7 @@ fn s40_no_change_of_members_counts_on_a_node_with_another_history() {
 fn s26_a_learner_that_comes_back_is_promoted_though_nothing_is_appended() {
     let (mut cluster, at) = settled();
     let id = RaftId::new(NodeId::new(9).unwrap(), Incarnation::new(9).unwrap());
-    cluster.order(at, Order::Members(MemberChange::Add(member(id))));
+    cluster.request(at, AdminRequest::Members(MemberChange::Add(member(id))));
     cluster.nodes.push(Node::joining(id, 5));
     calm(&mut cluster, 300);
     assert_eq!(cluster.nodes[3].end(), cluster.nodes[at].end(), "it has caught up");
@@ -45,20 +45,20 @@ fn s26_a_learner_that_comes_back_is_promoted_though_nothing_is_appended() {
     cluster.restarted.push(id);
     calm(&mut cluster, 100);
     assert_eq!(cluster.leader(), Some(at));
-    cluster.order(at, Order::Members(MemberChange::Promote(id.node())));
+    cluster.request(at, AdminRequest::Members(MemberChange::Promote(id.node())));
     calm(&mut cluster, 100);
     let voters = &cluster.nodes[at].meta.membership.voters;
     assert!(voters.iter().any(|it| it.id == id), "{voters:?}");
 }
 
-/// Found by an adversary: without the node that was removed, nothing could be appended any more.
+/// Regression: without the node that was removed, nothing could be appended any more.
 #[test]
 fn s26_no_change_of_members_makes_appends_depend_on_a_disk_that_hangs() {
     let (mut cluster, at) = settled();
     let [hung, other] = [1, 2].map(|next| (at + next) % 3);
     let mut remove = |node: usize| {
         let id = cluster.nodes[node].id.node();
-        cluster.order(at, Order::Members(MemberChange::Remove(id)));
+        cluster.request(at, AdminRequest::Members(MemberChange::Remove(id)));
         for _ in 0..50 {
             (0..3).for_each(|node| cluster.tick(node));
             while !cluster.network.is_empty() {
@@ -73,12 +73,12 @@ fn s26_no_change_of_members_makes_appends_depend_on_a_disk_that_hangs() {
     assert_eq!(remove(hung), 2);
 }
 
-/// Found by an adversary: while large entries kept a thin line busy, no voter could be changed.
+/// Regression: while large entries kept a thin link busy, no voter could be changed.
 #[test]
 fn s26_a_change_of_members_waits_as_long_as_the_voters_receive_bytes() {
     let (mut cluster, at) = settled();
     let others = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
-    cluster.order(at, Order::Members(MemberChange::Remove(others[0].node())));
+    cluster.request(at, AdminRequest::Members(MemberChange::Remove(others[0].node())));
     for received in 1..100 {
         (0..3).for_each(|node| cluster.tick(node));
         cluster.nodes[at].consensus.peer_lives(others[1], Flow::Asked(received));
@@ -87,18 +87,18 @@ fn s26_a_change_of_members_waits_as_long_as_the_voters_receive_bytes() {
             cluster.deliver();
         }
     }
-    assert_eq!(cluster.orders.len(), 1, "it has no answer yet");
+    assert_eq!(cluster.admin_requests.len(), 1, "it has no answer yet");
     calm(&mut cluster, 100);
     assert_eq!(cluster.nodes[at].meta.membership.voters.len(), 2);
 }
 
-/// Found by reading: a leader that began anew took for committed what only its own disk had.
+/// Regression: a leader that began anew took for committed what only its own disk had.
 #[test]
 fn s12_a_change_of_members_that_is_tried_again_commits_nothing() {
     let (mut cluster, at) = settled();
     let removed = cluster.nodes[(at + 1) % 3].id.node();
     for _ in 0..2 {
-        cluster.order(at, Order::Members(MemberChange::Remove(removed)));
+        cluster.request(at, AdminRequest::Members(MemberChange::Remove(removed)));
         for _ in 0..50 {
             (0..3).for_each(|node| cluster.tick(node));
             while !cluster.network.is_empty() {
@@ -107,7 +107,11 @@ fn s12_a_change_of_members_that_is_tried_again_commits_nothing() {
             }
         }
     }
-    assert_eq!((cluster.leader(), cluster.orders.len()), (Some(at), 0), "both were refused");
+    assert_eq!(
+        (cluster.leader(), cluster.admin_requests.len()),
+        (Some(at), 0),
+        "both were refused"
+    );
     let Node { meta, mark, disk, consensus, .. } = &cluster.nodes[at];
     let mut again = recover(meta, *mark, disk, false, 1);
     again.effects();
@@ -133,10 +137,10 @@ fn s39_members_that_were_put_back_go_by_the_same_members_again() {
         for node in &mut cluster.nodes {
             let members = if node.id == raft_id(1) { &ours } else { &theirs };
             node.put_back(members.clone(), 3);
-            let mut admission = Admission::new(node.meta.cluster, node.id);
-            admission.follow(members.clone());
-            admission.learn(&[ours.clone(), theirs.clone()]);
-            node.consensus.heed(&admission);
+            let mut peer_auth = PeerAuth::new(node.meta.cluster, node.id);
+            peer_auth.follow(members.clone());
+            peer_auth.learn(&[ours.clone(), theirs.clone()]);
+            node.consensus.heed(&peer_auth);
             cluster.restarted.push(node.id);
         }
         calm(&mut cluster, 2000);

@@ -32,14 +32,14 @@ use slog::Logger;
 
 pub(crate) use self::node::recover;
 use self::node::{NODES, Node, member, payload, raft_id, successor};
-use crate::admission::Admission;
-use crate::batch::{Content, Reference};
-use crate::consensus::{Flow, Order};
+use crate::cluster::membership::MemberChange;
+use crate::cluster::peer_auth::PeerAuth;
+use crate::consensus::{AdminRequest, Flow};
 use crate::effects::{Effect, Fetch, Install};
-use crate::membership::MemberChange;
-use crate::old_batches::OldBatch;
+use crate::log::batch::{Content, Reference};
 use crate::payloads::Want;
 use crate::payloads::inline;
+use crate::replication::old_batches::OldBatch;
 use crate::{
     Answer, Append, Committed, Consensus, Moment, Recovery, Role, Settings, WriteGroup, Writers,
 };
@@ -58,11 +58,11 @@ struct Cluster {
     rng: StdRng,
     seed: u64,
     nodes: Vec<Node>,
-    /// Messages, and in which life of the sender's they were sent.
+    /// Messages, and in which epoch of the sender's they were sent.
     network: Vec<(u64, RaftMessage)>,
     /// Nodes that were started again: links to them are accepted anew.
     restarted: Vec<RaftId>,
-    orders: Vec<u64>,
+    admin_requests: Vec<u64>,
     writers: Vec<Writer>,
     /// Which writer asked with this token.
     tokens: HashMap<u64, (usize, u64)>,
@@ -88,7 +88,7 @@ impl Cluster {
             nodes,
             network: Vec::new(),
             restarted: Vec::new(),
-            orders: Vec::new(),
+            admin_requests: Vec::new(),
             writers,
             tokens: HashMap::new(),
             next_token: 1,
@@ -164,14 +164,14 @@ impl Cluster {
                     messages.iter().all(is_saved),
                     "s14: no message of a term that is not saved"
                 );
-                let life = node.consensus.life();
+                let life = node.consensus.storage_epoch();
                 self.network.extend(messages.into_iter().map(|message| (life, message)));
             }
-            Effect::TellStanding(standing) => {
+            Effect::SendReport(report) => {
                 let from = node.id;
                 for other in self.nodes.iter_mut().filter(|other| other.id != from) {
                     if !self.is_deaf {
-                        other.consensus.stands(from, standing, now);
+                        other.consensus.peer_reports(from, report, now);
                     }
                 }
             }
@@ -227,8 +227,8 @@ impl Cluster {
     }
 
     fn answered(&mut self, token: u64, answer: Answer) {
-        if let Some(at) = self.orders.iter().position(|order| *order == token) {
-            self.orders.swap_remove(at);
+        if let Some(at) = self.admin_requests.iter().position(|request| *request == token) {
+            self.admin_requests.swap_remove(at);
             return;
         }
         let (writer, sequence) = self.tokens.remove(&token).expect("one answer each");
@@ -376,11 +376,11 @@ impl Cluster {
         self.nodes.iter().position(|node| node.consensus.status().role == Role::Leader)
     }
 
-    fn order(&mut self, at: usize, order: Order) {
+    fn request(&mut self, at: usize, request: AdminRequest) {
         let token = self.next_token;
         self.next_token += 1;
-        self.orders.push(token);
-        self.nodes[at].consensus.manage(token, order, false);
+        self.admin_requests.push(token);
+        self.nodes[at].consensus.manage(token, request, false);
         self.turn(at);
     }
 
@@ -407,7 +407,7 @@ impl Cluster {
             index: first.log_id.index,
             previous_term: before.log_id.term,
         };
-        self.order(at, Order::Trim { asked: to.offset, to });
+        self.request(at, AdminRequest::Trim { asked: to.offset, to });
     }
 
     fn tick(&mut self, at: usize) {

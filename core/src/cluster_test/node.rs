@@ -1,4 +1,4 @@
-//! A node: what is on its disk, and the life that it leads at the moment.
+//! A node: what is on its disk, and what it has in memory.
 
 use super::*;
 
@@ -20,7 +20,7 @@ pub(super) fn payload(writer: u64, sequence: u64) -> Bytes {
     Bytes::from(format!("{writer}:{sequence:0length$}"))
 }
 
-/// One node: what is on its disk, and the life it leads at the moment.
+/// One node: what is on its disk, and what it has in memory.
 pub(super) struct Node {
     pub(super) id: RaftId,
     pub(super) consensus: Consensus<u64>,

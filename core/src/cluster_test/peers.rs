@@ -4,7 +4,7 @@ use bytes::Bytes;
 use loglog_proto::peer::RaftEntry;
 
 use super::*;
-use crate::batch::Content;
+use crate::log::batch::Content;
 
 fn holds(last: LogId) -> PeerAccepted {
     PeerAccepted { life: 99, last, term: last.term, is_in_doubt: false, proposed: Index::ZERO }
@@ -33,7 +33,7 @@ fn s23_a_heartbeat_commits_nothing_beyond_our_end() {
 
 /// How far the leader believes each other node to be.
 fn matched(cluster: &mut Cluster, at: usize) -> HashMap<u32, u64> {
-    cluster.nodes[at].consensus.manage(0, Order::List, false);
+    cluster.nodes[at].consensus.manage(0, AdminRequest::List, false);
     let answers = cluster.nodes[at].consensus.answers();
     let Some((0, Answer::Managed(managed))) = answers.last() else { panic!("{answers:?}") };
     managed.members.iter().map(|it| (it.node, it.matched.unwrap())).collect()
@@ -49,8 +49,8 @@ fn s23_a_leader_believes_a_peer_that_holds_less() {
     let last = LogId { term: status.term, index: Index::new(3) };
     cluster.nodes[at].consensus.accepted(peer, holds(last));
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 3);
-    // What it acknowledged in an earlier life is heard no more, what it acknowledges in this one
-    // is.
+    // What it acknowledged in an earlier storage epoch is heard no more, what it acknowledges in
+    // this one is.
     let acknowledged = RaftMessage {
         index: Index::new(all),
         ..RaftMessage::empty(RaftKind::AppendResponse, peer, leader, status.term)
@@ -61,7 +61,7 @@ fn s23_a_leader_believes_a_peer_that_holds_less() {
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], all);
 }
 
-/// Found by an adversary: such a peer never caught up.
+/// Regression: such a peer never caught up.
 #[test]
 fn s23_a_leader_believes_a_peer_that_holds_as_many_batches_of_an_earlier_term() {
     let (mut cluster, at) = settled();
@@ -132,9 +132,9 @@ fn s37_each_node_is_judged_by_its_own_reserve() {
     let others = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
     let mut is_full = |free, free_min| {
         let start = (Offset::ZERO, Index::new(2), Term::new(1));
-        let standing = PeerStanding { free, free_min, start, ..PeerStanding::default() };
+        let report = PeerStanding { free, free_min, start, ..PeerStanding::default() };
         let leader = &mut cluster.nodes[at].consensus;
-        others.into_iter().for_each(|peer| leader.stands(peer, standing, Moment::default()));
+        others.into_iter().for_each(|peer| leader.peer_reports(peer, report, Moment::default()));
         leader.status().disk_full
     };
     let own = Settings::default().free_min;
@@ -150,7 +150,7 @@ fn s37_no_room_on_a_quorum_refuses_appends() {
         (0..3).filter(|it| *it != at).map(|it| cluster.nodes[it].id).collect();
     let full = |cluster: &mut Cluster, peer: RaftId, free: u64| {
         let start = (Offset::ZERO, Index::new(2), Term::new(1));
-        cluster.nodes[at].consensus.stands(
+        cluster.nodes[at].consensus.peer_reports(
             peer,
             PeerStanding { free, start, ..PeerStanding::default() },
             Moment::default(),
@@ -238,13 +238,13 @@ fn s36_a_start_that_is_no_place_in_our_log_is_not_followed() {
     let (mut cluster, at) = settled();
     let (follower, peer) = ((at + 1) % 3, cluster.nodes[at].id);
     let start = (Offset::new(u64::MAX / 2), Index::new(3), Term::new(1));
-    let standing = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
-    cluster.nodes[follower].consensus.stands(peer, standing, Moment::default());
+    let report = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
+    cluster.nodes[follower].consensus.peer_reports(peer, report, Moment::default());
     let effects = cluster.nodes[follower].consensus.effects();
     assert!(!effects.iter().any(|it| matches!(it, Effect::Trim(_))));
 }
 
-/// Found by an adversary: a forked node's start was kept, and no large append passed the gate.
+/// Regression: a forked node's start was kept, and no large append passed the gate.
 #[test]
 fn s36_a_start_that_cannot_be_followed_hides_no_later_word_of_the_leader() {
     let (mut cluster, at) = settled();
@@ -253,14 +253,14 @@ fn s36_a_start_that_cannot_be_followed_hides_no_later_word_of_the_leader() {
     let leader = cluster.nodes[at].id;
     let consensus = &mut cluster.nodes[(at + 1) % 3].consensus;
     let trims = [(Offset::new(1 << 30), Index::new(1 << 20), Term::new(1)), real].map(|start| {
-        let standing = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
-        consensus.stands(leader, standing, Moment::default());
+        let report = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
+        consensus.peer_reports(leader, report, Moment::default());
         consensus.effects().iter().any(|it| matches!(it, Effect::Trim(_)))
     });
     assert_eq!(trims, [false, true]);
 }
 
-/// Found by an adversary: a full follower stayed full. Then a given-up node's start deleted a log.
+/// Regression: a full follower stayed full. Then a given-up node's start deleted a log.
 #[test]
 fn s36_a_full_node_frees_space_only_when_its_leader_names_a_later_start() {
     let start = (Offset::new(1 << 30), Index::new(1000), Term::new(1));
@@ -271,14 +271,14 @@ fn s36_a_full_node_frees_space_only_when_its_leader_names_a_later_start() {
         let peer = cluster.nodes[(at + by) % 3].id;
         let consensus = &mut cluster.nodes[(at + who) % 3].consensus;
         consensus.set_available(free);
-        let standing = PeerStanding { start, ..PeerStanding::default() };
-        consensus.stands(peer, standing, Moment::default());
+        let report = PeerStanding { start, ..PeerStanding::default() };
+        consensus.peer_reports(peer, report, Moment::default());
         let is_freeing = consensus.effects().iter().any(|it| matches!(it, Effect::FreeSpace(_)));
         assert_eq!(is_freeing, frees, "{who} by {by}");
     }
 }
 
-/// Found by an adversary: voters were put back from copies to undo a trim, and a learner
+/// Regression: voters were put back from copies to undo a trim, and a learner
 /// had gone on.
 #[test]
 fn s36_only_the_leaders_start_is_followed_where_there_is_room() {
@@ -290,7 +290,7 @@ fn s36_only_the_leaders_start_is_followed_where_there_is_room() {
         let (mut cluster, at) = settled();
         assert_eq!(cluster.nodes[(at + by) % 3].id, node(by), "the same cluster again");
         let consensus = &mut cluster.nodes[(at + who) % 3].consensus;
-        consensus.stands(
+        consensus.peer_reports(
             node(by),
             PeerStanding { free: 1 << 40, start, ..PeerStanding::default() },
             Moment::default(),
@@ -304,7 +304,7 @@ fn s36_only_the_leaders_start_is_followed_where_there_is_room() {
     }
 }
 
-/// Found by an adversary: a given-up node trimmed a restored log again.
+/// Regression: a given-up node trimmed a restored log again.
 #[test]
 fn s36_a_full_leader_follows_only_the_start_of_a_peer_that_has_acknowledged() {
     let (mut cluster, at) = settled();
@@ -315,7 +315,11 @@ fn s36_a_full_leader_follows_only_the_start_of_a_peer_that_has_acknowledged() {
     let leader = &mut cluster.nodes[at].consensus;
     leader.set_available(0);
     let trims = [silent, follower].map(|peer| {
-        leader.stands(peer, PeerStanding { start, ..PeerStanding::default() }, Moment::default());
+        leader.peer_reports(
+            peer,
+            PeerStanding { start, ..PeerStanding::default() },
+            Moment::default(),
+        );
         leader.effects().iter().any(|it| matches!(it, Effect::Trim(_)))
     });
     assert_eq!(trims, [false, true]);
@@ -365,15 +369,19 @@ fn a_follower_hears_who_lags_and_who_is_silent() {
     let start = (Offset::ZERO, Index::new(2), Term::new(1));
     let told = PeerStanding { free: 1 << 40, start, ..PeerStanding::default() };
     let silent_voter = Some(SilentVoter { node: third.node(), is_last_spare: true });
-    consensus.stands(third, PeerStanding { committed: before, ..told }, Moment::default());
-    consensus.stands(leader, PeerStanding { committed, silent_voter, ..told }, Moment::default());
+    consensus.peer_reports(third, PeerStanding { committed: before, ..told }, Moment::default());
+    consensus.peer_reports(
+        leader,
+        PeerStanding { committed, silent_voter, ..told },
+        Moment::default(),
+    );
     let matched = |id| consensus.peers().iter().find(|it| it.id == id).unwrap().matched;
     assert_eq!([matched(leader), matched(third)], [Some(committed), Some(before)]);
     let trouble = format!("node {} does not answer: one more failure stops appends", third.node());
     assert_eq!(consensus.status().trouble(), Some(trouble));
 }
 
-/// Found by CI: ten copies of a probe each second took half of a thin line.
+/// Regression: ten copies of a probe each second took half of a thin link.
 #[test]
 fn a_probe_carries_no_batches_and_its_answer_brings_them_once() {
     let (mut cluster, at) = settled();
@@ -417,7 +425,6 @@ fn an_append_that_only_announces_a_commit_is_answered_if_it_is_repeated() {
     assert_eq!((answers, cluster.nodes[1].consensus.status().committed.index), ([1, 0, 1], index));
 }
 
-/// Found by seed 82.
 #[test]
 fn a_leader_that_is_deposed_in_this_turn_sends_no_append() {
     let (mut cluster, at) = settled();
@@ -431,7 +438,7 @@ fn a_leader_that_is_deposed_in_this_turn_sends_no_append() {
     assert_eq!(core.status().leader, Some(successor));
 }
 
-/// Found by an adversary: appends filled both followers, and then no trim was committed.
+/// Regression: appends filled both followers, and then no trim was committed.
 #[test]
 fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     let (mut cluster, at) = settled();
@@ -439,8 +446,8 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     let [near, away] = [1, 2].map(|next| cluster.nodes[(at + next) % 3].id);
     let says = |cluster: &mut Cluster, peer, above_reserve: u64, is_copying| {
         let free = Settings::default().free_min - 1 + above_reserve;
-        let standing = PeerStanding { free, is_copying, ..PeerStanding::default() };
-        cluster.nodes[at].consensus.stands(peer, standing, Moment::default());
+        let report = PeerStanding { free, is_copying, ..PeerStanding::default() };
+        cluster.nodes[at].consensus.peer_reports(peer, report, Moment::default());
     };
     let grown = |cluster: &mut Cluster| {
         let before = cluster.nodes[at].end();
@@ -468,7 +475,7 @@ fn s37_a_follower_needs_space_for_what_it_lacks_and_for_what_is_proposed() {
     assert_eq!(cluster.leader(), Some(at));
 }
 
-/// Found by an adversary: a restart ended the holds of cursors; then, nothing ended them.
+/// Regression: a restart ended the holds of cursors; then, nothing ended them.
 #[test]
 fn s43_one_full_voter_and_an_absent_one_end_holds_only_after_a_while() {
     let (mut cluster, at) = settled();

@@ -18,7 +18,7 @@ fn s25_a_peer_that_joins_our_log_is_not_sent_another_snapshot() {
     assert!(start.index > Index::new(2), "trimmed: {start:?}");
     // Another node begins with nothing.
     let id = RaftId::new(NodeId::new(9).unwrap(), Incarnation::new(9).unwrap());
-    cluster.order(at, Order::Members(MemberChange::Add(member(id))));
+    cluster.request(at, AdminRequest::Members(MemberChange::Add(member(id))));
     cluster.nodes.push(Node::joining(id, 5));
     for round in 0..300 {
         if round % 10 == 0 {
@@ -37,7 +37,7 @@ fn s25_a_peer_that_joins_our_log_is_not_sent_another_snapshot() {
         }
     }
     assert!(cluster.nodes[3].install.is_some(), "a snapshot came");
-    // The log grows; the link flaps while it copies (life the same, nothing held yet).
+    // The log grows; the link flaps while it copies (storage epoch the same, nothing held yet).
     for _ in 0..5 {
         for writer in 0..3 {
             cluster.writers[writer].outstanding = None;
@@ -145,7 +145,7 @@ fn s25_an_install_never_drops_what_was_acknowledged_meanwhile() {
         index: first.log_id.index,
         previous_term: before.log_id.term,
     };
-    cluster.order(a, Order::Trim { asked: to.offset, to });
+    cluster.request(a, AdminRequest::Trim { asked: to.offset, to });
     for _ in 0..20 {
         cluster.sync(a);
         cluster.sync(l);
@@ -200,7 +200,7 @@ fn s25_an_install_never_drops_what_was_acknowledged_meanwhile() {
     assert!(cluster.nodes[f].end() >= committed, "acknowledged entries are on L alone now");
 }
 
-/// Found by an adversary: the link dropped most old batches, and they were sent again and again.
+/// Regression: the link dropped most old batches, and they were sent again and again.
 #[test]
 fn s17_few_old_batches_are_on_their_way_to_a_peer_that_acknowledges_none() {
     let (mut cluster, at) = settled();

@@ -3,15 +3,17 @@
 //! Keeps:  the start only grows, and never past what is committed here (S36).
 //! Never:  moves a file or opens a link: the node does, told by each [`Effect`](crate::Effect).
 
-use loglog_proto::Term;
 use loglog_storage::{LogStart, Membership};
 use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry};
 
-use super::standing::ids;
-use super::{Consensus, Role, Turn, log_id};
-use crate::batch::control_payload;
-use crate::control::Control;
-use crate::membership::{self, RaftChange};
+use super::local::ids;
+use super::log_store::log_id;
+use super::turn::Turn;
+use super::{Consensus, Role};
+use crate::cluster::membership;
+use crate::cluster::membership::RaftChange;
+use crate::log::batch::control_payload;
+use crate::log::control::Control;
 
 impl<T> Consensus<T> {
     /// Does what a committed control entry says.
@@ -22,70 +24,53 @@ impl<T> Consensus<T> {
             Control::Trim(start) => self.trim_to(start, turn),
             Control::Time(_) | Control::Seal => {}
             Control::Names(statement) => {
-                let end = self.raw.store().end_of(log_id(entry).index);
-                self.writers.names.apply(end.unwrap_or(self.committed.offset), statement);
+                let end = self.local.raw.store().end_of(log_id(entry).index);
+                self.writers.names.apply(end.unwrap_or(self.local.committed.offset), statement);
             }
             Control::Members { level, voters, learners } => {
                 let index = log_id(entry).index;
-                // S12: those up to the saved membership were applied in an earlier life.
-                if index > self.meta.membership.index {
+                // S12: those up to the saved membership were applied in an earlier storage epoch.
+                if index > self.local.meta.membership.index {
                     self.change_members(Membership { index, level, voters, learners }, turn);
                 }
             }
         }
     }
 
-    fn trim_to(&mut self, start: LogStart, turn: &mut Turn<T>) {
-        if start.offset <= self.meta.start.offset {
+    pub(super) fn trim_to(&mut self, start: LogStart, turn: &mut Turn<T>) {
+        if start.offset <= self.local.meta.start.offset {
             return;
         }
-        self.meta.start = start;
-        self.raw.mut_store().trim(start);
-        self.meta.trimmed.clone_from(&self.raw.store().trimmed);
+        self.local.meta.start = start;
+        self.local.raw.mut_store().trim(start);
+        self.local.meta.trimmed.clone_from(&self.local.raw.store().trimmed);
         self.writers.trim(start.offset);
-        turn.trim = Some(Box::new(self.meta.clone()));
+        turn.trim = Some(Box::new(self.local.meta.clone()));
     }
 
     fn change_members(&mut self, membership: Membership, turn: &mut Turn<T>) {
         for step in
-            membership::steps(&self.meta.membership, &membership.voters, &membership.learners)
+            membership::steps(&self.local.meta.membership, &membership.voters, &membership.learners)
         {
-            self.raw
+            self.local
+                .raw
                 .apply_conf_change(&conf_change(&[step]))
                 .expect("a change that was planned can be made");
         }
         let members = ids(&membership);
-        self.heard.retain(|id, _| members.contains(id));
-        self.standings.retain(|id, _| members.contains(id));
-        self.promises.retain(&members);
-        self.raw.mut_store().set_membership(membership.clone());
-        self.meta.membership = membership.clone();
-        turn.save = Some(Box::new(self.meta.clone()));
+        self.members.retain(&members);
+        self.history.retain(&members);
+        self.local.raw.mut_store().set_membership(membership.clone());
+        self.local.meta.membership = membership.clone();
+        turn.save = Some(Box::new(self.local.meta.clone()));
         turn.members = Some(Box::new(membership));
-        if self.role == Role::Leader && !self.is_voter() {
+        if self.local.role == Role::Leader && !self.local.is_voter() {
             // It was to lead no more before (S26); where its successor's removal of it came to it
             // as a leader, it stops now.
-            let term = self.raw.raft.term;
-            self.raw.raft.become_follower(term, raft::INVALID_ID);
+            let term = self.local.raw.raft.term;
+            self.local.raw.raft.become_follower(term, raft::INVALID_ID);
         }
-        self.draw_timeout();
-    }
-
-    /// A start that a peer has trimmed to is committed: a node whose disk is too full to take the
-    /// entry that says so trims all the same, as far as it has committed itself (S36, S37).
-    pub(super) fn follow_start(&mut self, turn: &mut Turn<T>) {
-        // Peers repeat their starts. One that was kept could turn out to be a forked log's.
-        let Some(start) = self.heard_start.take() else { return };
-        if start.index <= self.committed.index {
-            // It is ours only if it names a place in our log.
-            let before = self.raw.store().term_of(start.index.previous());
-            if start.offset <= self.committed.offset && before == Some(start.previous_term) {
-                self.trim_to(start, turn);
-            }
-        } else if self.gate.waits_below(start.index) {
-            // The wanted payload may be trimmed everywhere else. The leader sends a snapshot then.
-            self.gate.clear(Term::new(self.raw.raft.term));
-        }
+        self.local.draw_timeout();
     }
 }
 

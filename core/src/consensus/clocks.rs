@@ -71,7 +71,7 @@ impl Clocks {
 }
 
 /// A member whose clock differs from those of the others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WrongClock {
     pub node: NodeId,
     /// How many seconds it is ahead, or behind if negative.
@@ -134,7 +134,7 @@ mod tests {
         i64::try_from(time - i128::from(RIGHT_MS + 70_000)).ok()
     }
 
-    /// Found in tests: a clock that was behind labelled new entries as old, and a trim by age took
+    /// Regression: a clock that was behind labelled new entries as old, and a trim by age took
     /// them. One that was ahead for a moment stopped such trims for as long as it had been ahead.
     #[test]
     fn one_wrong_clock_of_three_is_not_the_logs_time_before_and_after_it_is_set() {

@@ -7,7 +7,7 @@ use loglog_proto::Offset;
 use loglog_proto::entry::OVERHEAD;
 use loglog_storage::NewBatch;
 
-use crate::write_queue::WriteGroup;
+use crate::log::write_queue::WriteGroup;
 
 /// A group of up to so many bytes of log may be written without the writer's thread: what is larger
 /// takes the disk longer than two threads take to wake each other.

@@ -38,14 +38,14 @@ mod tests {
 
     use loglog_proto::peer::{RaftKind, RaftMessage};
 
-    use super::super::elections::tests::{batch, follower, id, message};
+    use super::super::tests::elections::{batch, follower, id, message};
     use crate::Role;
 
-    /// Found by an adversary: with syncs of 1.2 s on all disks, no leader was elected.
+    /// Regression: with syncs of 1.2 s on all disks, no leader was elected.
     #[test]
     fn s18_a_candidate_waits_longer_once_a_vote_has_come_too_late() {
         let mut node = follower().consensus;
-        let vote_ticks = 3 * node.settings.election_ticks;
+        let vote_ticks = 3 * node.local.settings.election_ticks;
         let mut answers: VecDeque<(usize, RaftMessage)> = VecDeque::new();
         for tick in 0..20 * vote_ticks {
             node.tick();
@@ -61,7 +61,7 @@ mod tests {
                 let none = batch(0, 0);
                 answers.push_back((due, message(kind, 2, asked.term.get(), none, none)));
             }
-            if node.role == Role::Leader {
+            if node.local.role == Role::Leader {
                 return;
             }
         }

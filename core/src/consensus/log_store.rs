@@ -16,8 +16,8 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
-use crate::batch::{Content, control_payload};
-use crate::control::{Control, SnapshotContent};
+use crate::log::batch::{Content, control_payload};
+use crate::log::control::{Control, SnapshotContent};
 use crate::payloads::gate::Held;
 use bytes::Bytes;
 use loglog_proto::versions::TIMES_AND_NAMES;
@@ -393,5 +393,4 @@ pub(crate) fn log_id(entry: &Entry) -> LogId {
 }
 
 #[cfg(test)]
-#[path = "log_store_test.rs"]
 mod tests;

@@ -12,8 +12,8 @@ use raft::eraftpb::{
 };
 
 use super::log_store::log_id;
-use crate::batch::control_payload;
-use crate::control::{Control, SnapshotContent};
+use crate::log::batch::control_payload;
+use crate::log::control::{Control, SnapshotContent};
 
 /// The kinds that travel.
 const KINDS: [(MessageType, RaftKind); 12] = [

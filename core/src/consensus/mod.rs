@@ -5,6 +5,9 @@
 //!   synced ─► raft-rs ─► committed ─► answers
 //! ```
 //!
+//! Four parts keep their fields private: `Leader`, `Follower`, `Members` and `History`. Each is
+//! given the `LocalNode`, and the other parts that it needs. [`Consensus::turn`] calls them.
+//!
 //! Owns:   the Raft state machine, the appends that wait for their place or their commit, the
 //!         writers' table.
 //! Keeps:  a batch's offset is fixed in the turn that proposes it, behind all of Raft's own entries
@@ -13,124 +16,128 @@
 //! Never:  reads a clock, an RNG of its own, a file or a socket: the node calls in and carries out
 //!         each [`Effect`](crate::Effect).
 
+mod admin_request;
 mod apply;
-mod catch_up;
 mod clocks;
 mod disk;
 mod elections;
-mod forks;
-mod hand_over;
+mod follower;
+mod history;
 mod late_votes;
-mod leader_commits;
-mod line;
+mod leader;
+mod local;
 mod log_store;
-mod manage;
+mod members;
 mod messages;
-mod names;
-mod order;
 mod peers;
-mod pieces;
-mod promises;
-mod propose;
-mod queue;
-mod read_index;
 mod ready;
 mod recovery;
-mod seals;
 mod settings;
-mod snapshots;
-mod space;
-mod standing;
-mod state;
 mod status;
-mod trial;
+mod trouble;
 mod turn;
-mod window;
 
+use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
+use bytes::Bytes;
+use loglog_proto::LogId;
 use loglog_proto::error::Refusal;
-use loglog_proto::{LogId, Term};
-use loglog_storage::NewBatch;
-use rand::Rng;
+use loglog_proto::peer::RaftMessage;
+use loglog_storage::{LogStart, NewBatch};
 
+pub use self::admin_request::AdminRequest;
+pub(crate) use self::admin_request::last_clients_end;
 pub use self::clocks::{Moment, WrongClock};
-pub use self::line::Flow;
-use self::log_store::{LogStore, log_id};
-pub use self::order::Order;
-pub(crate) use self::order::last_clients_end;
+use self::disk::Disk;
+use self::follower::Follower;
+pub use self::history::Fork;
+use self::history::History;
+use self::late_votes::LateVotes;
+pub use self::leader::Flow;
+use self::leader::{Leader, hand_over};
+use self::local::LocalNode;
+pub use self::local::Role;
+use self::members::Members;
 pub use self::peers::PeerError;
-pub use self::promises::Fork;
 pub use self::recovery::Recovery;
 pub use self::settings::Settings;
-pub use self::state::{Consensus, Role};
-use self::state::{Proposed, own_id};
 pub use self::status::{ConsensusStatus, MemberRole, PeerProgress};
 use self::turn::Turn;
-use self::window::Window;
-use crate::append::Append;
-use crate::effects::Answer;
-use crate::payloads::inline;
+use crate::cluster::membership::Reached;
+use crate::cluster::peer_auth::PeerAuth;
+use crate::effects::{Answer, Committed};
+use crate::log::append::Append;
+use crate::log::times::Times;
+use crate::log::write_queue::WriteQueue;
+use crate::log::writers::Writers;
+use crate::payloads::Want;
+use crate::payloads::uncommitted::UncommittedPayloads;
+
+/// The state machine. `T` says where an answer goes; it comes back with that answer,
+/// once, in [`Effect::AnswerClients`](crate::Effect::AnswerClients).
+pub struct Consensus<T> {
+    local: LocalNode,
+    leader: Leader<T>,
+    follower: Follower,
+    members: Members,
+    history: History,
+    late_votes: LateVotes,
+    writers: Writers,
+    times: Times,
+    uncommitted: UncommittedPayloads,
+    /// Small payloads of old batches that were read for a peer, until the messages of this
+    /// turn are made.
+    read_inline: HashMap<LogId, Bytes>,
+    write: WriteQueue,
+    disk: Disk,
+    /// Messages that wait until the `Ready` of that number is persisted (S15).
+    held: VecDeque<(u64, Vec<RaftMessage>)>,
+    /// Number of the newest `Ready`.
+    last_ready: u64,
+    /// Number of the newest `Ready` that has reached the disk.
+    persisted_ready: u64,
+    /// How much of it the shell was told; at a start it knows of the mark.
+    told: Committed,
+    /// Refusals that need no certainty, for the next turn.
+    refused: Vec<(T, Answer)>,
+}
 
 impl<T> Consensus<T> {
     /// One tick of Raft's clock.
     pub fn tick(&mut self) {
         // One that was removed would ask for votes for ever.
-        if !self.is_removed {
+        if !self.members.is_removed() {
             self.tick_raft();
-            self.draw_timeout();
+            self.local.draw_timeout();
         }
-        self.compare_histories();
-        self.tell_standing();
-        let is_awaited = self.role == Role::Leader
-            && self.raw.raft.raft_log.committed > self.write.durable().last.index.get();
+        self.history.compare_histories(&self.local);
+        self.local.ticks += 1;
+        self.members.watch_space(&self.local);
+        self.follower.tick(&self.local);
+        self.members.prepare_report(&self.local, self.follower.is_installing());
+        let is_awaited = self.local.role == Role::Leader
+            && self.local.raw.raft.raft_log.committed > self.write.durable().last.index.get();
         self.disk.tick(self.write.is_idle(), is_awaited, self.write.groups());
-        self.watch_line();
-        self.probe_deferred();
-        self.read_index.tick(&mut self.refused);
+        self.leader.tick(&mut self.local, &mut self.refused);
     }
 
     /// Whether ticks may come seldom, because nothing waits for one: this node is the only member,
     /// leads, and has synced everything.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {
-        let has_work = self.queue.len() + self.orders.len() + self.ordered.len() > 0
-            || self.trial.is_some()
-            || !self.read_index.is_empty();
         let is_synced = self.write.is_idle() && self.disk.is_mark_synced();
-        self.role == Role::Leader && !self.has_others() && is_synced && !has_work
-    }
-
-    /// The members say that this node is none any more, or is one after all.
-    fn set_removed(&mut self, is_removed: bool) {
-        if is_removed && !self.is_removed {
-            self.step_down();
-        }
-        self.is_removed = is_removed;
-    }
-
-    fn step_down(&mut self) {
-        let term = self.raw.raft.term;
-        self.raw.raft.become_follower(term, raft::INVALID_ID);
-        self.draw_timeout();
-    }
-
-    /// Takes an append; it is decided and proposed in a later [`Consensus::turn`]: those of one
-    /// writer and owner in the order of the calls. Clients take turns by `owner`, which stands for
-    /// a name or an address.
-    pub fn append(&mut self, token: T, owner: u64, append: Append) {
-        self.queue.push(token, owner, append);
+        self.local.role == Role::Leader
+            && !self.local.has_others()
+            && is_synced
+            && !self.leader.has_work()
     }
 
     /// Takes an append that cannot be proposed, and why: whether another node leads comes first.
     pub fn refuse(&mut self, token: T, refusal: Refusal) {
-        let refusal = if self.role == Role::Leader { refusal } else { self.not_leader() };
+        let refusal =
+            if self.local.role == Role::Leader { refusal } else { self.local.not_leader() };
         self.refused.push((token, Answer::Refused(refusal)));
-    }
-
-    /// Asks for the committed end, no older than now.
-    pub fn end(&mut self, token: T) {
-        self.read_index.end(token);
     }
 
     /// A batch of this log that is not synced yet: peers need not wait for this node's disk, which
@@ -138,14 +145,6 @@ impl<T> Consensus<T> {
     #[must_use]
     pub fn unsynced(&self, batch: LogId) -> Option<&NewBatch> {
         self.write.unsynced(batch)
-    }
-
-    /// The disk has room for this many more bytes.
-    pub fn set_available(&mut self, bytes: u64) {
-        self.available = bytes;
-        if !self.disk_full(self.refused_bytes) {
-            self.refused_bytes = 0;
-        }
     }
 
     /// The segment writer has synced a group.
@@ -169,30 +168,109 @@ impl<T> Consensus<T> {
     }
 
     fn set_role(&mut self, role: Role, turn: &mut Turn<T>) {
-        self.role = role;
-        self.role_since = self.ticks;
-        self.refused_bytes = 0;
-        self.window = Window::new();
-        self.recent = inline::Recent::new(self.settings.recent_bytes_max);
+        self.local.role = role;
+        self.local.role_since = self.local.ticks;
+        self.members.forget_refusal();
+        self.leader.role_changed(&self.local, turn);
         if role == Role::Leader {
-            self.gate.clear(Term::new(self.raw.raft.term));
-        } else {
-            let refusal = self.not_leader();
-            self.read_index.abandon(&refusal, &mut turn.answers);
-            self.give_up_waiting(turn);
+            self.follower.clear_gate(&self.local);
         }
     }
 
-    /// S18: raft-rs draws its own timeout in every reset; ours replaces it, so that a run can be
-    /// repeated from its seed.
-    fn draw_timeout(&mut self) {
-        let raft = &mut self.raw.raft;
-        let (term, role, _) = self.timeout;
-        if (term, role) != (raft.term, raft.state) {
-            let ticks = self.settings.election_ticks;
-            self.timeout = (raft.term, raft.state, self.rng.random_range(ticks..2 * ticks));
-        }
-        raft.set_randomized_election_timeout(self.timeout.2);
+    /// Takes an append; it is decided and proposed in a later [`Consensus::turn`]: those of one
+    /// writer and owner in the order of the calls. Clients take turns by `owner`, which stands for
+    /// a name or an address.
+    pub fn append(&mut self, token: T, owner: u64, append: Append) {
+        self.leader.append(token, owner, append);
+    }
+
+    /// Asks for the committed end, no older than now.
+    pub fn end(&mut self, token: T) {
+        self.leader.end(token);
+    }
+
+    /// The disk has room for this many more bytes.
+    pub fn set_available(&mut self, bytes: u64) {
+        self.members.set_available(&self.local, bytes);
+    }
+
+    /// The payloads that were wanted for a batch, from another node.
+    ///
+    /// # Errors
+    /// [`PeerError::Payloads`] if they are not what the references say (S31).
+    pub fn payloads(&mut self, want: &Want, payloads: Vec<Bytes>) -> Result<(), PeerError> {
+        self.follower.payloads(want, payloads)
+    }
+
+    /// The same from the upload buffer, which has compared lengths, CRCs and the fingerprint.
+    pub fn uploaded(&mut self, want: &Want, payloads: Vec<Bytes>) {
+        self.follower.uploaded(want, payloads);
+    }
+
+    /// Batches whose payloads were missing at the last call already, in the log's order: clients
+    /// should have brought them by now. `None` if nothing is missing.
+    pub fn overdue(&mut self) -> Option<Vec<Want>> {
+        self.follower.overdue()
+    }
+
+    /// How every other member stands.
+    #[must_use]
+    pub fn peers(&self) -> Vec<PeerProgress> {
+        self.members.peers(&self.local)
+    }
+
+    /// Takes what others say of the members, beside the log, before a peer is heard.
+    pub fn heed(&mut self, peer_auth: &PeerAuth) {
+        self.history.heed(&mut self.local, &mut self.members, peer_auth);
+    }
+
+    /// Tells `peer_auth` what the log proves, and takes the forks that it has found. To be called
+    /// at the start, before each tick, and when the members change. True if `peer_auth` has
+    /// forgotten members that it was told: they may be those of a forked log. If they are not, it
+    /// is told again.
+    pub fn correct(&mut self, peer_auth: &mut PeerAuth) -> bool {
+        self.history.correct(&mut self.local, &mut self.members, &self.follower, peer_auth)
+    }
+
+    /// Hands leadership to the voter that is best placed, if there is another: one that
+    /// answers, and has room, and holds most of the log. Until it has taken over, appends are
+    /// refused as [`Code::Unavailable`](loglog_proto::error::Code::Unavailable).
+    pub fn hand_over(&mut self) {
+        hand_over(&mut self.local, &self.members);
+    }
+
+    /// Hands leadership to a voter that holds all that is committed, since this node cannot read
+    /// some of it. False if this node leads and finds no successor, as always with two voters.
+    pub fn hand_over_to_complete_voter(&mut self) -> bool {
+        self.leader.hand_over_to_complete_voter(&mut self.local, &self.members)
+    }
+
+    /// Takes an admin request; it is decided in a later [`Consensus::turn`]. A dry run only says
+    /// what would happen.
+    pub fn manage(&mut self, token: T, request: AdminRequest, dry_run: bool) {
+        self.leader.manage(token, request, dry_run);
+    }
+
+    /// Where this node is reached now; it goes into the log with the next change of members.
+    pub fn set_addresses(&mut self, peer: Reached, client: Reached) {
+        self.leader.set_addresses(peer, client);
+    }
+
+    /// The snapshot that [`Effect::Install`](crate::Effect::Install) asked for is not to be had
+    /// now. The leader may send another: at once, or later if the disk lacks so many bytes for it.
+    pub fn install_failed(&mut self, lacking: Option<u64>) {
+        self.follower.install_failed(&self.local, lacking);
+    }
+
+    /// Carries out [`Effect::FreeSpace`](crate::Effect::FreeSpace). If all that is committed here
+    /// lies before `theirs`, the cluster has trimmed it. Then our segments, which begin at `ours`,
+    /// are removed except the last, because what follows may need their space.
+    pub fn free_space(
+        &mut self,
+        theirs: LogStart,
+        ours: impl DoubleEndedIterator<Item = LogStart>,
+    ) {
+        self.follower.free_space(&self.local, theirs, ours);
     }
 }
 

@@ -7,16 +7,17 @@
 
 use bytes::Bytes;
 use loglog_proto::limits::BATCH_BYTES;
-use loglog_proto::peer::{PeerAccepted, RaftEntry, RaftKind, RaftMessage};
+use loglog_proto::peer::{PeerAccepted, PeerStanding, RaftEntry, RaftKind, RaftMessage};
 use loglog_proto::{Index, Length, LogId, RaftId, Term};
+use loglog_storage::LogStart;
 use raft::{ProgressState, SnapshotStatus, StateRole};
 
-use super::{Consensus, Flow, Role, Turn, messages, own_id, pieces};
-use crate::batch::{Content, Reference, is_content};
-use crate::control::Control;
-use crate::payloads::Want;
-use crate::payloads::gate::Pass;
-use crate::write_queue::Truncation;
+use super::history::is_incomparable;
+use super::turn::Turn;
+use super::{Consensus, Flow, Moment, Role, messages};
+use crate::log::batch::{Content, is_content};
+use crate::log::control::{Control, SnapshotContent};
+use crate::log::write_queue::Truncation;
 
 /// Beyond this no log comes: what says so was never said by a node of ours.
 const INDEX_MAX: Index = Index::new(1 << 62);
@@ -32,13 +33,6 @@ const WAITING_ENTRIES_MAX: usize = 1 << 18;
 const HELD_MAX: usize = 1024;
 /// The most bytes of small payloads in one message: those of a few batches.
 const INLINE_OF_MESSAGE_MAX: usize = 4 * BATCH_BYTES;
-
-/// A link counts as flaky for so many election timeouts after it broke. Meanwhile large batches
-/// take a round trip more.
-const BROKEN_ONCE_TIMEOUTS: u64 = 5;
-/// A link counts as flaky for so many election timeouts if it broke again in that time, or if the
-/// peer got no batch over it.
-const FLAKY_TIMEOUTS: u64 = 60;
 
 /// What a peer said that no node of ours would say, or not to us.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -68,20 +62,24 @@ impl<T> Consensus<T> {
     /// snapshot, this is how it stands now (S25). True: it holds less than it had acknowledged
     /// to this leader.
     pub fn accepted(&mut self, peer: RaftId, accepted: PeerAccepted) -> bool {
-        self.note_flaky_link(peer, accepted);
-        self.promises.accepted(peer, accepted, self.ticks);
+        self.leader.note_flaky_link(&self.local, peer, self.history.last_accepted(peer), accepted);
+        self.history.accepted(peer, accepted, self.local.ticks);
         let last = accepted.last.index.get();
-        // Not `self.role`, which changes only with the next turn: a node that was just deposed
-        // would send its batches in the term of the new leader.
-        if self.raw.raft.state != StateRole::Leader {
+        // Not `self.local.role`, which changes only with the next turn: a node that was just
+        // deposed would send its batches in the term of the new leader.
+        if self.local.raw.raft.state != StateRole::Leader {
             return false;
         }
-        let joins = self.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
-        let end = self.raw.store().last().index;
-        let matched = Index::new(self.raw.raft.prs().get(peer.get()).map_or(0, |it| it.matched));
+        let joins = self.local.raw.store().term_of(accepted.last.index) == Some(accepted.last.term);
+        let end = self.local.raw.store().last().index;
+        let matched =
+            Index::new(self.local.raw.raft.prs().get(peer.get()).map_or(0, |it| it.matched));
         // A restored directory may have as many batches, but from an earlier term.
-        let is_older = self.raw.store().term_of(matched).is_some_and(|it| accepted.last.term < it);
-        let Some(progress) = self.raw.raft.mut_prs().get_mut(peer.get()) else { return false };
+        let is_older =
+            self.local.raw.store().term_of(matched).is_some_and(|it| accepted.last.term < it);
+        let Some(progress) = self.local.raw.raft.mut_prs().get_mut(peer.get()) else {
+            return false;
+        };
         if progress.state == ProgressState::Snapshot {
             if joins && last < progress.pending_snapshot {
                 // An earlier snapshot than the last one told is in place, and our log joins it: go
@@ -90,7 +88,7 @@ impl<T> Consensus<T> {
             }
             let is_there = last >= progress.pending_snapshot;
             let status = if is_there { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
-            self.raw.report_snapshot(peer.get(), status);
+            self.local.raw.report_snapshot(peer.get(), status);
             false
         } else {
             let has_forgotten = last < progress.matched || is_older;
@@ -105,44 +103,14 @@ impl<T> Consensus<T> {
             // until it has answered one of them.
             progress.matched = progress.matched.min(end.previous().get());
             progress.resume();
-            self.raw.raft.send_append(peer.get());
+            self.local.raw.raft.send_append(peer.get());
             has_forgotten
         }
     }
 
-    /// Notices a link that broke while the peer lacked batches, though its storage stayed up.
-    fn note_flaky_link(&mut self, peer: RaftId, accepted: PeerAccepted) {
-        let now = self.ticks;
-        self.line.flaky_until.retain(|_, until| now < *until);
-        let before = self.promises.held.get(&peer).filter(|before| before.life == accepted.life);
-        let Some(before) = before.filter(|_| accepted.last < self.raw.store().last()) else {
-            return;
-        };
-        let is_again = before.last == accepted.last || self.is_flaky(peer);
-        let timeouts = if is_again { FLAKY_TIMEOUTS } else { BROKEN_ONCE_TIMEOUTS };
-        self.line.flaky_until.insert(peer, now + timeouts * self.settings.election_ticks as u64);
-    }
-
-    fn is_flaky(&self, peer: RaftId) -> bool {
-        self.line.flaky_until.get(&peer).is_some_and(|until| self.ticks < *until)
-    }
-
-    /// Adds a message to those of the turn; in pieces, if the peer's link is flaky.
-    pub(super) fn send(&self, mut message: RaftMessage, turn: &mut Turn<T>) {
-        let progress = self.raw.raft.prs().get(message.to.get());
-        if progress.is_some_and(|it| it.state == ProgressState::Probe) {
-            // raft-rs repeats a probe at each heartbeat. Batches in it would saturate a slow link.
-            message.entries.clear();
-        }
-        if message.entries.is_empty() || !self.is_flaky(message.to) {
-            return turn.messages.push(message);
-        }
-        turn.messages.extend(pieces::cut(message));
-    }
-
     /// Ends probing if the answer equals `matched`. raft-rs ends it only if `matched` grows.
     fn end_probe(&mut self, answer: &RaftMessage) {
-        let (raft, peer) = (&mut self.raw.raft, answer.from.get());
+        let (raft, peer) = (&mut self.local.raw.raft, answer.from.get());
         if raft.state == StateRole::Leader
             && answer.term.get() == raft.term
             && let Some(progress) = raft.mut_prs().get_mut(peer)
@@ -154,58 +122,53 @@ impl<T> Consensus<T> {
         }
     }
 
-    /// What is said or asked for beside raft-rs' own messages.
-    pub(super) fn say_outside_raft(&mut self, turn: &mut Turn<T>) {
-        turn.standing = self.standing.take();
-        turn.install = self.install.take();
-        let term = Term::new(self.raw.raft.term);
-        turn.messages.append(&mut self.objections);
-        for leader in std::mem::take(&mut self.failed_installs) {
-            turn.messages.push(messages::snapshot_failed(own_id(&self.meta), leader, term));
-        }
-    }
-
-    /// A peer says something, in this life of its storage. What it says about the log waits at the
+    /// A peer says something, in this epoch of its storage. What it says about the log waits at the
     /// payload gate; all else is heard at once (S32).
     ///
     /// # Errors
     /// [`PeerError`] for what no node of ours would say; nothing is changed.
-    pub fn step(&mut self, life: u64, mut message: RaftMessage) -> Result<(), PeerError> {
+    pub fn step(&mut self, epoch: u64, mut message: RaftMessage) -> Result<(), PeerError> {
         self.check(&message)?;
-        if !self.agrees(&message) {
+        if !self.history.agrees(&mut self.local, &message) {
             // It answers, and yet no majority can count on it.
-            self.heard.remove(&message.from);
+            self.members.note_absent(message.from);
             return Ok(());
         }
-        self.heard.insert(message.from, self.ticks);
+        self.members.note_heard(&self.local, message.from);
         if messages::is_objection(&message) {
             return Ok(());
         }
         match message.kind {
             RaftKind::Append | RaftKind::Heartbeat | RaftKind::Snapshot
-                if !self.hears_leader(message.term) =>
+                if !self.history.hears_leader(&self.local, message.term) =>
             {
                 return Ok(());
             }
             RaftKind::Append => {
-                self.hear_commit(&message);
-                self.gate.push(message);
+                self.history.hear_commit(&self.local, &message);
+                self.follower.queue_append(message);
                 return Ok(());
             }
             RaftKind::Snapshot => return self.hear_snapshot(message),
-            RaftKind::RequestVote | RaftKind::RequestPreVote if !self.hears_candidate(&message) => {
+            RaftKind::RequestVote | RaftKind::RequestPreVote
+                if !self.history.hears_candidate(&mut self.local, &message) =>
+            {
                 return Ok(());
             }
             RaftKind::RequestVoteResponse | RaftKind::RequestPreVoteResponse
                 if !message.reject
-                    && self.is_incomparable(&self.raw.store().trimmed, message.commit) =>
+                    && is_incomparable(
+                        &self.local,
+                        &self.local.raw.store().trimmed,
+                        message.commit,
+                    ) =>
             {
-                self.promises.incomparable = Some((message.from, self.committed.index));
+                self.history.note_incomparable(&self.local, message.from);
                 return Ok(());
             }
             RaftKind::TransferLeader => {
                 if let Some(node) =
-                    messages::node_to_lead(&message).filter(|_| self.role == Role::Leader)
+                    messages::node_to_lead(&message).filter(|_| self.local.role == Role::Leader)
                 {
                     // Who asked looks again, and asks again.
                     let _ = self.decide_lead(node, false);
@@ -215,25 +178,25 @@ impl<T> Consensus<T> {
             RaftKind::SnapshotStatus => {
                 let status =
                     if message.reject { SnapshotStatus::Failure } else { SnapshotStatus::Finish };
-                self.raw.report_snapshot(message.from.get(), status);
+                self.local.raw.report_snapshot(message.from.get(), status);
                 return Ok(());
             }
-            // What an earlier life of a peer held, this one may have lost (S23).
+            // What an earlier epoch of a peer held, this one may have lost (S23).
             RaftKind::AppendResponse
-                if self.promises.life_of(message.from).is_some_and(|now| now != life) =>
+                if self.history.epoch_of(message.from).is_some_and(|now| now != epoch) =>
             {
                 return Ok(());
             }
             // A leader holds all that was ever committed. So whoever acknowledges more has another
             // history, though all may be trimmed by which the two could be compared (S40).
-            RaftKind::AppendResponse if message.index > self.raw.store().last().index => {
+            RaftKind::AppendResponse if message.index > self.local.raw.store().last().index => {
                 return Ok(());
             }
             RaftKind::AppendResponse if !message.reject => self.end_probe(&message),
             _ => {}
         }
         if message.kind == RaftKind::Heartbeat
-            && self.raw.store().term_of(message.commit) != Some(message.commit_term)
+            && self.local.raw.store().term_of(message.commit) != Some(message.commit_term)
         {
             // S23: a leader may believe more of this node than it holds, or holds still.
             message.commit = Index::ZERO;
@@ -242,45 +205,16 @@ impl<T> Consensus<T> {
         Ok(())
     }
 
-    /// The payloads that were wanted for a batch, from another node.
-    ///
-    /// # Errors
-    /// [`PeerError::Payloads`] if they are not what the references say (S31).
-    pub fn payloads(&mut self, want: &Want, payloads: Vec<Bytes>) -> Result<(), PeerError> {
-        let is_named = |(reference, payload): (&Reference, &Bytes)| {
-            payload.len() == reference.payload_len as usize
-                && loglog_proto::crc32c(payload) == reference.payload_crc
-        };
-        let references = &want.references;
-        if payloads.len() != references.len() || !references.iter().zip(&payloads).all(is_named) {
-            return Err(PeerError::Payloads { log_id: want.log_id });
-        }
-        self.uploaded(want, payloads);
-        Ok(())
-    }
-
-    /// The same from the upload buffer, which has compared lengths, CRCs and the fingerprint.
-    pub fn uploaded(&mut self, want: &Want, payloads: Vec<Bytes>) {
-        let entries = want.references.iter().zip(payloads).map(|(it, payload)| it.entry(payload));
-        self.gate.arrive(want, entries.collect());
-    }
-
-    /// Batches whose payloads were missing at the last call already, in the log's order: clients
-    /// should have brought them by now. `None` if nothing is missing.
-    pub fn overdue(&mut self) -> Option<Vec<Want>> {
-        self.gate.overdue()
-    }
-
-    /// Bytes of a batch came from this peer, or it asked for more of them. On a slow line
+    /// Bytes of a batch came from this peer, or it asked for more of them. On a slow link
     /// heartbeats wait behind such bytes, or are lost among them: without this, a follower that
     /// receives a large batch from its leader would hold an election meanwhile, and a leader whose
     /// followers receive one would stop leading.
     pub fn peer_lives(&mut self, peer: RaftId, flow: Flow) {
-        if self.promises.has_forked_from(peer) {
+        if self.history.has_forked_from(peer) {
             return;
         }
-        self.line.moves(peer, flow);
-        let raft = &mut self.raw.raft;
+        self.leader.note_flow(peer, flow);
+        let raft = &mut self.local.raw.raft;
         if raft.state == StateRole::Leader {
             if let Some(progress) = raft.mut_prs().get_mut(peer.get()) {
                 progress.recent_active = true;
@@ -294,9 +228,9 @@ impl<T> Consensus<T> {
     /// A message to this peer was lost (S32).
     pub fn unreachable(&mut self, peer: RaftId) {
         // Nobody counts on it until it is heard again.
-        self.heard.remove(&peer);
-        self.raw.report_unreachable(peer.get());
-        self.draw_timeout();
+        self.members.note_absent(peer);
+        self.local.raw.report_unreachable(peer.get());
+        self.local.draw_timeout();
     }
 
     /// Lets append messages through whose payloads are here.
@@ -305,26 +239,11 @@ impl<T> Consensus<T> {
         while self.write.waiting_bytes() < WAITING_BYTES_MAX
             && self.write.waiting_entries() < WAITING_ENTRIES_MAX
             && self.held.len() < HELD_MAX
+            && let Some(append) = self.follower.next_append(&self.local, turn)
         {
-            let pass = self.gate.pass(self.raw.raft.store());
-            let inline = self.gate.take_inline();
-            let is_more_here = !inline.is_empty();
-            turn.inline.extend(inline);
-            match pass {
-                Pass::Step(message) => {
-                    self.hear_append(*message);
-                    // The next message is judged by a log that has taken this one.
-                    self.drain(turn);
-                }
-                Pass::Wait(wants) => {
-                    turn.wants.extend(wants);
-                    // A later message may bring what the head waits for.
-                    if !is_more_here {
-                        return;
-                    }
-                }
-                Pass::Empty => return,
-            }
+            self.hear_append(append);
+            // The next message is judged by a log that has taken this one.
+            self.drain(turn);
         }
     }
 
@@ -332,20 +251,20 @@ impl<T> Consensus<T> {
     /// quarter of the messages for a lone entry. If that append was a probe, the leader repeats it,
     /// and the repeat is answered.
     fn hear_append(&mut self, append: RaftMessage) {
-        let log = &self.raw.raft.raft_log;
+        let log = &self.local.raw.raft.raft_log;
         let is_mere_commit = append.entries.is_empty()
             && (append.log_term, append.index.get()) == (append.term, log.last_index())
             && (log.committed + 1..=log.last_index()).contains(&append.commit.get());
-        let said = self.raw.raft.msgs.len();
+        let said = self.local.raw.raft.msgs.len();
         self.hear(append);
-        if is_mere_commit && self.raw.raft.msgs[said..].iter().all(|answer| !answer.reject) {
-            self.raw.raft.msgs.truncate(said);
+        if is_mere_commit && self.local.raw.raft.msgs[said..].iter().all(|answer| !answer.reject) {
+            self.local.raw.raft.msgs.truncate(said);
         }
     }
 
-    pub(super) fn hear(&mut self, message: RaftMessage) {
+    fn hear(&mut self, message: RaftMessage) {
         self.step_raft(messages::incoming(message));
-        self.draw_timeout();
+        self.local.draw_timeout();
     }
 
     /// Messages whose `Ready` has reached the disk may go.
@@ -360,29 +279,29 @@ impl<T> Consensus<T> {
     /// where these are in memory or were read.
     pub(super) fn outgoing(&self, message: raft::eraftpb::Message) -> Option<RaftMessage> {
         let mut message = messages::outgoing(message)?;
-        if self.promises.has_forked_from(message.to) {
+        if self.history.has_forked_from(message.to) {
             return None;
         }
         // Each message names a batch that is committed here: so histories that have forked meet
         // (S40).
         if matches!(message.kind, RaftKind::RequestVoteResponse | RaftKind::RequestPreVoteResponse)
         {
-            message.commit = self.committed.index;
+            message.commit = self.local.committed.index;
         }
         if matches!(message.kind, RaftKind::RequestVote | RaftKind::RequestPreVote) {
             // For a voter in doubt: the members may have changed beyond what it knows (S39).
-            let coming = self.raw.store().coming_members();
+            let coming = self.local.raw.store().coming_members();
             message.reject_hint = coming.map_or(Index::ZERO, |members| members.index);
         }
-        message.commit_term = self.raw.store().term_of(message.commit).unwrap_or_default();
+        message.commit_term = self.local.raw.store().term_of(message.commit).unwrap_or_default();
         if message.kind == RaftKind::Append {
             for entry in message.entries.iter_mut().filter(|entry| !is_content(&entry.content)) {
-                entry.content = self.raw.store().content_of(entry.log_id)?;
+                entry.content = self.local.raw.store().content_of(entry.log_id)?;
             }
             let mut room = INLINE_OF_MESSAGE_MAX;
             for entry in &mut message.entries {
                 let read = self.read_inline.get(&entry.log_id).cloned();
-                let inline = read.unwrap_or_else(|| self.recent.get(entry.log_id));
+                let inline = read.unwrap_or_else(|| self.leader.recent_payloads(entry.log_id));
                 if inline.len() <= room {
                     room -= inline.len();
                     entry.inline = inline;
@@ -393,8 +312,8 @@ impl<T> Consensus<T> {
     }
 
     /// What raft-rs would panic on, or what was never made by a node of ours.
-    pub(super) fn check(&self, message: &RaftMessage) -> Result<(), PeerError> {
-        let own = own_id(&self.meta);
+    fn check(&self, message: &RaftMessage) -> Result<(), PeerError> {
+        let own = self.local.id();
         if message.to != own {
             return Err(PeerError::NotForUs { to: message.to, own });
         }
@@ -426,12 +345,96 @@ impl<T> Consensus<T> {
 
     /// Another leader's log replaces ours from `first` on.
     pub(super) fn truncate(&mut self, first: Index, turn: &mut Turn<T>) {
-        assert!(first > self.committed.index, "what is committed is never truncated");
-        let (last, to) = self.raw.mut_store().truncate(first);
+        assert!(first > self.local.committed.index, "what is committed is never truncated");
+        let (last, to) = self.local.raw.mut_store().truncate(first);
         self.writers.roll_back(to);
         self.times.roll_back(to);
         self.write.truncate(Truncation { first_removed: first, last, to });
-        self.give_up_waiting(turn);
+        self.leader.give_up_waiting(turn);
+    }
+
+    /// A peer's report has arrived `now`.
+    pub fn peer_reports(&mut self, peer: RaftId, report: PeerStanding, now: Moment) {
+        if self.history.has_forked_from(peer) {
+            return;
+        }
+        self.members.note_report(&self.local, peer, report, now);
+        let (offset, index, previous_term) = report.start;
+        let start = LogStart { offset, index, previous_term };
+        if self.local.raw.raft.leader_id == peer.get() {
+            self.follower.note_leader_report(
+                &self.local,
+                &self.members,
+                report.committed,
+                start,
+                now,
+            );
+        }
+        if self.is_start_of_this_log(peer) {
+            self.follower.note_start(start);
+        }
+        if self.local.role == Role::Leader
+            && !report.is_copying
+            && self
+                .local
+                .raw
+                .raft
+                .prs()
+                .get(peer.get())
+                .is_some_and(|it| it.state == ProgressState::Snapshot)
+        {
+            // It never got the snapshot, or has given it up; or the news crossed, and a second
+            // snapshot changes nothing.
+            self.local.raw.report_snapshot(peer.get(), SnapshotStatus::Failure);
+        }
+    }
+
+    /// Whether what `peer` has trimmed was trimmed by this log, and not by a later history
+    /// from before this node and others were put back from copies. That would undo the restore.
+    fn is_start_of_this_log(&self, peer: RaftId) -> bool {
+        match self.local.role {
+            // A peer of another history acknowledges nothing to this leader.
+            Role::Leader => {
+                !self.members.has_room(&self.local, self.members.refused_bytes())
+                    && !self.history.is_in_doubt()
+                    && self.local.matched(peer) > 0
+            }
+            Role::Follower | Role::Candidate => self.local.raw.raft.leader_id == peer.get(),
+        }
+    }
+
+    /// A snapshot takes the place of a log that no longer joins the leader's, unless this node
+    /// holds its last batch.
+    fn hear_snapshot(&mut self, message: RaftMessage) -> Result<(), PeerError> {
+        let content = SnapshotContent::decode(&message.context);
+        let content = content.map_err(|_| PeerError::Malformed { from: message.from })?;
+        let last = LogId { term: message.log_term, index: message.index };
+        // raft-rs learns who leads, in which term; of the snapshot only when it is in place.
+        let heartbeat = RaftMessage {
+            kind: RaftKind::Heartbeat,
+            commit: Index::ZERO,
+            index: Index::ZERO,
+            log_term: Term::ZERO,
+            context: Bytes::new(),
+            ..message.clone()
+        };
+        self.hear(heartbeat);
+        if self.local.raw.raft.term != message.term.get()
+            || self.local.raw.raft.leader_id != message.from.get()
+        {
+            return Ok(());
+        }
+        if last.index <= self.local.committed.index
+            || self.local.raw.store().term_of(last.index) == Some(last.term)
+        {
+            self.local.raw.step(messages::snapshot(&message, &content)).ok();
+            self.local.draw_timeout();
+        } else if is_incomparable(&self.local, &content.trimmed, self.local.committed.index) {
+            self.history.note_incomparable(&self.local, message.from);
+        } else {
+            self.follower.begin_install(last, content);
+        }
+        Ok(())
     }
 }
 

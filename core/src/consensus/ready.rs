@@ -11,24 +11,26 @@ use loglog_storage::{NewBatch, NewEntry};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{ReadState, StateRole};
 
-use super::{Consensus, Role, Turn, log_id};
-use crate::batch::{Content, Reference};
-use crate::effects::{Answer, Committed};
+use super::log_store::log_id;
+use super::turn::Turn;
+use super::{Consensus, Role};
+use crate::effects::Committed;
+use crate::log::batch::{Content, Reference};
 
 impl<T> Consensus<T> {
     /// Handles every `Ready` of raft-rs.
     pub(super) fn drain(&mut self, turn: &mut Turn<T>) {
         while self.flush_unless_ready(turn) {
-            let mut ready = self.raw.ready();
+            let mut ready = self.local.raw.ready();
             if let Some(hard) = ready.hs() {
                 let (term, vote) = (Term::new(hard.term), RaftId::from_raw(hard.vote));
-                if (term, vote) != (self.meta.term, self.meta.vote) {
-                    (self.meta.term, self.meta.vote) = (term, vote);
-                    turn.save = Some(Box::new(self.meta.clone()));
+                if (term, vote) != (self.local.meta.term, self.local.meta.vote) {
+                    (self.local.meta.term, self.local.meta.vote) = (term, vote);
+                    turn.save = Some(Box::new(self.local.meta.clone()));
                 }
             }
             if let Some(soft) = ready.ss() {
-                self.has_been_led |= soft.leader_id != raft::INVALID_ID;
+                self.history.note_leader(soft.leader_id);
                 let role = match soft.raft_state {
                     StateRole::Leader => Role::Leader,
                     StateRole::Follower => Role::Follower,
@@ -44,7 +46,7 @@ impl<T> Consensus<T> {
             let (immediate, after_sync) = (ready.take_messages(), ready.take_persisted_messages());
             self.give_out(immediate, after_sync, ready.take_read_states(), turn);
             let committed = ready.take_committed_entries();
-            self.raw.advance_append_async(ready);
+            self.local.raw.advance_append_async(ready);
             if let Some(last) = committed.last() {
                 committed.iter().for_each(|entry| self.apply(entry, turn));
                 self.commit(Index::new(last.index), turn);
@@ -59,17 +61,17 @@ impl<T> Consensus<T> {
     /// here: each `Ready` is remembered until the next sync, and clients can cause any number of
     /// heartbeats while a disk hangs.
     fn flush_unless_ready(&mut self, turn: &mut Turn<T>) -> bool {
-        let raft = &mut self.raw.raft;
+        let raft = &mut self.local.raw.raft;
         let (messages, states) = (take(&mut raft.msgs), take(&mut raft.read_states));
-        if self.raw.has_ready() {
-            (self.raw.raft.msgs, self.raw.raft.read_states) = (messages, states);
+        if self.local.raw.has_ready() {
+            (self.local.raw.raft.msgs, self.local.raw.raft.read_states) = (messages, states);
             return true;
         }
-        match self.role {
+        match self.local.role {
             Role::Leader => self.give_out(messages, Vec::new(), states, turn),
             Role::Follower | Role::Candidate => self.give_out(Vec::new(), messages, states, turn),
         }
-        self.raw.has_ready()
+        self.local.raw.has_ready()
     }
 
     /// Sends `immediate` messages, and holds the others until the last `Ready` is synced (S15).
@@ -85,61 +87,39 @@ impl<T> Consensus<T> {
         let (at_once, held): (Vec<_>, Vec<_>) = after_sync.into_iter().partition(is_at_once);
         for message in immediate.into_iter().chain(at_once) {
             if let Some(message) = self.outgoing(message) {
-                self.send(message, turn);
+                self.leader.send(&self.local, message, turn);
             }
         }
         if !held.is_empty() {
             let held = held.into_iter().filter_map(|message| self.outgoing(message)).collect();
             self.held.push_back((self.last_ready, held));
         }
-        for state in states {
-            if let Some(round) = self.round_of(&state.request_ctx) {
-                self.read_index.confirm(round, Index::new(state.index));
-            }
-        }
+        self.leader.confirm_rounds(&self.local, states);
     }
 
     /// Takes an entry that raft-rs added to its log into ours.
     fn accept(&mut self, mut entry: Entry, turn: &mut Turn<T>) {
         let id = log_id(&entry);
-        if id.index <= self.raw.store().last().index {
+        if id.index <= self.local.raw.store().last().index {
             self.truncate(id.index, turn);
             turn.cut_payloads.extend(self.uncommitted.cut(id.index));
         }
-        let at = self.proposed.partition_point(|ours| ours.log_id.index < id.index);
-        let ours = self.proposed.get_mut(at).filter(|ours| ours.log_id == id);
-        if let Some(ours) = &ours
-            && ours.entries.first().is_some_and(|it| it.kind == Kind::Control)
-        {
-            if entry.data.is_empty() {
-                // S21: a change of members that raft-rs refused is a noop now.
-                self.proposed.remove(at);
-                self.refuse_ordered(id, turn);
-                return self.accept(entry, turn);
-            }
-            // raft-rs has its own bytes for a change of members; nobody else is to see them (S19).
-            entry.data = Content::Control(ours.entries[0].payload.clone()).encode();
-        }
-        let entries = match ours {
-            Some(ours) => {
-                let entries = std::mem::take(&mut ours.entries);
-                if self.has_others() {
-                    self.recent.push(id, &entries);
-                }
-                entries
-            }
+        let entries = match self.leader.take_proposed(&self.local, &mut entry, turn) {
+            Some(entries) => entries,
             None if entry.data.is_empty() => {
                 // Raft's own: it opens a term, or stands for a conf change that was refused.
-                let opens_term = id.term > self.raw.store().last().term;
-                if let Some(members) = self.opening_members().filter(|_| opens_term) {
+                let opens_term = id.term > self.local.raw.store().last().term;
+                if let Some(members) =
+                    self.history.opening_members(&self.local).filter(|_| opens_term)
+                {
                     entry.data = Content::Control(members.clone()).encode();
                     vec![own_entry(Kind::Control, members)]
                 } else {
-                    let clock = self.clocks.time();
+                    let clock = self.members.clocks().time();
                     let told = Told {
                         time: self.times.now(clock.unwrap_or_default()),
                         marks_follow: clock.is_some()
-                            && self.meta.membership.level >= TIMES_AND_NAMES,
+                            && self.local.meta.membership.level >= TIMES_AND_NAMES,
                     };
                     let clock = Bytes::copy_from_slice(&told.noop());
                     entry.data = Content::Noop(clock.clone()).encode();
@@ -151,9 +131,8 @@ impl<T> Consensus<T> {
                     Content::Noop(payload) => vec![own_entry(Kind::Noop, payload)],
                     Content::Control(payload) => vec![own_entry(Kind::Control, payload)],
                     Content::Data(..) => {
-                        let entries =
-                            self.gate.take(id).expect("a batch passes the gate with its payloads");
-                        let mut at = self.raw.store().end();
+                        let entries = self.follower.take_entries(id);
+                        let mut at = self.local.raw.store().end();
                         for entry in &entries {
                             let reference = Reference::of(entry);
                             self.writers.record(&reference, &entry.payload, at, id.term.tag());
@@ -165,11 +144,11 @@ impl<T> Consensus<T> {
             }
         };
         let length = entries.iter().map(entry_len).fold(Length::ZERO, |sum, it| sum + it);
-        let offset = self.raw.mut_store().push(entry, length);
+        let offset = self.local.raw.mut_store().push(entry, length);
         if let [NewEntry { kind, payload, .. }] = &entries[..] {
             self.times.note(offset, *kind, payload);
         }
-        if self.has_others() {
+        if self.local.has_others() {
             self.uncommitted.push(id, &entries);
         }
         self.write.push(NewBatch { log_id: id, offset, entries }, offset + length);
@@ -177,34 +156,23 @@ impl<T> Consensus<T> {
 
     /// raft-rs has delivered everything up to `index`.
     fn commit(&mut self, index: Index, turn: &mut Turn<T>) {
-        let offset = self.raw.store().end_of(index).expect("what is delivered is stored");
-        assert!(offset > self.committed.offset, "the committed end grows");
-        self.remember_commit();
-        self.committed = Committed { index, offset };
-        self.raw.mut_store().release(index);
-        self.raw.advance_apply_to(index.get());
+        let offset = self.local.raw.store().end_of(index).expect("what is delivered is stored");
+        assert!(offset > self.local.committed.offset, "the committed end grows");
+        self.local.remember_commit();
+        self.local.committed = Committed { index, offset };
+        self.local.raw.mut_store().release(index);
+        self.local.raw.advance_apply_to(index.get());
         self.writers.commit(offset);
-        self.window.committed(offset, self.clocks.now.steady_ms);
         self.uncommitted.commit(index);
-        self.answer_orders(index, turn);
-        while self.proposed.front().is_some_and(|batch| batch.log_id.index <= index) {
-            let batch = self.proposed.pop_front().expect("there is a front");
-            turn.answers
-                .extend(batch.waiting.into_iter().map(|(token, it)| (token, Answer::Appended(it))));
-        }
-        while let Some(repeat) = self.repeats.first_entry()
-            && repeat.key().0 <= offset
-        {
-            let (token, appended) = repeat.remove();
-            turn.answers.push((token, Answer::Appended(appended)));
-        }
+        self.answer_requests(index, turn);
+        self.leader.answer_appends(&self.local, &self.members, turn);
     }
 
     /// Tells raft-rs which of its `Ready`s have reached the disk.
     pub(super) fn persisted(&mut self) {
         if let Some(number) = self.write.persisted() {
             self.persisted_ready = number;
-            self.raw.on_persist_ready(number);
+            self.local.raw.on_persist_ready(number);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Recovery: consensus goes on from what a node's start found in its log.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use loglog_proto::limits::BATCH_BYTES;
 use loglog_proto::{Index, LogId, Term};
@@ -10,27 +10,23 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use slog::Logger;
 
-use super::clocks::Clocks;
 use super::disk::Disk;
+use super::follower::Follower;
+use super::history::History;
 use super::late_votes::LateVotes;
-use super::line::Line;
+use super::leader::Leader;
+use super::local::{LocalNode, own_id};
 use super::log_store::{Foundation, LogStore};
+use super::members::Members;
 use super::messages::{changes_members, entry};
-use super::promises::Promises;
-use super::queue::Queue;
-use super::read_index::ReadIndexQueue;
-use super::seals::Seals;
-use super::window::Window;
-use super::{Consensus, Role, Settings, own_id};
-use crate::batch::{Content, recovered_content};
-use crate::control::Control;
+use super::{Consensus, Role, Settings};
 use crate::effects::Committed;
-use crate::payloads::gate::Gate;
-use crate::payloads::inline;
+use crate::log::batch::{Content, recovered_content};
+use crate::log::control::Control;
+use crate::log::times::Times;
+use crate::log::write_queue::{Durable, WriteQueue};
+use crate::log::writers::Writers;
 use crate::payloads::uncommitted::UncommittedPayloads;
-use crate::times::Times;
-use crate::write_queue::{Durable, WriteQueue};
-use crate::writers::Writers;
 
 /// What recovery found.
 #[derive(Debug)]
@@ -91,94 +87,63 @@ impl<T> Consensus<T> {
         };
         let raw = RawNode::new(&config, store, logger)
             .expect("raft-rs takes our settings and what recovery found");
-        let mut consensus = Self {
+        let storage_epoch = rng.random();
+        let local = LocalNode {
             settings,
-            nonce: rng.random(),
-            timeout: (u64::MAX, StateRole::Follower, 0),
-            late_votes: LateVotes::default(),
             raw,
             rng,
+            timeout: (u64::MAX, StateRole::Follower, 0),
             meta,
-            writers,
-            times,
-            seals: Seals::default(),
-            queue: Queue::new(),
-            window: Window::new(),
-            proposed: VecDeque::new(),
-            gate: Gate::new(settings.gate_bytes_max),
-            recent: inline::Recent::new(settings.recent_bytes_max),
-            uncommitted: UncommittedPayloads::default(),
-            read_inline: HashMap::new(),
-            held: VecDeque::new(),
-            write: WriteQueue::new(durable, settings.groups_max, settings.group_bytes),
             committed: applied,
-            told: Committed { index: mark.index, offset: mark.offset },
-            read_index: ReadIndexQueue::new(),
-            refused: Vec::new(),
-            repeats: BTreeMap::new(),
-            repeats_next: 0,
-            fetching: Vec::new(),
-            sent_reads: BTreeMap::new(),
-            deferred_reads: Vec::new(),
-            fetches: 0,
-            last_ready: 0,
-            persisted_ready: 0,
-            available: u64::MAX,
-            full_ticks: 0,
             recent_commits: VecDeque::new(),
-            refused_bytes: 0,
-            disk: Disk::default(),
-            line: Line::default(),
-            asked: None,
             role: Role::Follower,
             role_since: 0,
-            orders: VecDeque::new(),
-            ordered: VecDeque::new(),
-            trial: None,
-            addresses: None,
             ticks: 0,
-            heard: BTreeMap::new(),
-            has_been_led: false,
-            promises: Promises::new(is_in_doubt),
-            objections: Vec::new(),
-            standings: BTreeMap::new(),
-            clocks: Clocks::default(),
-            standing: None,
-            is_held_up: false,
-            leader_commits: Default::default(),
-            to_catch_up: None,
-            heard_start: None,
-            out_of_reach: None,
-            failed_installs: Vec::new(),
-            install: None,
-            is_installing: false,
-            no_space: None,
-            is_removed: false,
+            storage_epoch,
+        };
+        let mut consensus = Self {
+            local,
+            leader: Leader::new(&settings),
+            follower: Follower::new(&settings),
+            members: Members::new(),
+            history: History::new(is_in_doubt),
+            late_votes: LateVotes::default(),
+            writers,
+            times,
+            uncommitted: UncommittedPayloads::default(),
+            read_inline: HashMap::new(),
+            write: WriteQueue::new(durable, settings.groups_max, settings.group_bytes),
+            disk: Disk::default(),
+            held: VecDeque::new(),
+            last_ready: 0,
+            persisted_ready: 0,
+            told: Committed { index: mark.index, offset: mark.offset },
+            refused: Vec::new(),
         };
         // What was committed before the mark was saved, and not carried out.
         for batch in tail.iter().filter(|it| it.log_id.index <= applied.index) {
             let Content::Control(payload) = recovered_content(batch) else { continue };
             match Control::decode(&payload) {
-                Ok(Control::Trim(start)) => consensus.heard_start = Some(start),
+                Ok(Control::Trim(start)) => consensus.follower.resume_trim(start),
                 Ok(Control::Names(statement)) => {
                     consensus.writers.names.apply(batch.end, statement);
                 }
                 _ => {}
             }
         }
-        consensus.draw_timeout();
-        if consensus.is_sole_voter() {
+        consensus.local.draw_timeout();
+        if consensus.local.is_sole_voter() {
             consensus.lead_alone();
-            consensus.draw_timeout();
+            consensus.local.draw_timeout();
         }
         consensus
     }
 }
 
 /// What is surely applied and committed when a node starts (S12): the mark, or the change of
-/// members that `meta` holds already; and each change before one that was ordered, since a
-/// leader takes such an order only after it has applied the change before. One that opens a term
-/// was not ordered (S39).
+/// members that `meta` holds already; and each change before one that was requested, since a
+/// leader takes such an admin request only after it has applied the change before. One that opens a
+/// term was not requested (S39).
 fn certain_of(meta: &MetaState, mark: Mark, tail: &[RecoveredBatch]) -> (Committed, Index) {
     let mut applied = Committed { index: mark.index, offset: mark.offset };
     let membership = meta.membership.index;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use loglog_proto::Length;
 use loglog_proto::limits::{WRITE_GROUP_BYTES_MAX, WRITER_MEMORY};
 
-use crate::batch::MESSAGE_BATCHES_MAX;
+use crate::log::batch::MESSAGE_BATCHES_MAX;
 
 /// What does not change while a node runs.
 #[derive(Clone, Copy, Debug)]

@@ -1,10 +1,15 @@
 //! Status: how consensus stands, for the rest of the node and for people.
 
+use std::time::Duration;
+
 use loglog_proto::peer::{PeerAccepted, SilentVoter};
 use loglog_proto::{ClusterId, Index, NodeId, Offset, RaftId, Term};
 
-use super::{Consensus, Fork, Role, WrongClock, own_id};
+use super::clocks::LOG_AHEAD_FROM;
+use super::trouble::Trouble;
+use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
+use crate::log::names::{Cursor, NamedWriters};
 
 /// How consensus stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +25,7 @@ pub struct ConsensusStatus {
     /// Whether it has had all that was committed, since it last found its leader, and has not
     /// fallen ten seconds behind.
     pub is_caught_up: bool,
-    /// Whether it lags by some seconds. Uploads would take the line that it needs to catch up.
+    /// Whether it lags by some seconds. Uploads would take the link that it needs to catch up.
     pub refuses_uploads: bool,
     /// Whether this node limits its copy rate. It does not while appends wait for a lagging voter,
     /// or once it has caught up as a follower: the log may grow faster than the limit.
@@ -85,114 +90,38 @@ impl ConsensusStatus {
     /// What people have to look at, in a sentence, though the node may serve.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        let doubt = "this directory is a copy, or its log was cut or migrated: the node votes \
-            again once a leader has brought it up to date, or once all voters are reachable. This \
-            includes learners that may have become voters. With data.accept_loss = true it waits \
-            for them for 30 election timeouts";
-        let outdated = "another node says that members came since: this directory may be a copy \
-            from before. If only this node was put back, replace it. If all were, name their peer \
-            addresses in cluster.nodes here, and restart (docs/backups.md). If no members came, \
-            start once with data.accept_loss = true";
-        let reverted = self.forgotten.filter(|_| !self.is_in_doubt).map(|node| {
-            format!(
-                "directory was put back to before node {node} joined. Stop this node and keep its \
-                 directory (docs/backups.md). Or, to give up the newer entries, stop all nodes \
-                 that joined since, and restart this node"
-            )
-        });
-        let fork = match (self.fork, reverted) {
-            (Some(fork), Some(reverted)) => Some(format!("{fork}. This {reverted}")),
-            (None, Some(reverted)) => Some(format!("the log may have forked: this {reverted}")),
-            (fork, None) => fork.map(|it| it.to_string()),
-        };
-        // Waiting does not end the doubt of a copy that lacks what a member has lost.
-        let waits = self.is_in_doubt && !self.is_awaited_put_back;
-        let copied = if self.is_outdated { Some(outdated) } else { waits.then_some(doubt) };
-        let no_space = self.lacking.map(|bytes| {
-            format!(
-                "the other nodes have trimmed the log beyond the end of this one, and this disk \
-                 lacks {bytes} bytes \
-                 for a copy of theirs: free some space, or replace this node: `loglog members \
-                 replace`"
-            )
-        });
-        let ahead = self.learner_ahead.map(|learner| {
-            format!(
-                "all voters were put back from copies, and node {learner}, a learner, has newer \
-                 entries: make a new cluster from \
-                 its directory with `loglog recover`, or give these entries up with \
-                 data.accept_loss = true"
-            )
-        });
-        let removed = (self.place == MemberRole::Gone).then_some(
-            "this node was removed from its cluster: stop it. Delete its directory, unless some \
-                node was put back from a copy or snapshot",
-        );
-        let full = self.disk_full.then_some(if self.is_full_alone {
-            "the disk is nearly full here, so this node will fall behind (check bytes and inodes). \
-             Appends go on through the other members, but one more failure may stop them"
+        self.worst_trouble().map(|it| it.to_string())
+    }
+
+    fn worst_trouble(&self) -> Option<Trouble> {
+        let reverted = self.forgotten.filter(|_| !self.is_in_doubt);
+        let awaited = if self.is_awaited_put_back {
+            Trouble::AwaitsLostBatches
         } else {
-            "appends are refused, reads go on: the disk is nearly full here, or on so many members \
-             that no majority has room (check bytes and inodes)"
-        });
-        let silent = || {
-            self.silent_voter.map(|SilentVoter { node, is_last_spare }| {
-                let risk = if is_last_spare { ": one more failure stops appends" } else { "" };
-                format!("node {node} does not answer{risk}")
-            })
+            Trouble::AwaitsBatches
         };
-        let predecessor = self.predecessor.map(|cluster| {
-            format!(
-                "the members of cluster {cluster} know this node with another directory: if it was \
-                 lost, what is appended here is not in their log. Stop this node, keep its \
-                 directory, and see docs/backups.md"
-            )
-        });
-        let known = removed.or(copied).or(full).map(str::to_owned);
-        let awaited = || {
-            self.awaited.map(|node| match self.is_awaited_put_back {
-                true => format!(
-                    "no leader is known: node {node} was put back to an older copy, and this node \
-                     lacks what it had committed. Start a member that holds it. If none does, this \
-                     node was put back, too: stop it and keep its directory (docs/backups.md)"
-                ),
-                false => format!(
-                    "no leader is known: a leader must hold all that node {node} has committed. \
-                     Start a node that holds it. If node {node} has forked, restart this node"
-                ),
-            })
-        };
-        let clock = || {
-            self.wrong_clock.map(|WrongClock { node, ahead_s }| {
-                let direction = if ahead_s < 0 { "behind" } else { "ahead of" };
-                format!(
-                    "the clock of node {node} is {} s {direction} the others': set it, for \
-                     example with NTP, or entries may not be found by their time",
-                    ahead_s.unsigned_abs()
-                )
-            })
-        };
-        let log_ahead = self.is_log_ahead.then_some(
-            "the newest time in the log is hours ahead of the clocks: set them if they are behind. \
-             If a leader's clock was ahead once, `loglog trim --older-than` keeps all that came \
-             since: trim with --before",
-        );
-        let incomparable = self.incomparable.map(|node| {
-            format!(
-                "the logs of this node and node {node} are too many elections apart to be \
-                 compared. If one was put back from a copy, keep both directories \
-                 (docs/backups.md). Otherwise start this node once with data.accept_loss = true"
-            )
-        });
-        fork.or(incomparable)
-            .or(no_space)
-            .or(ahead)
-            .or(predecessor)
-            .or(known)
-            .or_else(awaited)
-            .or_else(silent)
-            .or_else(clock)
-            .or(log_ahead.map(str::to_owned))
+        let full = if self.is_full_alone { Trouble::FullAlone } else { Trouble::Full };
+        let troubles = [
+            self.fork.map(|fork| Trouble::Forked { fork, reverted }),
+            reverted.map(Trouble::Reverted),
+            self.incomparable.map(Trouble::Incomparable),
+            self.lacking.map(Trouble::NoSpaceForSnapshot),
+            self.learner_ahead.map(Trouble::LearnerAhead),
+            self.predecessor.map(|cluster| Trouble::Predecessor(cluster.to_string())),
+            (self.place == MemberRole::Gone).then_some(Trouble::Removed),
+            self.is_outdated.then_some(Trouble::Outdated),
+            // Waiting does not end the doubt of a copy that lacks what a member has lost.
+            (self.is_in_doubt && !self.is_awaited_put_back).then_some(Trouble::InDoubt),
+            self.disk_full.then_some(full),
+            self.awaited.map(awaited),
+            self.silent_voter.map(|SilentVoter { node, is_last_spare }| Trouble::SilentVoter {
+                node,
+                is_last_spare,
+            }),
+            self.wrong_clock.map(Trouble::WrongClock),
+            self.is_log_ahead.then_some(Trouble::LogAhead),
+        ];
+        troubles.into_iter().flatten().min()
     }
 
     /// Whether what this node has committed may not be the cluster's log: another node contradicts
@@ -227,86 +156,86 @@ pub enum MemberRole {
 }
 
 impl<T> Consensus<T> {
-    /// The number that this life of the node's storage has among peers (S23).
+    /// The newest time in the log, if it is much ahead of the members' clocks.
+    pub(super) fn log_ahead(&self) -> Option<Duration> {
+        let newest = self.times.now(Duration::ZERO);
+        (newest >= self.members.clocks().time()? + LOG_AHEAD_FROM).then_some(newest)
+    }
+
+    /// The named writers, as far as the log is committed.
     #[must_use]
-    pub const fn life(&self) -> u64 {
-        self.nonce
+    pub const fn named_writers(&self) -> &NamedWriters {
+        &self.writers.names.writers
+    }
+
+    /// The committed cursors, the slowest first.
+    pub fn cursors(&self) -> impl Iterator<Item = &Cursor> {
+        self.writers.names.cursors()
+    }
+
+    /// The committed cursor that is furthest behind.
+    #[must_use]
+    pub fn slowest_cursor(&self) -> Option<&Cursor> {
+        self.writers.names.slowest_cursor()
+    }
+
+    /// The storage epoch: a number that is drawn anew at each recovery (S23).
+    #[must_use]
+    pub const fn storage_epoch(&self) -> u64 {
+        self.local.storage_epoch
     }
 
     /// How consensus stands.
     #[must_use]
     pub fn status(&self) -> ConsensusStatus {
-        let leader = RaftId::from_raw(self.raw.raft.leader_id);
-        let awaited = self.awaited();
-        let incomparable = self.promises.incomparable.filter(|(_, at)| *at == self.committed.index);
-        let has_caught_up = self.to_catch_up.is_some_and(|index| index <= self.committed.index);
-        let lags_too_long = self.leader_commits.lags_too_long(self.committed.index);
+        let leader = RaftId::from_raw(self.local.raw.raft.leader_id);
+        let awaited = self.history.awaited(&self.local);
         ConsensusStatus {
-            role: self.role,
-            term: Term::new(self.raw.raft.term),
+            role: self.local.role,
+            term: Term::new(self.local.raw.raft.term),
             leader,
-            is_current: self.is_current(),
-            is_caught_up: self.role == Role::Leader || has_caught_up && !lags_too_long,
-            refuses_uploads: self.role != Role::Leader
-                && self.leader_commits.refuses_uploads(self.committed.index),
-            is_paced: !self.is_held_up && (self.role == Role::Leader || !has_caught_up),
-            committed: self.committed,
+            is_current: self.follower.is_current(&self.local, &self.members),
+            is_caught_up: self.follower.is_caught_up(&self.local),
+            refuses_uploads: self.follower.refuses_uploads(&self.local),
+            is_paced: !self.members.is_held_up()
+                && (self.local.role == Role::Leader || !self.follower.has_caught_up(&self.local)),
+            committed: self.local.committed,
             durable: self.write.durable().end,
             accepted: PeerAccepted {
-                life: self.nonce,
+                life: self.local.storage_epoch,
                 last: self.write.durable().last,
-                term: Term::new(self.raw.raft.term),
-                is_in_doubt: self.promises.is_in_doubt(),
-                proposed: match self.role {
-                    Role::Leader => self.last_of_raft().index,
+                term: Term::new(self.local.raw.raft.term),
+                is_in_doubt: self.history.is_in_doubt(),
+                proposed: match self.local.role {
+                    Role::Leader => self.local.last_of_raft().index,
                     _ => Index::ZERO,
                 },
             },
-            membership: self.meta.membership.index,
-            place: self.place(),
-            queued: self.queue.len(),
-            in_flight: self.proposed.len(),
+            membership: self.local.meta.membership.index,
+            place: self.members.place(&self.local),
+            queued: self.leader.queued(),
+            in_flight: self.leader.in_flight(),
             writers: self.writers.len(),
-            disk_full: self.disk_full(self.refused_bytes),
-            is_full_alone: self.role != Role::Leader && self.majority_space().is_some(),
-            is_majority_full: self.is_majority_full(self.refused_bytes),
-            fork: self.rival().or_else(|| self.promises.fork()),
-            forgotten: self.promises.forgotten,
-            incomparable: incomparable.map(|(peer, _)| peer.node()),
+            disk_full: self.members.disk_full(&self.local, self.members.refused_bytes()),
+            is_full_alone: self.local.role != Role::Leader
+                && self.members.majority_space(&self.local).is_some(),
+            is_majority_full: self
+                .members
+                .is_majority_full(&self.local, self.members.refused_bytes()),
+            fork: self.history.rival(&self.local).or_else(|| self.history.fork()),
+            forgotten: self.history.forgotten(),
+            incomparable: self.history.incomparable(&self.local),
             awaited: awaited.map(RaftId::node),
-            is_awaited_put_back: awaited.is_some_and(|it| self.promises.put_back.contains(&it)),
-            is_in_doubt: self.promises.is_in_doubt(),
-            has_been_led: self.has_been_led,
-            learner_ahead: self.learner_ahead(),
-            is_outdated: self.is_outdated(),
-            predecessor: self.promises.predecessor.filter(|_| !self.has_others()),
-            lacking: self.lacking(),
-            silent_voter: self.silent_voter(),
-            wrong_clock: self.clocks.wrong,
+            is_awaited_put_back: awaited.is_some_and(|it| self.history.is_put_back(it)),
+            is_in_doubt: self.history.is_in_doubt(),
+            has_been_led: self.history.has_been_led(),
+            learner_ahead: self.history.learner_ahead(&self.local),
+            is_outdated: self.history.is_outdated(&self.local),
+            predecessor: self.history.predecessor(&self.local),
+            lacking: self.follower.lacking(&self.local),
+            silent_voter: self.members.silent_voter(&self.local),
+            wrong_clock: self.members.clocks().wrong,
             is_log_ahead: self.log_ahead().is_some(),
-        }
-    }
-
-    /// See [`ConsensusStatus::is_current`].
-    pub(super) fn is_current(&self) -> bool {
-        let leader = RaftId::from_raw(self.raw.raft.leader_id);
-        self.role == Role::Leader
-            || leader.is_some_and(|leader| self.is_active(leader))
-                && self.leader_commits.previous() <= self.committed.index
-    }
-
-    fn place(&self) -> MemberRole {
-        let membership = &self.meta.membership;
-        if self.is_removed {
-            MemberRole::Gone
-        } else if self.is_voter() {
-            MemberRole::Voter
-        } else if membership.learners.iter().any(|it| it.id == own_id(&self.meta)) {
-            MemberRole::Learner
-        } else if membership.index == Index::ZERO {
-            MemberRole::Joining
-        } else {
-            MemberRole::Gone
         }
     }
 }

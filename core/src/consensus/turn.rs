@@ -4,18 +4,15 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use loglog_proto::RaftId;
 use loglog_proto::peer::{PeerStanding, RaftMessage};
-use loglog_proto::{RaftId, Term};
-use loglog_storage::{Membership, MetaState};
+use loglog_storage::{LogStart, Mark, Membership, MetaState};
 
 use super::{Consensus, Moment, Role};
-use crate::batch::Reference;
-#[cfg(test)]
-use crate::effects::Committed;
-use crate::effects::{Answer, Effect, Fetch, Install, Reason};
-use crate::payloads::fingerprint::Key;
+use crate::effects::{Answer, Effect, Install, Reason};
+use crate::log::batch::Reference;
+use crate::log::write_queue::WriteGroup;
 use crate::payloads::{LoggedPayload, Want};
-use crate::write_queue::WriteGroup;
 
 /// What a turn has found out so far. The parts of consensus add to it, in any order.
 pub(super) struct Turn<T> {
@@ -27,7 +24,9 @@ pub(super) struct Turn<T> {
     pub(super) trim: Option<Box<MetaState>>,
     pub(super) members: Option<Box<Membership>>,
     pub(super) messages: Vec<RaftMessage>,
-    pub(super) standing: Option<PeerStanding>,
+    pub(super) report: Option<PeerStanding>,
+    /// The leader's start, before which this node may free its segments.
+    pub(super) out_of_reach: Option<LogStart>,
     pub(super) install: Option<Box<Install>>,
     pub(super) cut_payloads: Vec<LoggedPayload>,
     pub(super) wants: Vec<Want>,
@@ -39,30 +38,45 @@ pub(super) struct Turn<T> {
 }
 
 impl<T> Consensus<T> {
+    /// The mark never passes what is synced here (S6).
+    fn mark(&self) -> Mark {
+        let durable = self.write.durable();
+        if self.local.committed.index <= durable.last.index {
+            Mark { index: self.local.committed.index, offset: self.local.committed.offset }
+        } else {
+            Mark { index: durable.last.index, offset: durable.end }
+        }
+    }
+
     /// Goes on as far as it can, and adds to `effects` what the node has to do, in order.
     pub fn turn(&mut self, now: Moment, effects: &mut VecDeque<Effect<T>>) {
-        self.read_clocks(now);
-        let start = self.meta.start;
+        self.members.read_clocks(&self.local, now);
+        let start = self.local.meta.start;
         let mut turn = Turn::new(std::mem::take(&mut self.refused));
         self.drain(&mut turn);
         // The messages that these were read for are made.
         self.read_inline = HashMap::new();
         self.pass_gate(&mut turn);
-        self.obey(&mut turn);
+        self.decide_requests(&mut turn);
         self.propose(&mut turn);
         self.seal_by_age(&mut turn);
-        self.step_aside(&mut turn);
+        turn.hands_over = self.leader.step_aside(&mut self.local, &self.members, &self.disk);
+        if turn.hands_over.is_some() {
+            self.drain(&mut turn);
+        }
         self.begin_round(&mut turn);
-        self.follow_start(&mut turn);
-        self.settle_doubt(&mut turn);
-        self.say_outside_raft(&mut turn);
-        let (committed, log) = (self.committed, self.raw.store());
-        let term = || log.term_of(committed.index).unwrap_or(Term::ZERO).tag();
-        self.read_index.take(self.meta.start.offset, committed, term, &mut turn.answers);
+        if let Some(start) = self.follower.take_start(&self.local) {
+            self.trim_to(start, &mut turn);
+        }
+        self.history.settle_doubt(&self.local, &mut turn);
+        turn.report = self.members.take_report();
+        turn.messages.extend(self.history.take_objections());
+        self.follower.ask_for_snapshots(&self.local, &mut turn);
+        self.leader.answer_reads(&self.local, &mut turn);
         // Taken when the start grew; term, vote and members may have changed since, in this very
         // turn.
         if let Some(state) = &mut turn.trim {
-            **state = self.meta.clone();
+            **state = self.local.meta.clone();
         }
         if let Some(state) = &mut turn.save {
             // The start goes behind the mark (S36).
@@ -73,13 +87,13 @@ impl<T> Consensus<T> {
 
     /// Puts all that the node has to do in order.
     fn list(&mut self, turn: Turn<T>, effects: &mut VecDeque<Effect<T>>) {
-        let (committed, mut mark) = if self.committed == self.told {
+        let (committed, mut mark) = if self.local.committed == self.told {
             (None, None)
         } else {
-            self.told = self.committed;
+            self.told = self.local.committed;
             let mark = self.mark();
             self.disk.mark_saved(mark.offset);
-            (Some(self.committed), Some(mark))
+            (Some(self.local.committed), Some(mark))
         };
         effects.extend(turn.save.map(Effect::SaveState));
         effects.extend(turn.doubt.map(Effect::SaveDoubt));
@@ -91,19 +105,13 @@ impl<T> Consensus<T> {
         }
         effects.extend(turn.members.map(Effect::FollowMembers));
         effects.extend(filled(turn.messages).map(Effect::SendToPeers));
-        effects.extend(turn.standing.map(Effect::TellStanding));
-        effects.extend(self.out_of_reach.take().map(Effect::FreeSpace));
+        effects.extend(turn.report.map(Effect::SendReport));
+        effects.extend(turn.out_of_reach.map(Effect::FreeSpace));
         effects.extend(turn.install.map(Effect::Install));
         effects.extend(filled(turn.cut_payloads).map(Effect::KeepAsUploads));
         effects.extend(filled(turn.wants).map(Effect::GetPayloads));
         effects.extend(filled(turn.inline).map(Effect::DropUploads));
-        for (first, context) in self.due_reads() {
-            self.fetches += 1;
-            self.fetching.push((self.fetches, first, context));
-            let key = Key::draw(&mut self.rng);
-            let fetch = Fetch { number: self.fetches, first, last: self.committed.index, key };
-            effects.push_back(Effect::ReadBatches(fetch));
-        }
+        self.leader.list_reads(&mut self.local, effects);
         if let Some((successor, reason)) = turn.hands_over {
             effects.push_back(Effect::ReportHandOver { successor, reason });
         }
@@ -133,7 +141,7 @@ impl<T> Consensus<T> {
     /// leader of others: whatever its disk does, they have to hear of it.
     fn may_write_here(&self, group: &WriteGroup) -> bool {
         self.write.with_writer() == 1
-            && (self.role == Role::Follower || !self.has_others())
+            && (self.local.role == Role::Follower || !self.local.has_others())
             && self.disk.is_quick(group)
     }
 }
@@ -146,7 +154,8 @@ impl<T> Turn<T> {
             trim: None,
             members: None,
             messages: Vec::new(),
-            standing: None,
+            report: None,
+            out_of_reach: None,
             install: None,
             cut_payloads: Vec::new(),
             wants: Vec::new(),
@@ -189,7 +198,7 @@ impl<T> Consensus<T> {
     }
 
     /// How far a turn lets readers see the log, if that is further than before.
-    pub(crate) fn newly_committed(&mut self) -> Option<Committed> {
+    pub(crate) fn newly_committed(&mut self) -> Option<crate::Committed> {
         self.effects().into_iter().find_map(|effect| match effect {
             Effect::PublishCommitted(committed) => Some(committed),
             _ => None,

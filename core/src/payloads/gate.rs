@@ -17,7 +17,7 @@ use loglog_proto::{Index, Length, LogId, Offset, Term};
 use loglog_storage::NewEntry;
 
 use super::missing::{BatchPayloads, Want};
-use crate::batch::{Content, Reference};
+use crate::log::batch::{Content, Reference};
 
 /// So many messages may wait. A small one takes more memory than log bytes, and the leader sends
 /// one beyond its window for each answered heartbeat.
@@ -215,5 +215,4 @@ fn last_of(message: &RaftMessage) -> LogId {
 }
 
 #[cfg(test)]
-#[path = "gate_test.rs"]
 mod tests;

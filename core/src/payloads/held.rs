@@ -7,8 +7,8 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Upload;
 use loglog_proto::{Sequence, WriterId, crc32c};
 
-use crate::append::check_crc;
-use crate::batch::Reference;
+use crate::log::append::check_crc;
+use crate::log::batch::Reference;
 
 /// What a held upload costs beyond its bytes, and each payload in it.
 const OVERHEAD: usize = 256;

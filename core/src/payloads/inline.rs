@@ -13,7 +13,7 @@ use loglog_proto::limits::INLINE_BYTES_MAX;
 use loglog_proto::{LogId, crc32c};
 use loglog_storage::NewEntry;
 
-use crate::batch::Reference;
+use crate::log::batch::Reference;
 
 /// A batch's entries that are here, each with its place in the batch, in order.
 pub(crate) type Present = Vec<(usize, NewEntry)>;

@@ -10,7 +10,7 @@ use loglog_storage::NewEntry;
 
 use super::fingerprint::{Fingerprint, UNCOVERED_BYTES_MAX};
 use super::inline::{self, Present};
-use crate::batch::Reference;
+use crate::log::batch::Reference;
 
 /// Batches that are fetched at a time.
 const OVERDUE_MAX: usize = 64;

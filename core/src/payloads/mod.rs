@@ -5,7 +5,6 @@
 //!                 └───────────► gate: a batch waits for its payloads ─► consensus    at a follower
 //! ```
 
-mod batches;
 pub mod fingerprint;
 pub(crate) mod gate;
 mod held;
@@ -18,8 +17,7 @@ mod seek;
 pub(crate) mod uncommitted;
 pub mod upload;
 
-pub use self::batches::{Delivery, Wanted};
-pub use self::join::{Join, Joined, Payer};
+pub use self::join::{Delivery, Join, Joined, Payer, Wanted};
 pub use self::missing::Want;
 pub use self::own_uploads::OwnUploads;
 pub use self::seek::Appender;

@@ -8,9 +8,9 @@ use loglog_proto::RequestId;
 use loglog_proto::peer::{Copied, Copy};
 
 use super::Want;
-use crate::chunk::payloads;
+use crate::replication::chunk::payloads;
 
-/// A run may always have so many bytes. Smaller answers say nothing about a line's speed, so its
+/// A run may always have so many bytes. Smaller answers say nothing about a link's speed, so its
 /// window would never grow.
 const BYTES_MIN: u64 = 32 << 10;
 /// Requests of a run. They must fit into the socket's buffers, since no answer is read before all
@@ -81,7 +81,7 @@ mod tests {
         }
     }
 
-    /// Found by adversaries: batches with wide gaps between them formed no runs.
+    /// Regression: batches with wide gaps between them formed no runs.
     #[test]
     fn a_run_ends_at_its_bytes_or_its_requests_however_wide_its_gaps_are() {
         let row = |step: u64| (0..1000).map(|at| want(2, at * step, 4000)).collect::<Vec<_>>();

@@ -2,7 +2,7 @@
 //!
 //! The client then repeats its append, and this node has the payload as if it were uploaded. So
 //! each change of leader adds a holder. Otherwise the copy would begin anew each time, and never
-//! end on a line that is slower than leaders change.
+//! end on a link that is slower than leaders change.
 
 use std::collections::VecDeque;
 
@@ -11,7 +11,7 @@ use loglog_proto::request::{Part, Upload};
 use loglog_proto::{Index, LogId};
 use loglog_storage::NewEntry;
 
-/// Smaller payloads cross a line of 1 Mbit/s within two seconds.
+/// Smaller payloads cross a link of 1 Mbit/s within two seconds.
 const PAYLOAD_BYTES_MIN: usize = 256 << 10;
 /// Limits all kept payloads together. The first ones are kept, since all others wait for them.
 const KEPT_BYTES_MAX: usize = PAYLOAD_BYTES_MAX;

@@ -17,7 +17,7 @@ use loglog_proto::request::Upload;
 
 pub use super::held::ClientId;
 use super::held::{Held, Key, PartState, checked, cost};
-use crate::batch::Reference;
+use crate::log::batch::Reference;
 use crate::payloads::Want;
 
 /// Limits the uploads that expire in one call to a few milliseconds of work: consensus runs on the
@@ -374,5 +374,4 @@ impl UploadBuffer {
 }
 
 #[cfg(test)]
-#[path = "upload_test.rs"]
 mod tests;

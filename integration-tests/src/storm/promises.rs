@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use loglog_core::batch::Content;
+use loglog_core::log::batch::Content;
 use loglog_proto::frame::split;
 use loglog_proto::peer::{PEER_FRAME_BYTES_MAX, PeerMessage, RaftKind, RaftMessage};
 use loglog_proto::response::{Response, ResponseBody};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::BytesMut;
-use loglog_core::control::{SnapshotContent, encode_membership};
+use loglog_core::log::control::{SnapshotContent, encode_membership};
 use loglog_integration_tests::appender::{check_log, payload};
 use loglog_integration_tests::cluster::CLUSTER;
 use loglog_integration_tests::{Appender, Cluster, Layout, StandIn, until};

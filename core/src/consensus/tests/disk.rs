@@ -35,7 +35,8 @@ fn s36_a_trim_up_to_what_is_not_committed_yet_is_refused_for_now() {
     shell.append(1, 7, None, 1);
     shell.turn();
     let end = shell.consensus.status().committed.offset;
-    let beyond = |bytes| Order::Trim { asked: end + Length::new(bytes), to: LogStart::GENESIS };
+    let beyond =
+        |bytes| AdminRequest::Trim { asked: end + Length::new(bytes), to: LogStart::GENESIS };
     shell.consensus.manage(2, beyond(35), false);
     shell.consensus.manage(3, beyond(36), false);
     shell.turn();
@@ -111,7 +112,7 @@ fn a_disk_that_is_slower_than_the_leaders_leaves_the_rest_at_the_gate() {
         bring(&mut shell);
     }
     // Two are being written, four wait: 64 MiB.
-    assert_eq!(shell.consensus.raw.store().last(), log_id(7));
+    assert_eq!(shell.consensus.local.raw.store().last(), log_id(7));
     while shell.sync() {
         bring(&mut shell);
     }
@@ -119,10 +120,10 @@ fn a_disk_that_is_slower_than_the_leaders_leaves_the_rest_at_the_gate() {
     assert_eq!(written, (2..=9).map(log_id).collect::<Vec<_>>());
 }
 
-/// Found by an adversary: each linearizable read of the leader cost this node 900 bytes.
+/// Regression: each linearizable read of the leader cost this node 900 bytes.
 #[test]
 fn a_follower_whose_disk_hangs_answers_any_number_of_heartbeats_in_bounded_memory() {
-    use crate::consensus::elections::tests::{append, batch, follower, message, told};
+    use crate::consensus::tests::elections::{append, batch, follower, message, told};
     let mut shell = follower();
     shell.consensus.step(1, append(2, 5, batch(1, 1))).unwrap();
     shell.turn();
@@ -140,7 +141,7 @@ fn a_follower_whose_disk_hangs_answers_any_number_of_heartbeats_in_bounded_memor
     assert!(shell.consensus.held.is_empty());
 }
 
-/// Found by an adversary: the copy did not fit beside the old log, and was tried again without end.
+/// Regression: the copy did not fit beside the old log, and was tried again without end.
 #[test]
 fn s25_a_log_that_was_trimmed_elsewhere_gives_its_space_to_a_snapshot() {
     let mut shell = Shell::new();
@@ -173,7 +174,7 @@ fn s25_a_log_that_was_trimmed_elsewhere_gives_its_space_to_a_snapshot() {
 fn a_snapshot_without_space_is_asked_for_again_after_a_while() {
     let mut shell = Shell::new();
     shell.settle();
-    shell.consensus.is_installing = true;
+    shell.consensus.follower.pretend_installing();
     shell.consensus.install_failed(Some(77));
     let status = shell.consensus.status();
     assert_eq!(status.lacking, Some(77));
@@ -181,7 +182,7 @@ fn a_snapshot_without_space_is_asked_for_again_after_a_while() {
     let ticks = (1..1000).find(|_| {
         shell.consensus.tick();
         shell.turn();
-        !shell.consensus.is_installing
+        !shell.consensus.follower.is_installing()
     });
     assert!(ticks.is_some_and(|ticks| ticks > 100), "{ticks:?}");
 }

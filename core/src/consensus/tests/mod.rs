@@ -2,6 +2,7 @@
 
 mod appends;
 mod disk;
+pub(super) mod elections;
 mod names;
 mod seals;
 mod starts;
@@ -15,7 +16,7 @@ use loglog_proto::limits::{PAYLOAD_BYTES_MAX, WRITER_MEMORY, WRITER_SEQUENCES_MA
 use loglog_proto::peer::{RaftEntry, RaftKind, RaftMessage};
 use loglog_proto::response::Appended;
 use loglog_proto::{
-    ClusterId, Incarnation, Index, Length, NodeId, Offset, RaftId, Sequence, WriterId,
+    ClusterId, Incarnation, Index, Length, NodeId, Offset, RaftId, Sequence, Term, WriterId,
 };
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState};
 use proptest::prelude::*;
@@ -25,12 +26,12 @@ use slog::Logger;
 
 use super::ready::entry_len;
 use super::*;
-use crate::batch::{Content, Reference};
 use crate::cluster_test::recover;
 use crate::effects::Effect;
-use crate::times::Times;
-use crate::write_queue::WriteGroup;
-use crate::writers::Writers;
+use crate::log::batch::{Content, Reference};
+use crate::log::times::Times;
+use crate::log::write_queue::WriteGroup;
+use crate::log::writers::Writers;
 
 pub(crate) fn meta() -> MetaState {
     let (node, incarnation) = (NodeId::new(1).unwrap(), Incarnation::new(7).unwrap());

@@ -4,8 +4,8 @@ use loglog_proto::limits::NAMES_MAX;
 use loglog_proto::manage::NameChange;
 
 use super::*;
-use crate::control::Control;
-use crate::names::Names;
+use crate::log::control::Control;
+use crate::log::names::Names;
 
 /// A cluster that knows names, and whose log begins at `begin`.
 fn shell(begin: Offset) -> Shell {
@@ -17,8 +17,8 @@ fn shell(begin: Offset) -> Shell {
     shell
 }
 
-fn save(reader: u64, offset: u64) -> Order {
-    Order::Name(NameChange::Cursor { name: reader.to_string(), offset: Offset::new(offset) })
+fn save(reader: u64, offset: u64) -> AdminRequest {
+    AdminRequest::Name(NameChange::Cursor { name: reader.to_string(), offset: Offset::new(offset) })
 }
 
 #[test]
@@ -44,8 +44,8 @@ fn s33_many_that_ask_for_all_names_at_once_do_not_fill_the_memory() {
     let mut shell = shell(Offset::ZERO);
     shell.consensus.manage(1, save(7, 40), false);
     shell.settle();
-    shell.consensus.manage(2, Order::Names, false);
-    shell.consensus.manage(3, Order::Names, false);
+    shell.consensus.manage(2, AdminRequest::Names, false);
+    shell.consensus.manage(3, AdminRequest::Names, false);
     shell.settle();
     let Some(Answer::Managed(managed)) = shell.answer(2) else { panic!() };
     assert_eq!(managed.names[0].name, "7");
@@ -61,7 +61,7 @@ fn s37_no_reader_that_saves_its_place_takes_the_space_that_a_trim_needs() {
     assert_eq!(shell.code(1), Some(Code::DiskFull));
 }
 
-/// Found by an adversary: the reader then stood still until the log was that long, and missed what
+/// Regression: the reader then stood still until the log was that long, and missed what
 /// came before.
 #[test]
 fn no_place_is_saved_beyond_the_committed_end() {
@@ -87,7 +87,7 @@ fn s41_names_stand_in_the_log_again_though_nobody_appends() {
     assert_eq!(shell.written.len() - before, 3, "all names, then the change");
 }
 
-/// Found by reading: where only names had filled much of the log, it was searched in vain for the
+/// Regression: where only names had filled much of the log, it was searched in vain for the
 /// time, and a trim by age took young entries.
 #[test]
 fn names_have_time_marks_between_them_as_entries_have() {
@@ -95,7 +95,7 @@ fn names_have_time_marks_between_them_as_entries_have() {
     for token in 0..3 * NAMES_MAX as u64 {
         let name = format!("{:0>128}", token % NAMES_MAX as u64);
         let change = NameChange::Cursor { name, offset: Offset::ZERO };
-        shell.consensus.manage(token, Order::Name(change), false);
+        shell.consensus.manage(token, AdminRequest::Name(change), false);
     }
     shell.settle();
     let written = shell.written.iter().filter(|it| it.entries[0].kind == Kind::Control);
@@ -108,7 +108,7 @@ fn names_have_time_marks_between_them_as_entries_have() {
 #[test]
 fn a_client_of_the_first_release_finds_the_end_where_it_was_told() {
     let mut shell = shell(Offset::ZERO);
-    let end = |shell: &Shell| shell.consensus.raw.store().end();
+    let end = |shell: &Shell| shell.consensus.local.raw.store().end();
     for (writer, bytes) in [(1, 1 << 20), (2, 10)] {
         let (payload, at) = (Bytes::from(vec![1; bytes]), end(&shell));
         let append = Append {
@@ -133,18 +133,18 @@ fn a_client_of_the_first_release_finds_the_end_where_it_was_told() {
     }
 }
 
-/// Found by an adversary: one entry of 600 KB never got through a line that broke often.
+/// Regression: one entry of 600 KB never got through a link that broke often.
 #[test]
 fn s41_many_names_stand_in_small_entries_of_which_none_releases_the_others() {
     let mut shell = shell(Offset::ZERO);
     for token in 0..NAMES_MAX as u64 {
         let change = NameChange::Cursor { name: format!("{token:0>128}"), offset: Offset::ZERO };
-        shell.consensus.manage(token, Order::Name(change), false);
+        shell.consensus.manage(token, AdminRequest::Name(change), false);
     }
     shell.settle();
     let (saved, offset) = (shell.written.last().unwrap().log_id, shell.synced_end());
     let to = LogStart { offset, index: saved.index.next(), previous_term: saved.term };
-    shell.consensus.manage(0, Order::Trim { asked: offset, to }, false);
+    shell.consensus.manage(0, AdminRequest::Trim { asked: offset, to }, false);
     shell.settle();
     let mut rebuilt = Names::default();
     for batch in shell.written.iter().filter(|it| it.entries[0].kind == Kind::Control) {
@@ -172,7 +172,7 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
         previous_term: saved.term,
     };
     for token in [2, 3] {
-        shell.consensus.manage(token, Order::Trim { asked: to.offset, to }, false);
+        shell.consensus.manage(token, AdminRequest::Trim { asked: to.offset, to }, false);
     }
     shell.settle();
     assert_eq!(shell.code(3), Some(Code::Busy), "the names are not written for each");
@@ -186,16 +186,16 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
     assert_eq!(*trimmed, to);
 }
 
-/// Found by an adversary: on a busy thin line, retention always had a trim under way.
+/// Regression: on a busy thin link, retention always had a trim under way.
 #[test]
 fn a_trim_that_is_under_way_holds_up_no_other_change() {
     let mut shell = shell(Offset::ZERO);
     let last = shell.written.last().unwrap().log_id;
     let to =
         LogStart { offset: shell.synced_end(), index: last.index.next(), previous_term: last.term };
-    shell.consensus.manage(1, Order::Trim { asked: to.offset, to }, false);
+    shell.consensus.manage(1, AdminRequest::Trim { asked: to.offset, to }, false);
     for token in [2, 3] {
-        shell.consensus.manage(token, Order::Upgrade(3), false);
+        shell.consensus.manage(token, AdminRequest::Upgrade(3), false);
     }
     shell.turn();
     assert_eq!([1, 2].map(|token| shell.answer(token)), [None, None]);

@@ -3,14 +3,14 @@
 use loglog_proto::manage::NameChange;
 
 use super::*;
-use crate::control::Control;
+use crate::log::control::Control;
 
 /// A leader that seals after 100 s.
 fn shell(level: u32) -> Shell {
     let mut meta = meta();
     meta.membership.level = level;
     let mut shell = Shell::recover(meta, LogStart::GENESIS.mark(), Vec::new());
-    shell.consensus.settings.seal_interval = Some(Duration::from_secs(100));
+    shell.consensus.local.settings.seal_interval = Some(Duration::from_secs(100));
     shell.settle();
     shell
 }
@@ -39,13 +39,13 @@ fn append(shell: &mut Shell, seconds: u64) -> String {
     after(shell, seconds)
 }
 
-fn order(shell: &mut Shell, order: Order) -> String {
-    shell.consensus.manage(0, order, false);
+fn request(shell: &mut Shell, request: AdminRequest) -> String {
+    shell.consensus.manage(0, request, false);
     after(shell, 0)
 }
 
-fn save() -> Order {
-    Order::Name(NameChange::Cursor { name: "reader".to_owned(), offset: Offset::ZERO })
+fn save() -> AdminRequest {
+    AdminRequest::Name(NameChange::Cursor { name: "reader".to_owned(), offset: Offset::ZERO })
 }
 
 #[test]
@@ -54,17 +54,17 @@ fn s43_the_oldest_entry_decides_and_an_idle_log_is_sealed_once() {
     assert_eq!(after(shell, 1000), "");
     assert_eq!([append(shell, 0), append(shell, 99)], ["td", "td"]);
     assert_eq!([after(shell, 1), after(shell, 100_000)], ["|t", ""]);
-    assert_eq!([order(shell, save()), after(shell, 100_000)], ["tn", ""]);
+    assert_eq!([request(shell, save()), after(shell, 100_000)], ["tn", ""]);
 }
 
 #[test]
 fn nothing_is_sealed_before_the_upgrade() {
     let shell = &mut shell(2);
-    assert_eq!([append(shell, 0), order(shell, save())], ["d", "n"]);
+    assert_eq!([append(shell, 0), request(shell, save())], ["d", "n"]);
     assert_eq!([append(shell, 0), after(shell, 1000)], ["d", ""]);
-    shell.consensus.manage(0, Order::Upgrade(3), true);
+    shell.consensus.manage(0, AdminRequest::Upgrade(3), true);
     assert_eq!(after(shell, 0), "", "a dry run");
-    assert_eq!(order(shell, Order::Upgrade(3)), "|tm");
+    assert_eq!(request(shell, AdminRequest::Upgrade(3)), "|tm");
 }
 
 #[test]
@@ -89,12 +89,12 @@ fn s36_the_mark_of_a_refused_append_follows_a_seal() {
 fn s36_a_trim_always_follows_a_seal_and_a_cursor_at_a_limited_rate() {
     let shell = &mut shell(3);
     for _ in 0..32 {
-        assert_eq!([append(shell, 0), order(shell, save())], ["d", "|tn"]);
+        assert_eq!([append(shell, 0), request(shell, save())], ["d", "|tn"]);
     }
-    assert_eq!([append(shell, 19), order(shell, save())], ["d", "n"]);
-    assert_eq!([append(shell, 1), order(shell, save())], ["d", "|tn"]);
+    assert_eq!([append(shell, 19), request(shell, save())], ["d", "n"]);
+    assert_eq!([append(shell, 1), request(shell, save())], ["d", "|tn"]);
     append(shell, 0);
     let NewBatch { log_id, offset, .. } = shell.written[2];
     let to = LogStart { offset, index: log_id.index, previous_term: log_id.term };
-    assert_eq!(order(shell, Order::Trim { asked: offset, to }), "|tnx");
+    assert_eq!(request(shell, AdminRequest::Trim { asked: offset, to }), "|tnx");
 }

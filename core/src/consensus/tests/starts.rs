@@ -6,9 +6,9 @@ use loglog_proto::marks::Told;
 use loglog_proto::peer::{RaftEntry, RaftKind, RaftMessage};
 
 use super::*;
-use crate::batch::Content;
-use crate::consensus::elections::tests::{batch, follower, message};
-use crate::control::Control;
+use crate::consensus::tests::elections::{batch, follower, message};
+use crate::log::batch::Content;
+use crate::log::control::Control;
 
 #[test]
 fn s14_a_sole_voter_leads_once_its_vote_is_to_be_saved() {
@@ -137,7 +137,7 @@ fn s18_timeouts_come_from_the_seed() {
                 !consensus.effects().iter().any(term),
                 "s18: without a majority nobody's term moves"
             );
-            drawn.push(consensus.timeout.2);
+            drawn.push(consensus.local.timeout.2);
         }
         let ticks = settings.election_ticks;
         assert!(drawn.iter().all(|timeout| (ticks..2 * ticks).contains(timeout)));
@@ -147,12 +147,12 @@ fn s18_timeouts_come_from_the_seed() {
     assert_ne!(timeouts(1), timeouts(2));
 }
 
-/// Found in tests: a log that had once been ahead by a year was well, and nothing of it was old.
+/// Regression: a log that had once been ahead by a year was well, and nothing of it was old.
 #[test]
 fn a_leader_tells_the_time_and_whether_the_log_is_ahead() {
     let mut shell = Shell::new();
     shell.settle();
-    shell.consensus.manage(1, Order::List, false);
+    shell.consensus.manage(1, AdminRequest::List, false);
     shell.settle();
     let Some(Answer::Managed(managed)) = shell.answer(1) else { panic!() };
     assert_eq!((managed.clock_ms, managed.log_ahead_ms), (Some(1234), None));
@@ -161,20 +161,20 @@ fn a_leader_tells_the_time_and_whether_the_log_is_ahead() {
     let ahead = Told { time: Duration::from_secs(5000), marks_follow: true };
     shell.consensus.times.note(Offset::ZERO, Kind::Noop, &ahead.noop());
     assert!(trouble(&shell).starts_with("the newest time in the log is hours ahead"));
-    shell.consensus.manage(2, Order::List, false);
+    shell.consensus.manage(2, AdminRequest::List, false);
     shell.settle();
     let Some(Answer::Managed(managed)) = shell.answer(2) else { panic!() };
     assert_eq!((managed.clock_ms, managed.log_ahead_ms), (Some(1234), Some(5_000_000)));
 }
 
-/// Found by an adversary: a node joined with a clock 60 days ahead, led, and trimmed the whole log.
+/// Regression: a node joined with a clock 60 days ahead, led, and trimmed the whole log.
 #[test]
 fn a_joining_node_does_not_trust_its_own_clock() {
     let mark = Mark { index: Index::new(1), offset: Offset::ZERO };
     let knows_time = |meta| {
         let mut shell = Shell::recover(meta, mark, Vec::new());
         shell.turn();
-        shell.consensus.clocks.time().is_some()
+        shell.consensus.members.clocks().time().is_some()
     };
     assert!(knows_time(meta()));
     assert!(!knows_time(MetaState { node: NodeId::new(2).unwrap(), ..meta() }));

@@ -9,7 +9,7 @@ use std::ops::Range;
 use loglog::{
     Client, Compression, Offset, PackBuilder, PackOptions, Replica, ReplicaOptions, block_on,
 };
-use loglog_core::control::Control;
+use loglog_core::log::control::Control;
 use loglog_proto::entry::{self, EntryRef, Kind};
 use loglog_proto::header::{HEADER, SegmentHeader};
 use serde_json::Value;

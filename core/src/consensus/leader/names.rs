@@ -1,0 +1,190 @@
+//! Names: what the log remembers until it is released is changed, and stands in the log again
+//! before a node that starts would not find it any more (S41).
+
+use std::mem::take;
+
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::limits::NAME_BYTES_MAX;
+use loglog_proto::manage::{Managed, NameChange};
+use loglog_proto::versions::TIMES_AND_NAMES;
+use loglog_proto::{Term, WriterId};
+use rand::Rng;
+
+use super::admin::beyond_end;
+use super::{Decided, IS_NEW, ProposedRequest};
+use crate::consensus::Consensus;
+use crate::consensus::turn::Turn;
+use crate::effects::Answer;
+use crate::log::control::Control;
+use crate::log::names::{Named, Names, STATEMENT_BYTES_MAX, Statement, Uncommitted, bytes_of};
+
+/// What is asked about names in one turn. Thousands of readers may save their places at once.
+pub(super) struct NameChanges<T> {
+    /// Those in the log, and those that are planned.
+    uncommitted: Option<Uncommitted>,
+    planned: Vec<(String, Option<Named>)>,
+    planned_bytes: usize,
+    waiting: Vec<(T, String, String)>,
+    is_listed: bool,
+}
+
+impl<T> NameChanges<T> {
+    pub(super) const fn new() -> Self {
+        Self {
+            uncommitted: None,
+            planned: Vec::new(),
+            planned_bytes: 0,
+            waiting: Vec::new(),
+            is_listed: false,
+        }
+    }
+
+    /// Plans a change that was decided. Returns whether one entry can take no more.
+    pub(super) fn add(
+        &mut self,
+        names: &Names,
+        token: T,
+        change: Statement,
+        message: String,
+    ) -> bool {
+        let name = change.names.first().map_or_else(String::new, |it| it.0.clone());
+        self.planned.extend(change.names.iter().cloned());
+        self.planned_bytes += bytes_of(&name);
+        self.waiting.push((token, message, name));
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.note(names, change);
+        }
+        self.planned_bytes + bytes_of("") + NAME_BYTES_MAX > STATEMENT_BYTES_MAX
+    }
+}
+
+impl<T> Consensus<T> {
+    fn uncommitted_names(&self) -> Uncommitted {
+        let mut uncommitted = Uncommitted::default();
+        for (_, control) in self.local.raw.store().coming_controls() {
+            if let Control::Names(statement) = control {
+                uncommitted.note(&self.writers.names, statement);
+            }
+        }
+        uncommitted
+    }
+
+    /// The names after all that is in the log.
+    fn names_at_end(&self) -> Names {
+        let mut names = self.writers.names.clone();
+        for (end, control) in self.local.raw.store().coming_controls() {
+            if let Control::Names(statement) = control {
+                names.apply(end, statement);
+            }
+        }
+        names
+    }
+
+    /// The names for an operator. They are long, so only one list is made in a turn.
+    pub(super) fn list_names_once(&self, changes: &mut NameChanges<T>) -> Result<Decided, Refusal> {
+        if std::mem::replace(&mut changes.is_listed, true) {
+            return Err(Refusal::new(Code::Busy, "others ask for the names just now: try again"));
+        }
+        self.list_names()
+    }
+
+    pub(super) fn list_names(&self) -> Result<Decided, Refusal> {
+        let (term, committed) = (Term::new(self.local.raw.raft.term), self.local.committed.index);
+        if self.local.raw.store().term_of(committed) != Some(term) {
+            return Err(Refusal::new(Code::Unavailable, IS_NEW));
+        }
+        let names = self.writers.names.list();
+        Ok(Decided::Told(Managed { names, ..self.managed(String::new()) }))
+    }
+
+    pub(super) fn decide_name(
+        &mut self,
+        change: &NameChange,
+        changes: &mut NameChanges<T>,
+    ) -> Result<Decided, Refusal> {
+        if self.local.meta.membership.level < TIMES_AND_NAMES {
+            let message = "the cluster is at level 1, which has no names: run `loglog upgrade`";
+            return Err(Refusal::new(Code::Unavailable, message));
+        }
+        if !self.local.raw.raft.commit_to_current_term() {
+            return Err(Refusal::new(Code::Unavailable, IS_NEW));
+        }
+        if let NameChange::Cursor { offset, .. } = change
+            && *offset > self.local.committed.offset
+        {
+            return beyond_end(&self.local, *offset);
+        }
+        // What is left is for the entry that trims the log.
+        if self.members.disk_full(&self.local, 0) {
+            return Err(self.leader.no_room(&self.local, &self.members, 0));
+        }
+        let mut change = change.clone();
+        if let NameChange::Writer { id, .. } = &mut change {
+            // A client that chose the id could name another's writer, and block it.
+            *id = WriterId::new(self.local.rng.random()).with_prefix(Some(id.prefix()));
+        }
+        let uncommitted = changes.uncommitted.get_or_insert_with(|| self.uncommitted_names());
+        let control = Control::Names(self.writers.names.plan(uncommitted, &change)?);
+        Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
+    }
+
+    /// Proposes the planned changes, in one entry.
+    pub(super) fn change_names(&mut self, changes: &mut NameChanges<T>, turn: &mut Turn<T>) {
+        if changes.waiting.is_empty() {
+            return;
+        }
+        self.seal_within_rate(turn);
+        self.tell_time(turn);
+        self.keep_names(turn);
+        let (names, waiting) = (take(&mut changes.planned), take(&mut changes.waiting));
+        // What was proposed may be committed before the next change is decided.
+        (changes.planned_bytes, changes.uncommitted) = (0, None);
+        match self
+            .leader
+            .propose_entry(&mut self.local, &Control::Names(Statement { is_full: false, names }))
+        {
+            Ok(log_id) => {
+                let requests = waiting.into_iter().map(|(token, message, name)| ProposedRequest {
+                    log_id,
+                    token,
+                    message,
+                    name: Some(name),
+                    is_of_members: false,
+                });
+                self.leader.proposed_requests.extend(requests);
+                self.drain(turn);
+            }
+            Err(refusal) => {
+                let refused = || Answer::Refused(refusal.clone());
+                turn.answers.extend(waiting.into_iter().map(|(token, ..)| (token, refused())));
+            }
+        }
+    }
+
+    /// Writes all names again, if they are about to leave the remembered part of the log. Asked
+    /// before whatever can fill that: appends, and names themselves.
+    pub(super) fn keep_names(&mut self, turn: &mut Turn<T>) {
+        let end = self.local.raw.store().end();
+        if self.writers.names.are_due(end, self.writers.memory())
+            && !self.members.disk_full(&self.local, 0)
+        {
+            self.state_names(turn);
+        }
+    }
+
+    /// Writes all names again.
+    pub(super) fn state_names(&mut self, turn: &mut Turn<T>) {
+        let names = self.names_at_end();
+        if names.is_empty() {
+            return;
+        }
+        let end = self.local.raw.store().end();
+        for statement in names.statements(|writer| self.writers.newest_of(writer)) {
+            if self.leader.propose_entry(&mut self.local, &Control::Names(statement)).is_err() {
+                return;
+            }
+            self.drain(turn);
+        }
+        self.writers.names.stated(end);
+    }
+}

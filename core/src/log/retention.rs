@@ -1,0 +1,208 @@
+//! Decides how much of the log stays (S43).
+//!
+//! Keeps:  if an input such as the time is unknown, less is trimmed, never more.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use loglog_proto::limits::BATCH_BYTES;
+use loglog_proto::manage::Name;
+use loglog_proto::response::Hold;
+use loglog_proto::{Length, Offset, since};
+use loglog_storage::LogReader;
+
+use crate::consensus::{AdminRequest, last_clients_end};
+
+/// A search by time may read a whole segment, so it is repeated only after this part of the age.
+const SEARCHES_PER_AGE: u32 = 100;
+/// For large ages it is repeated this often, so that trims stay small.
+const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(600);
+
+/// No hold ends so soon after the node's start: its limits may be new, or it was switched off for
+/// long. With a whole `keep.hold_max`, a node that restarts every night would never end a hold.
+const HOLD_AFTER_START: Duration = Duration::from_secs(3600);
+
+/// Entries may stay a tenth of their age limit longer. Half of that is for the wait for a seal.
+const SEALS_PER_AGE: u32 = 20;
+/// After each seal a node prepares a whole new file. This is within the minute of a time mark.
+const SEAL_INTERVAL_MIN: Duration = Duration::from_secs(30);
+
+/// The [`Settings::seal_interval`](crate::Settings::seal_interval) that `keep.age_max` needs.
+#[must_use]
+pub fn seal_interval(age_max: Duration) -> Duration {
+    (age_max / SEALS_PER_AGE).max(SEAL_INTERVAL_MIN)
+}
+
+/// The settings `keep.*`; `None` sets no limit.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Keep {
+    pub bytes_max: Option<Length>,
+    pub age_max: Option<Duration>,
+    pub hold_max: Duration,
+    pub never_before: Option<Duration>,
+}
+
+/// The committed log at one moment. Its methods read the disk.
+#[derive(Debug)]
+pub struct CommittedLog {
+    reader: LogReader,
+    /// Those of the segments with a committed batch.
+    bases: Vec<Offset>,
+    end: Offset,
+}
+
+impl CommittedLog {
+    #[must_use]
+    pub fn new(reader: LogReader, end: Offset) -> Self {
+        let kept = reader.start()..end;
+        let bases = reader.segments().into_iter().map(|segment| segment.header.base_offset);
+        Self { bases: bases.filter(|base| kept.contains(base)).collect(), reader, end }
+    }
+
+    /// See [`since::offset_at`].
+    #[must_use]
+    pub fn offset_at(&self, time: Duration) -> Offset {
+        let read = |at, max| self.reader.read(at, max, self.end).ok();
+        since::offset_at(time, &self.bases, self.end, &read)
+    }
+
+    fn reached_by(&self, offset: Offset) -> Option<Duration> {
+        let read = |at, max| self.reader.read(at, max, self.end).ok();
+        (offset <= self.end).then(|| since::reached_by(offset, &self.bases, self.end, &read))?
+    }
+
+    /// The request to drop what lies before an offset, and where the log begins after it.
+    #[must_use]
+    pub fn trim(&self, before: Offset) -> (AdminRequest, Offset) {
+        match AdminRequest::trim(&self.reader, before, self.end) {
+            order @ AdminRequest::Trim { to, .. } => (order, to.offset),
+            order => (order, Offset::ZERO),
+        }
+    }
+
+    /// The first byte that is kept.
+    #[must_use]
+    pub fn start(&self) -> Offset {
+        self.bases.first().copied().unwrap_or(self.end)
+    }
+}
+
+/// What the leader has to do.
+#[derive(Debug, Default)]
+pub struct Plan {
+    pub trim: Option<AdminRequest>,
+    pub hold: Option<Hold>,
+    /// More is to be trimmed once the log is committed beyond this offset.
+    pub full_at: Option<Offset>,
+    /// All entries are too old, but the last one's end lies inside a segment, which stays (S36).
+    pub is_overdue: bool,
+}
+
+/// What a leader remembers between two plans. A new leader finds it again in the time marks.
+#[derive(Debug, Default)]
+pub struct Retention {
+    keep: Keep,
+    /// For how long the node had run when it began to lead.
+    uptime: Duration,
+    /// When the node started, since 1970.
+    started: Option<Duration>,
+    aged: Search,
+    unprotected: Search,
+    /// Since when a segment with a cursor is beyond the limits, by its base.
+    due_since: BTreeMap<Offset, Duration>,
+}
+
+/// The last search for the end of the entries that have a certain age.
+#[derive(Debug, Default)]
+struct Search {
+    made: Duration,
+    found: Offset,
+}
+
+impl Search {
+    fn older_than(&mut self, age: Duration, log: &CommittedLog, now: Option<Duration>) -> Offset {
+        let interval = (age / SEARCHES_PER_AGE).min(SEARCH_INTERVAL_MAX);
+        if let Some(now) = now.filter(|now| now.abs_diff(self.made) >= interval) {
+            *self = Self { made: now, found: log.offset_at(now.saturating_sub(age)) };
+        }
+        self.found
+    }
+}
+
+impl Retention {
+    /// For a leader whose process has run for `uptime`.
+    #[must_use]
+    pub fn new(keep: Keep, uptime: Duration) -> Self {
+        Self { keep, uptime, ..Self::default() }
+    }
+
+    /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing while a
+    /// majority `is_full`, since they cannot move either.
+    pub fn plan(
+        &mut self,
+        log: &CommittedLog,
+        now: Option<Duration>,
+        names: &[Name],
+        is_full: bool,
+    ) -> Plan {
+        self.started = self.started.or(now.map(|now| now.saturating_sub(self.uptime)));
+        let start = log.start();
+        self.due_since = self.due_since.split_off(&start);
+        let due = self.due(log, now);
+        let cursors = names.iter().filter_map(|it| Some((Offset::new(it.offset?), &it.name)));
+        let mut cursors: Vec<_> = cursors.filter(|(at, _)| (start..due).contains(at)).collect();
+        cursors.sort_unstable();
+        let held = cursors.into_iter().filter(|_| !is_full).find_map(|(at, name)| {
+            let left = now.map_or(self.keep.hold_max, |now| self.hold_left(at, log, now));
+            (!left.is_zero()).then_some((at, name, left))
+        });
+        let (order, to) = log.trim(held.map_or(due, |(at, ..)| at));
+        let hold = held.map(|(_, name, left)| Hold {
+            cursor: name.clone(),
+            bytes: (due - to.max(start)).get(),
+            left_s: left.as_secs(),
+        });
+        let full_at = |max: Length| {
+            let next = log.bases.iter().map(|base| *base + max).find(|at| *at >= log.end);
+            next.unwrap_or(log.end + Length::of(BATCH_BYTES))
+        };
+        let full_at = self.keep.bytes_max.map(full_at);
+        let is_overdue = due <= start
+            && self.aged.found == log.end
+            && self.keep.never_before <= self.keep.age_max
+            && last_clients_end(&log.reader, log.end).is_some_and(|at| start < at && at < log.end);
+        Plan { trim: (to > start).then_some(order), hold, full_at, is_overdue }
+    }
+
+    /// Where the log would begin without cursors.
+    fn due(&mut self, log: &CommittedLog, now: Option<Duration>) -> Offset {
+        let by_size = self.keep.bytes_max.map(|max| {
+            log.bases.iter().copied().find(|base| log.end - *base <= max).unwrap_or(log.end)
+        });
+        let by_age = self.keep.age_max.map(|age| self.aged.older_than(age, log, now));
+        let mut due = by_size.max(by_age).unwrap_or_default();
+        if let Some(age) = self.keep.never_before.filter(|_| due > log.start()) {
+            due = due.min(self.unprotected.older_than(age, log, now));
+        }
+        log.trim(due).1
+    }
+
+    /// How much longer a cursor holds its segment, which is sealed and beyond the limits.
+    fn hold_left(&mut self, cursor: Offset, log: &CommittedLog, now: Duration) -> Duration {
+        let next = log.bases.partition_point(|base| *base <= cursor);
+        let base = log.bases[next - 1];
+        let keep = self.keep;
+        let since = self.due_since.entry(base).or_insert_with(|| {
+            let reached = |offset| log.reached_by(offset).unwrap_or(now);
+            let aged = |age| reached(log.bases.get(next).copied().unwrap_or(log.end)) + age;
+            let by_size = keep.bytes_max.map(|max| reached(base + max + Length::new(1)));
+            let by_limits = by_size.into_iter().chain(keep.age_max.map(aged)).min();
+            by_limits.max(keep.never_before.map(aged)).map_or(now, |since| since.min(now))
+        });
+        let earliest = self.started.unwrap_or(now) + keep.hold_max.min(HOLD_AFTER_START);
+        (*since + keep.hold_max).max(earliest).saturating_sub(now)
+    }
+}
+
+#[cfg(test)]
+mod tests;
