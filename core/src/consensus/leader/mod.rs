@@ -49,12 +49,12 @@ pub(super) struct Leader<T> {
     queue: AppendQueue<T>,
     window: Window,
     proposed: VecDeque<Proposed<T>>,
+    read_index: ReadIndexQueue<T>,
     /// Answers to repeated appends, by the end that must be committed first.
     repeats: BTreeMap<(Offset, u64), (T, Appended)>,
     repeats_next: u64,
     /// While it leads others.
     recent: inline::Recent,
-    read_index: ReadIndexQueue<T>,
     seals: Seals,
     /// Old batches that the shell reads for raft-rs.
     fetching: Vec<(u64, Index, GetEntriesContext)>,
@@ -111,10 +111,10 @@ impl<T> Leader<T> {
             queue: AppendQueue::new(),
             window: Window::new(),
             proposed: VecDeque::new(),
+            read_index: ReadIndexQueue::new(),
             repeats: BTreeMap::new(),
             repeats_next: 0,
             recent: inline::Recent::new(settings.recent_bytes_max),
-            read_index: ReadIndexQueue::new(),
             seals: Seals::default(),
             fetching: Vec::new(),
             fetches: 0,
