@@ -198,15 +198,15 @@ async fn a_follower_that_comes_back_gets_uploads_again() {
     // An append may be acknowledged before its upload is sent, which then never is. So delay the
     // commit.
     cluster.nodes[0].set(|behaviour| behaviour.commits = false);
-    let (append, uploaded) = tokio::join!(client.append(numbered(7)), async {
-        until("an upload", || cluster.nodes[2].uploads().len() > before).await;
+    let (append, ()) = tokio::join!(client.append(numbered(7)), async {
+        // Uploads of earlier appends may still arrive.
+        let uploads = || cluster.nodes[2].uploads().into_iter().skip(before);
+        until("its upload", || uploads().any(|it| it.payloads.ends_with(&numbered(7)))).await;
         // The upload may arrive before the append.
         cluster.nodes[0].set(|behaviour| behaviour.commits = true);
         cluster.nodes[0].commit();
-        cluster.nodes[2].uploads().pop().unwrap()
     });
     append.unwrap();
-    assert_eq!(uploaded.payloads, numbered(7));
 }
 
 /// Regression: each of many clients tried again with a whole payload every two seconds.
