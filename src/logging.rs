@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!     slog macros ───┐
-//!     `log` records ─┼─► level ─► bounded queue ─► thread ─► terminal lines or JSON ─► standard
-//!     error `tracing` ─────┘             full: dropped, counted, reported
+//!     `log` records ─┼─► level ─► bounded queue ─► thread ─► terminal lines or JSON ─► stderr
+//!     `tracing` ─────┘             full: dropped, counted, reported
 //! ```
 //!
 //! Loggers are passed as arguments, with a child for each actor. Only the messages of dependencies

@@ -127,7 +127,7 @@ impl Quota {
 
 impl Permit {
     /// Holds exactly `units` from now on. False if too few are free, or the owner would have
-    /// more than half. What is resized cannot wait, so it need not leave as much free as it holds.
+    /// more than half. What is resized cannot wait, so it leaves only an eighth of that free.
     #[must_use]
     pub fn resize(&mut self, units: usize) -> bool {
         if units < self.units {
@@ -192,8 +192,9 @@ impl Ledger {
 
     fn try_grow(&mut self, owner: Owner, units: usize) -> bool {
         let held = self.accounts.get(&owner).map_or(0, |account| account.held);
+        let after = held + units;
         let is_allowed =
-            self.ring.is_empty() && units <= self.free && held + units <= self.total / 2;
+            self.ring.is_empty() && after <= self.total / 2 && units + after / 8 <= self.free;
         if is_allowed {
             self.grant(owner, units);
         }
@@ -419,6 +420,7 @@ mod tests {
         permits.iter_mut().for_each(|permit| assert!(permit.resize(permit.modest_size())));
         assert_eq!(permits.each_ref().map(|permit| permit.units), [300, 200, 133]);
         assert!(permits[0].resize(450) && !permits[0].resize(451));
+        assert!(permits[2].resize(0) && permits[1].resize(400) && !permits[1].resize(401));
     }
 
     #[tokio::test]

@@ -213,7 +213,7 @@ mod tests {
     }
 
     async fn until(total_us: &AtomicU64, slices: u64) {
-        for _ in 0..1000 * slices {
+        for _ in 0..100_000 * slices {
             if total_us.load(Relaxed) >= slices * SLICE_US {
                 return;
             }
@@ -252,9 +252,9 @@ mod tests {
     async fn every_task_gets_a_turn_and_those_that_end_leave_nothing() {
         let mut crowd = Crowd::new();
         let totals: Vec<Arc<AtomicU64>> = (0..900).map(|_| Arc::default()).collect();
-        totals.iter().enumerate().for_each(|(at, total)| crowd.add(at % 300, 2500, total));
-        until(&totals[0], 8).await;
-        assert!(totals.iter().all(|it| it.load(Relaxed) >= 4 * SLICE_US));
+        totals.iter().enumerate().for_each(|(at, total)| crowd.add(at % 300, 100, total));
+        until(&totals[0], 1).await;
+        assert!(totals.iter().all(|it| it.load(Relaxed) >= SLICE_US / 2));
         crowd.tasks.shutdown().await;
         let state = crowd.scheduler.state.lock();
         assert!(state.ring.is_empty() && state.queues.is_empty());

@@ -5,13 +5,13 @@
 //! Never:  waits for anything but the disk: a shell calls it where that may take its time.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 
 use bytes::{Bytes, BytesMut};
 use loglog_proto::entry::Kind;
 use loglog_proto::limits::INLINE_BYTES_MAX;
 use loglog_proto::{Index, Length, LogId, Offset};
 use loglog_storage::{LogReader, ScanError};
+use parking_lot::Mutex;
 
 use crate::effects::Fetch;
 use crate::log::batch::{Content, MESSAGE_BATCHES_MAX, Reference};
@@ -39,12 +39,12 @@ pub struct BatchOffsets(Mutex<VecDeque<(Index, Offset)>>);
 
 impl BatchOffsets {
     fn of(&self, index: Index) -> Option<Offset> {
-        let places = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let places = self.0.lock();
         places.iter().find(|(at, _)| *at == index).map(|(_, offset)| *offset)
     }
 
     fn remember(&self, index: Index, offset: Offset) {
-        let mut places = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut places = self.0.lock();
         places.push_back((index, offset));
         if places.len() > PLACES_MAX {
             places.pop_front();
