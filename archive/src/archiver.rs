@@ -193,7 +193,7 @@ impl Archiver {
         let url = self.store.url.clone();
         let found = match (self.store.description().await, self.contents.last()) {
             (Ok(None), Some(_)) => {
-                let why = "it has segments and no archive.json: choose an empty place, or write \
+                let why = "it has segments and no archive.json: choose an empty folder, or write \
                     that file again (docs/format.md)"
                     .to_owned();
                 return Err(ArchiveError::Unusable { url, why });

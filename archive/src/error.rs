@@ -5,35 +5,45 @@ use loglog_proto::{ClusterId, Offset};
 /// Why an archive could not be read or written. It is always safe to try again.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the messages explain the variants")]
+#[expect(missing_docs, reason = "the messages explain the fields")]
 pub enum ArchiveError {
+    /// The URL, the settings of the store or its content do not allow an archive there.
     #[error("'{url}' cannot be used as an archive: {why}")]
     Unusable { url: String, why: String },
+    /// There is no archive at this URL.
     #[error("{url} holds no archive: check the address, or make one with `loglog archive`")]
     Empty { url: String },
+    /// A request to the folder or object store failed.
     #[error("cannot {action} {object}: {why}")]
     Store { action: &'static str, object: String, why: String },
+    /// An object is in cold storage. Restore it with the provider's tool first.
     #[error(
         "{object} is in cold storage: restore it with the provider's tool, such as `aws s3api \
          restore-object`, and try again when that is done"
     )]
     Cold { object: String },
+    /// An object was removed while it was read. Try again.
     #[error("{object} was removed while it was read: try again")]
     Gone { object: String },
+    /// The archive belongs to another log. Give each log its own URL.
     #[error(
         "{url} is the archive of cluster {found}, and this log is cluster {expected}: give each \
          log an address of its own, also after a restore"
     )]
     OtherCluster { url: String, expected: ClusterId, found: ClusterId },
+    /// The log does not continue the archive, as after a restore. Begin a new archive.
     #[error(
         "the log does not continue the archive, which ends at {end}: the log was put back from a \
          copy, or the archive's last object is damaged. Keep this archive, and begin another one"
     )]
     OtherHistory { end: Offset },
+    /// The archive lacks a range of offsets.
     #[error("the archive lacks the offsets {from} to {to}")]
     Hole { from: Offset, to: Offset },
+    /// An object of the archive is damaged.
     #[error("{object} is damaged: {what}")]
     Damaged { object: String, what: String },
+    /// A request to the log failed.
     #[error(transparent)]
     Log(#[from] loglog_client::Error),
 }

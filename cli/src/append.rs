@@ -41,7 +41,7 @@ pub(crate) struct Args {
     #[arg(long)]
     whole: bool,
 
-    /// Take the output of `loglog read --json`: payloads of any bytes, exactly as they were
+    /// Read the input in the format of `loglog read --json`, which can hold any bytes
     #[arg(long, conflicts_with_all = ["whole", "lines"])]
     json: bool,
 

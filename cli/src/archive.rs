@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     every: Option<Duration>,
 
-    /// The cursor that holds retention back. By default archive/URL
+    /// The cursor that delays retention until entries are archived. By default archive/URL
     #[arg(long, value_name = "NAME")]
     cursor: Option<String>,
 

@@ -35,7 +35,7 @@ const BEFORE: Duration = Duration::from_secs(3600);
 
 #[derive(Subcommand)]
 pub(crate) enum Certs {
-    /// Make the authority of a new cluster: everything else is signed with its key
+    /// Make a cluster's certificate authority, which signs all other certificates
     New {
         #[command(flatten)]
         at: At,
@@ -51,7 +51,7 @@ pub(crate) enum Certs {
         /// Names or IP addresses by which browsers and Prometheus reach its admin endpoint. Clients
         /// and nodes need none
         hosts: Vec<String>,
-        /// The cluster's id, if it is not the authority's: `loglog recover` makes a new one
+        /// The cluster's id, if it has changed since `loglog certs new`, as after `loglog recover`
         #[arg(long, value_name = "ID")]
         cluster: Option<ClusterId>,
         #[command(flatten)]
@@ -92,7 +92,7 @@ pub(crate) enum Certs {
 
 #[derive(clap::Args)]
 pub(crate) struct At {
-    /// Where the authority and the folders lie
+    /// The directory with the certificate authority and the folders of nodes and clients
     #[arg(long, value_name = "DIR", default_value = "./certs")]
     dir: PathBuf,
 }

@@ -24,7 +24,8 @@ const OPEN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-It keeps no state and waits through outages. It may be killed at any time, and may run twice.
+The command keeps its position in the logs, and waits while a log is unavailable.
+You can kill it at any time. Two of them at once copy no entry twice.
 More: docs/years.md, \"Copies\".")]
 pub(crate) struct Args {
     /// The logs to read, each written as for --endpoints: nodes, an archive, or both
@@ -41,7 +42,8 @@ pub(crate) struct Args {
     from: From,
 
     /// Copy only what was appended between two times, and up to a minute around them:
-    /// '2026-12-01..2026-12-02'. Either may be left out. It applies to each run anew
+    /// '2026-12-01..2026-12-02'. Either may be left out. The filter is not saved: give it on every
+    /// run
     #[arg(long, value_name = "SINCE..UNTIL", value_parser = period)]
     filter_time: Option<Period>,
 

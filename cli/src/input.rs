@@ -232,7 +232,7 @@ fn payload_of(line: &[u8]) -> Result<(Bytes, Vec<String>), String> {
             let bytes = bytes.filter(|_| rest.is_empty());
             bytes.map(Bytes::from).ok_or_else(|| "has a payload_hex that is not hex".to_owned())
         }
-        _ => Err("has not one of payload and payload_hex: to append whole lines, leave out --json"
+        _ => Err("needs either payload or payload_hex: to append whole lines, leave out --json"
             .to_owned()),
     };
     Ok((payload?, foreign))

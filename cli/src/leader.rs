@@ -18,7 +18,7 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 
 #[derive(Subcommand)]
 pub(crate) enum Leader {
-    /// Let a voter lead, and wait until it does
+    /// Make a voter the leader, and wait until it has taken over
     Move(Move),
 }
 

@@ -79,16 +79,16 @@ enum Command {
     /// Show and change the members of the cluster
     #[command(subcommand)]
     Members(members::Members),
-    /// Move the lead
+    /// Transfer leadership to another node
     #[command(subcommand)]
     Leader(leader::Leader),
     /// Show, set and release the names of writers and cursors
     #[command(subcommand)]
     Names(names::Names),
-    /// Show the version of each node, and allow what the newest can do once all know it
+    /// Show the version of each node, and turn on the new features that all nodes support
     ///
-    /// Run it when every node runs the new version and works well. Older versions are refused from
-    /// then on, so until then you can go back.
+    /// Run it when every node runs the new version and works well. Until then you can go back to
+    /// the older version. Afterwards the cluster refuses it.
     Upgrade(upgrade::Args),
     /// Show the content of a segment file or data directory, without a node
     Inspect(inspect::Args),
@@ -113,9 +113,9 @@ enum Command {
     /// Measure speed
     #[command(subcommand)]
     Bench(Bench),
-    /// Print the completions of both programs for a shell
+    /// Print shell completions for loglog and loglogd
     Completions(manual::CompletionArgs),
-    /// Write man pages and completions of both programs into a directory
+    /// Write man pages and shell completions for loglog and loglogd into a directory
     Manual(manual::ManualArgs),
     /// Make an actor of the node fail, for tests (needs debug.faults)
     #[command(hide = true)]

@@ -14,17 +14,17 @@ use loglog_cli_common::exit::Outcome;
 
 #[derive(Subcommand)]
 pub(crate) enum Members {
-    /// Show the members, and how far each one is
+    /// Show the members, and how much of the log each one has
     List(List),
-    /// Take in a new node, first as a learner, and as a voter once it has caught up
+    /// Add a node as a learner, and promote it to a voter once it has caught up
     ///
     /// The node must run in an empty directory, with `cluster.join = true`, the members in
     /// `cluster.nodes`, and addresses that the others reach. configs/join/4.toml is an example. If
     /// this is interrupted, run it again.
     Add(Add),
-    /// Make a learner that has caught up a voter
+    /// Promote a learner that has caught up to a voter
     Promote(One),
-    /// Remove a member. A leader hands over first; the last voter cannot be removed
+    /// Remove a member. A leader first transfers its leadership; the last voter cannot be removed
     Remove(One),
     /// Replace a member whose disk is lost with an empty node of the same id
     ///
@@ -74,7 +74,7 @@ pub(crate) struct Add {
 
 #[derive(clap::Args)]
 pub(crate) struct Replace {
-    /// The node id of the member and its successor
+    /// The member's node id, which the new node must have, too
     #[arg(value_name = "ID", value_parser = node_id)]
     node: NodeId,
 

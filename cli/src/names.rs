@@ -19,17 +19,21 @@ pub(crate) enum Names {
         #[arg(long)]
         json: bool,
     },
-    /// Set a cursor, from which `loglog tail --cursor` goes on
+    /// Set a cursor, from which `loglog tail --cursor` continues
     #[command(after_help = moment::HELP)]
     Set {
+        /// The cursor's name
         name: String,
-        /// Where its reader is to go on: the offset of an entry, `start`, `end`, -N for the last N
+        /// Where its reader continues: the offset of an entry, `start`, `end`, -N for the last N
         /// entries, or a time, which may begin up to a minute early
         #[arg(allow_hyphen_values = true)]
         offset: From,
     },
-    /// Forget a name. What is appended under it from then on may double what is there
-    Release { name: String },
+    /// Delete a cursor or a writer's name. The log then no longer detects that writer's duplicates
+    Release {
+        /// The name of the cursor or writer
+        name: String,
+    },
 }
 
 pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {

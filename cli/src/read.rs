@@ -28,7 +28,7 @@ mod range;
 #[command(after_help = moment::HELP)]
 pub(crate) struct Args {
     /// A data directory or segment file to read instead of asking a node. Damaged entries are left
-    /// out. The last ones may not be committed
+    /// out. The last entries in the files may be uncommitted
     #[arg(conflicts_with_all = ["raw", "follow"])]
     path: Option<PathBuf>,
 
@@ -89,13 +89,13 @@ pub(crate) struct FormArgs {
     #[arg(long, group = "form")]
     json: bool,
 
-    /// Also print when each entry was appended: the last time in the log before it, so up to a
-    /// minute early
+    /// Also print when each entry was appended. This is the last time mark before the entry, so it
+    /// can be up to a minute early
     #[arg(long)]
     time: bool,
 
-    /// Print each event of a pack in place of the pack, in JSON with its number as `event`. Other
-    /// entries are printed as they are. -n counts entries
+    /// Unpack packs, and print each of their events. In JSON, `event` is its number in the pack.
+    /// Other entries are printed as they are. -n counts entries
     #[arg(long)]
     events: bool,
 }

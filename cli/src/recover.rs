@@ -14,9 +14,8 @@ use serde_json::json;
 #[derive(clap::Args)]
 #[command(after_help = "\
 The new directory is the only member of a new cluster, and has everything from the old one, which is
-not changed. Entries that only the lost nodes had are lost. The new cluster refuses the old \
-nodes: do
-not start them again for clients.
+not changed. Entries that only the lost nodes had are lost. The new cluster refuses the old nodes:
+do not start them again for clients.
 The steps before and after: docs/backups.md, \"Most members are lost\".")]
 pub(crate) struct Args {
     /// The data directories of all stopped nodes that are left, or backups. The newest log is taken

@@ -50,8 +50,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = moment::parse, conflicts_with = "end")]
     until: Option<SystemTime>,
 
-    /// Leave out the segments before this offset. The last 256 MiB are restored all the same, since
-    /// they hold the names of writers and cursors
+    /// Leave out the segments before this offset. The last 256 MiB are always restored, since they
+    /// hold the names of writers and cursors
     #[arg(long, value_name = "OFFSET")]
     from: Option<Offset>,
 

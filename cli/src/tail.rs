@@ -20,21 +20,21 @@ pub(crate) struct Args {
     #[arg(value_name = "-N", value_parser = last, allow_hyphen_values = true, hide = true)]
     last: Option<u64>,
 
-    /// Begin there instead: where the last run ended (an offset), at `start` or `end`, or at a
-    /// time, as '10 min ago'. With --cursor, this applies only while the name is new
+    /// Where to begin: an offset, `start`, `end`, or a time such as '10 min ago'. With --cursor,
+    /// this applies only if the cursor does not exist yet
     #[arg(long, visible_alias = "since", value_name = "WHERE")]
     from: Option<From>,
 
-    /// Begin where the last run with this name ended, and save in the log how far this one gets.
-    /// What is written to standard output counts as done: a program behind a pipe loses what it has
-    /// not read when it dies, so run it with --each
+    /// Continue from this cursor, and save the progress in the log. An entry counts as done once it
+    /// is printed, so a program behind a pipe misses entries if it crashes. Use --each to avoid
+    /// that
     #[arg(long, value_name = "NAME", conflicts_with_all = ["number", "last"])]
     cursor: Option<String>,
 
-    /// Run this command of the shell for each entry instead of printing it. It gets the payload as
-    /// its input, and LOGLOG_OFFSET and LOGLOG_END. If it fails, this program ends. With --cursor
-    /// its next run begins with the same entry: after a crash, entries of the last second may come
-    /// again, and none is left out
+    /// Run this shell command for each entry, with the payload as its input and the variables
+    /// LOGLOG_OFFSET and LOGLOG_END. If the command fails, loglog exits with 8, and with --cursor
+    /// the next run begins at that entry. After a crash, the entries of the last second may be
+    /// repeated, but none is skipped
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events"])]
     each: Option<String>,
 

@@ -37,7 +37,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     admin: AdminAt,
 
-    /// Print one picture and exit. This is the default if standard output is not a terminal
+    /// Print the screen once and exit. This is the default if standard output is not a terminal
     #[arg(long)]
     once: bool,
 

@@ -18,9 +18,9 @@ const CLOCKS_DIFFER_MAX: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Remove the segments that end at or before this offset, but keep the end of the last entry
-    /// before it, so that readers go on from there. Each new leader begins a segment, so `end` may
-    /// remove every entry
+    /// Remove the segments that end at or before this offset. A reader that has read all entries
+    /// before the offset can still continue. Each new leader begins a segment, so `end` may remove
+    /// every entry
     #[arg(long, value_name = "N|end", required_unless_present = "older_than")]
     before: Option<Before>,
 

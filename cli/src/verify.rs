@@ -21,8 +21,8 @@ use loglog_cli_common::table::{counted, facts};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Data directories. If a node runs on one, its last bytes may be half written. Without any,
-    /// the archive in --endpoints is checked
+    /// Data directories. If a node runs on one, its last bytes may be half written. If none is
+    /// given, the archive in --endpoints is checked
     dirs: Vec<PathBuf>,
 
     /// Also check that they hold the same log, as the nodes of one cluster do

@@ -67,8 +67,8 @@ pub enum AppendError {
         /// The sequence of the entry, if it was written.
         sequence: Sequence,
     },
-    /// The log was put back from a copy: what was acknowledged since that copy was made is missing.
-    /// This append was not written.
+    /// The log was restored from a backup, and lacks entries that were acknowledged after it. This
+    /// append was not written.
     #[error(
         "the log was put back from a copy: the entry that was acknowledged at {offset} is missing, \
          and perhaps others before it. This one was not written: append again what is missing"
@@ -77,9 +77,8 @@ pub enum AppendError {
         /// Where the last acknowledged entry was.
         offset: Offset,
     },
-    /// An earlier append of the same [`Pipeline`](crate::Pipeline) failed, and the log is to have
-    /// no gaps. Later ones fail, too, until [`flush`](crate::Pipeline::flush) has returned the
-    /// error.
+    /// An earlier append of the same [`Pipeline`](crate::Pipeline) failed. To avoid gaps, all later
+    /// appends fail until [`flush`](crate::Pipeline::flush) has returned the error.
     #[error(
         "an earlier append of this pipeline failed{}; call `flush` to hear why and to go on",
         if *may_have_happened { ". This one is in the log only if all before it are" } else { "" }
@@ -88,7 +87,7 @@ pub enum AppendError {
         /// Whether it was sent. Then it is in the log if all before it are, and if it arrived.
         may_have_happened: bool,
     },
-    /// The client was stopped, or its node in the same program.
+    /// The client, or its embedded node, was stopped.
     #[error("the client or its node was stopped before an answer \
         came{}", if *may_have_happened { "; the append may have happened" } else { "" })]
     Closed {

@@ -65,7 +65,8 @@ pub enum CopyError {
     /// The target did not take the entries.
     #[error("the target: {0}")]
     Target(Error),
-    /// Entries would be doubled, unless [`CopyOptions::from`] says where to continue.
+    /// The position of the copy is lost. Entries would be copied twice, unless
+    /// [`CopyOptions::from`] says where to continue.
     #[error(
         "the source was copied to this target up to about {cursor}, but the target has no \
          position of it: a log was restored, or a name released"
@@ -85,7 +86,7 @@ pub enum CopyError {
         /// How far the log was copied before its restore.
         last: Offset,
     },
-    /// The copy would never end.
+    /// Source and target are the same log, so the copy would never end.
     #[error("source and target are the same log: name another one")]
     SameLog,
 }

@@ -21,7 +21,7 @@ pub enum Error {
         /// What is wrong with it.
         why: &'static str,
     },
-    /// The files with which the client says who it is cannot be used.
+    /// The client's certificate, key or token cannot be used.
     #[error("{0}")]
     Credentials(String),
     /// No node answered.
@@ -31,7 +31,7 @@ pub enum Error {
         /// Each address, and what happened there.
         tried: Vec<String>,
     },
-    /// Nodes answer, but none of those leads.
+    /// Nodes answer, but none of them is the leader.
     #[error(
         "no leader could be reached ({}): more than half of the nodes must run and reach each \
          other (if they are lost for good: `loglog recover`), and this machine must reach the \

@@ -45,8 +45,8 @@ pub struct NamedWriter {
 /// Why an append under a name was not acknowledged.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum AppendAtError {
-    /// Others have got further in between, and may have appended a part of this entry's events. It
-    /// is not in the log.
+    /// Another process has appended under this name meanwhile, perhaps some of the same events.
+    /// This entry is not in the log.
     #[error("another process has appended up to position {last}: go on behind that")]
     Overtaken {
         /// The newest position.
@@ -62,7 +62,7 @@ pub enum AppendAtError {
         /// The newest position that this writer knew to be in the log.
         known: u64,
     },
-    /// It may be in the log or not. Append it again: it is there once.
+    /// The entry may or may not be in the log. Append it again: the log drops a duplicate.
     #[error(transparent)]
     Failed(#[from] Error),
 }

@@ -134,7 +134,7 @@ impl Rights {
     fn refusal(self, who: &impl Display, right: Right) -> Refusal {
         let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
         let message =
-            format!("'{who}' may {all}; {} takes the word {}", right.activity(), right.name());
+            format!("'{who}' may {all}; {} needs the right {}", right.activity(), right.name());
         Refusal::new(Code::Forbidden, message)
     }
 }
@@ -156,7 +156,7 @@ impl Client {
                     let rights = may.insert(Rights::NONE);
                     for (at, right) in texts(value)? {
                         let found = Right::ALL.into_iter().find(|it| it.name() == right);
-                        let why = "no such word; there are read, append, trim, manage";
+                        let why = "no such right; there are read, append, trim, manage";
                         rights.0 |= found.ok_or((at, why))? as u8;
                     }
                 }
@@ -408,7 +408,7 @@ mod tests {
         for (text, wanted) in [
             (
                 "[orders]\nmay = [\"apend\"]",
-                "line 2: no such word; there are read, append, trim, manage",
+                "line 2: no such right; there are read, append, trim, manage",
             ),
             ("[a]\nmay = []\ntoken = \"secret\"", "line 3: no token"),
             ("[a]\nmay = []\nhe = 1", "line 3: not as expected"),

@@ -56,8 +56,8 @@ codes! {
     NotLeader = 8,
     /// The log does not end at the expected offset. The detail is the end.
     Conflict = 9,
-    /// The writer's previous sequence is not its last in the log. The detail is the last, if
-    /// there is one.
+    /// The append does not follow this writer's last sequence in the log. The detail is that
+    /// sequence, if the log has one.
     OutOfOrder = 10,
     /// The node cannot tell if this writer's append is in the log.
     UnknownWriter = 11,
@@ -65,11 +65,12 @@ codes! {
     DiskFull = 12,
     /// The node cannot serve the request now. Nothing was done.
     Unavailable = 13,
-    /// The node stopped or restarted before it was done. It may have happened.
+    /// The node stopped or restarted before it could answer. The request may have taken effect.
     Interrupted = 14,
     /// The append has no payload, and none was uploaded for it.
     NotUploaded = 15,
-    /// The node's configuration or the quorum does not allow the request.
+    /// The client lacks a right, or the cluster's configuration or state does not allow the
+    /// request.
     Forbidden = 16,
     /// The node failed; its log says more.
     Internal = 17,
@@ -79,12 +80,12 @@ codes! {
     Busy = 19,
     /// A message between nodes is for another node, or for an earlier incarnation of this one.
     WrongNode = 20,
-    /// The other node is no member, or a member under another incarnation.
+    /// The other node is not a member, or its data directory is not the one that the cluster knows.
     NotMember = 21,
     /// Another client has used this writer id: the log has another payload under this sequence, or
     /// under the one before.
     SequenceTaken = 22,
-    /// The node does not know who asks.
+    /// The client is not authenticated: its certificate or token is missing or unknown.
     Unknown = 23,
 }
 

@@ -161,7 +161,7 @@ class Ticket:
 
 
 class Cursor(CursorBase):
-    """A reader's place, saved in the log. It holds retention back."""
+    """A reader's position, saved in the log. It holds retention back."""
 
     def save(self, entry: Entry) -> None:
         """Saves that this entry and all before it are done."""

@@ -174,7 +174,7 @@ class Ticket:
 
 
 class Cursor(CursorBase):
-    """A reader's place, saved in the log. It holds retention back."""
+    """A reader's position, saved in the log. It holds retention back."""
 
     async def save(self, entry: Entry) -> None:
         """Saves that this entry and all before it are done."""

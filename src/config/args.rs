@@ -29,7 +29,12 @@ pub struct DaemonArgs {
 const AFTER_HELP: &str = "\
 The file overrides the defaults, environment variables override the file, and flags override both.
 The variable of data.dir is LOGLOGD_DATA__DIR, with two underscores for the dot.
-Sizes and durations need a unit: \"64 MiB\", \"250 ms\". Unknown keys are errors.";
+Sizes and durations need a unit: \"64 MiB\", \"250 ms\". Unknown keys are errors.
+
+Exit codes:
+  0  stopped as requested
+  1  the node could not start, or has failed; its last log message says why
+  2  the command line, the configuration, the certificates or the access file are wrong";
 
 impl DaemonArgs {
     /// Reads the configuration.

@@ -132,7 +132,7 @@ impl Copier<'_> {
         loop {
             let image = Meta::image(self.vfs, &path)?;
             if image.is_installing {
-                let detail = "a snapshot is taking its place; try again in a moment".to_owned();
+                let detail = "a snapshot is replacing it; try again in a moment".to_owned();
                 return Err(BackupError::NoLog { path, detail });
             }
             let copied =

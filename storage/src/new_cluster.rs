@@ -179,7 +179,7 @@ pub fn new_cluster_on(
         return Err(no_log(format!("meta: {detail}")).into());
     };
     if source.is_installing {
-        let detail = "a snapshot is taking its place; start its node once, which finishes that, \
+        let detail = "a snapshot is replacing it; start its node once, which finishes that, \
             and stop it again";
         return Err(no_log(detail.to_owned()).into());
     }

@@ -117,7 +117,7 @@ impl Access {
         forbidden(format!("this origin is not allowed: start with --allow-origin {origin}"))
     }
 
-    /// Checks that the caller is known, and has the word that it `needs`.
+    /// Checks that the caller is known, and has the right that it `needs`.
     pub(crate) fn permit(
         self: &Arc<Self>,
         needs: Option<Right>,

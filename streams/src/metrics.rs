@@ -56,14 +56,14 @@ impl Metrics {
         );
         all.register("connections", "Open connections of clients", self.connections.clone());
         all.register("stored", "Streams in the store", self.streams.clone());
-        let damaged = "Damaged rows that reads have found in the store, and that are not mended";
+        let damaged = "Damaged rows that reads have found in the store, and that are not repaired";
         all.register("damaged_rows", damaged, self.damaged_rows.clone());
-        let applied = "How far the store has the log. Compare it with loglog_committed_offset";
+        let applied = "Log offset that the store has reached. Compare with loglog_committed_offset";
         all.register("applied_offset", applied, self.applied_offset.clone());
         let trouble = "1 if certificates or the access file need attention. /health/ready says why";
         all.register("files_trouble", trouble, self.files_trouble.clone());
         if self.certificate_expires.get() > 0 {
-            let expires = "When the first certificate in tls.crt and ca.crt ends, since 1970";
+            let expires = "When the first certificate in tls.crt and ca.crt expires, in Unix time";
             all.register(
                 "certificate_expires_unix_seconds",
                 expires,

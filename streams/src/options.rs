@@ -21,7 +21,8 @@ pub struct Options {
     #[arg(long, value_name = "DIR")]
     pub serve_tls: Option<PathBuf>,
 
-    /// Who may do what, written as a node's access file: `read`, `append`, and `trim` to delete
+    /// The rights of callers, in the format of a node's access file: `read`, `append`, and `trim`
+    /// to delete
     #[arg(long, value_name = "FILE")]
     pub access: Option<PathBuf>,
 
@@ -33,12 +34,13 @@ pub struct Options {
     #[arg(long, value_name = "ORIGIN")]
     pub allow_origin: Vec<String>,
 
-    /// Hold the log's retention back with this cursor. Each gateway needs its own
+    /// A cursor that delays retention until this gateway has read the entries. Each gateway needs
+    /// its own
     #[arg(long, value_name = "NAME")]
     pub cursor: Option<String>,
 
-    /// Let a new store begin on a trimmed log. If the trimmed part had streams, this gateway would
-    /// disagree with the others
+    /// Confirm that the trimmed part of the log had no streams, so that a new gateway can start
+    /// without it. If it had streams, this gateway will disagree with the others
     #[arg(long)]
     pub no_streams_trimmed: bool,
 }

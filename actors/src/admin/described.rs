@@ -33,8 +33,8 @@ metrics! {
     APPEND = seconds("append", "Time from the arrival of an append at the leader to its answer. If \
         it rises, see whether the disk (loglog_sync_seconds) or a follower (loglog_peer_lag_bytes) \
         is slow.");
-    SYNC = seconds("sync", "Time to write and sync one write group. Every append waits for one at \
-        least: if it rises, the disk is overloaded or failing.");
+    SYNC = seconds("sync", "Time to write and sync one write group. Every append waits for at \
+        least one sync: if it rises, the disk is overloaded or failing.");
     WRITE_GROUP = bytes("write_group", "Log bytes that one sync made durable.");
     WRITE_GROUP_ENTRIES = plain("write_group_entries", "Entries that one sync made durable.");
     APPENDED_ENTRIES = plain("appended_entries", "Entries written and synced in this node's log, \
@@ -53,12 +53,13 @@ metrics! {
         of another node. If there are several, replace the disk.");
     DAMAGE_FOUND = plain("damage_found", "Damage in this node's log that clients reported and a \
         check confirmed. The node repairs it from another one; check the disk.");
-    HELD = bytes("held", "Log bytes that stay beyond keep.bytes_max or keep.age_max, since this \
-        cursor has not passed them. Only the leader knows.");
-    HOLD_LEFT = seconds("hold_left", "Time until the place of this cursor is trimmed, and its \
-        reader loses entries. Only the leader knows.");
-    CURSOR_LOST = bytes("cursor_lost", "Log bytes that were trimmed before this cursor had passed \
-        them. Only the cursor that has lost most is shown, until it is moved or released.");
+    HELD = bytes("held", "Log bytes that stay beyond keep.bytes_max or keep.age_max, because the \
+        cursor in the label `cursor` has not passed them. Only the leader reports it.");
+    HOLD_LEFT = seconds("hold_left", "Time until the position of the cursor in the label `cursor` \
+        is trimmed, and its reader loses entries. Only the leader reports it.");
+    CURSOR_LOST = bytes("cursor_lost", "Log bytes that were trimmed before the cursor in the label \
+        `cursor` had passed them. Only the cursor that has lost most is shown, until it is moved \
+        or released.");
     DISK_FREE = bytes("disk_free", "Free disk space for new entries. Below data.free_min, appends \
         are refused: trim the log or enlarge the disk in time.");
 }
@@ -71,8 +72,8 @@ metrics! {
         appends wait: a majority of the members does not run or does not reach each other.");
     LEADER_CHANGES = plain("leader_changes", "How often this node saw a new leader, the first one \
         included. If it keeps growing, the members or their network are overloaded.");
-    TROUBLE = plain("trouble", "1 for what needs attention on this node, which the label why says \
-        in the words of /health/ready. Nothing if all is well.");
+    TROUBLE = plain("trouble", "1 while this node needs attention, and absent otherwise. The \
+        labels `why` and `severity` are the same as in /health/ready.");
 }
 
 // Other nodes.
@@ -80,8 +81,8 @@ metrics! {
     PEER_CONNECTED = plain("peer_connected", "1 if this node is connected to that peer. If it \
         stays 0, check the peer and the network between them.");
     PEER_LAG_BATCHES = plain("peer_lag_batches", "Batches of the log that the peer lacks. Only the \
-        leader knows.");
-    PEER_LAG = bytes("peer_lag", "Log bytes that the peer lacks. Only the leader knows. If it \
+        leader reports it.");
+    PEER_LAG = bytes("peer_lag", "Log bytes that the peer lacks. Only the leader reports it. If it \
         keeps growing, the peer is too slow for this log.");
     FETCHES = plain("fetches", "Requests to peers for log or payload bytes that no client had \
         uploaded here.");
@@ -105,23 +106,23 @@ metrics! {
 
 // Parts of the program.
 metrics! {
-    ACTOR_RESTARTS = plain("actor_restarts", "Restarts of this part of the node, alone or with its \
-        group. Its log message says why.");
-    ACTOR_PANICS = plain("actor_panics", "Panics of this part of the node. Each is a bug: please \
-        report it with its log message.");
-    ACTOR_MAILBOX_DEPTH = plain("actor_mailbox_depth", "Messages that wait for this part of the \
-        node. If it keeps growing, this part is overloaded.");
-    ACTOR_STALLED = plain("actor_stalled", "1 while this part of the node has work and makes no \
-        progress. If it lasts, the disk hangs or the node needs a restart.");
-    ACTOR_HANDLED = plain("actor_handled", "Messages that this part of the node has handled.");
+    ACTOR_RESTARTS = plain("actor_restarts", "Restarts of this actor, alone or with its group. Its \
+        log message says why.");
+    ACTOR_PANICS = plain("actor_panics", "Panics of this actor. Each is a bug: please report it \
+        with its log message.");
+    ACTOR_MAILBOX_DEPTH = plain("actor_mailbox_depth", "Messages that wait for this actor. If it \
+        keeps growing, the actor is overloaded.");
+    ACTOR_STALLED = plain("actor_stalled", "1 while this actor has work and makes no progress. If \
+        it lasts, the disk hangs or the node needs a restart.");
+    ACTOR_HANDLED = plain("actor_handled", "Messages that this actor has handled.");
     LOG_RECORDS_DROPPED = plain("log_records_dropped", "Log messages of this program that were \
         lost, since they came faster than they could be written.");
     OPEN_CONNECTIONS = plain("open_connections", "Connections of clients without TLS that \
-        access.open lets in. Turn it off once there are none.");
+        access.open lets in. Turn access.open off once there are none.");
     CERTIFICATE_EXPIRES = seconds("certificate_expires_unix", "When the first certificate in the \
-        node's tls.crt and ca.crt ends, in seconds since 1970. Issue a new one in time.");
-    CERTIFICATE_WARNING = seconds("certificate_warning_unix", "When the node begins to warn that \
-        one of those certificates ends, in seconds since 1970: at most 30 days before.");
+        node's tls.crt and ca.crt expires, in seconds since 1970. Issue a new one in time.");
+    CERTIFICATE_WARNING = seconds("certificate_warning_unix", "When the node begins to warn that a \
+        certificate expires, in seconds since 1970: at most 30 days before.");
     BUILD = plain("build", "The version of the program.");
     CPU = seconds("cpu", "Processor time that all threads of the process have used.");
     RESIDENT_MEMORY = bytes("resident_memory", "Memory that the process uses.");

@@ -71,7 +71,7 @@ impl Connection {
         if credit.is_some() {
             self.in_flight += 1;
         } else {
-            let message = "too many orders are open: wait for answers, then try again";
+            let message = "too many management requests are in flight: wait for their answers";
             self.refuse(id, Refusal::new(Code::Busy, message));
         }
         credit

@@ -135,7 +135,7 @@ impl SnapshotReceiver {
                 let hint = match &error {
                     ReceiveError::Peers { error: BulkError::Trimmed { .. }, .. } => {
                         ": if trims overtake it again, keep more of the log, or raise \
-                         peers.bulk_bytes_per_second if the line is faster"
+                         peers.bulk_bytes_per_second if the link is faster"
                     }
                     _ => "",
                 };

@@ -28,7 +28,7 @@ pub struct Args {
     #[arg(long, value_name = "BYTES", default_value = "100")]
     payload: Mix,
 
-    /// Appends in flight for each writer; with --rate, the most of them
+    /// Appends in flight for each writer; with --rate, this is an upper limit
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = in_flight)]
     in_flight: usize,
 
@@ -45,7 +45,7 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1024))]
     writers: u16,
 
-    /// Pack so many events of --payload bytes into each append
+    /// Pack this many events of --payload bytes into each append
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pack: Option<u32>,
 

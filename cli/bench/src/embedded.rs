@@ -34,11 +34,11 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value_t = WRITER_SEQUENCES_MAX, value_parser = in_flight)]
     in_flight: usize,
 
-    /// How long to measure each way in each round
+    /// How long to measure each of the two variants in each round
     #[arg(long, value_name = "TIME", default_value = "2 s", value_parser = parse_duration)]
     duration: Duration,
 
-    /// How often to measure both ways
+    /// How often to repeat the comparison
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: u16,
 

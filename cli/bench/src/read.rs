@@ -53,7 +53,7 @@ pub struct Args {
     #[arg(long, value_name = "BYTES", value_parser = parse_bytes_or_plain)]
     max: Option<u64>,
 
-    /// How often to measure both ways
+    /// How often to repeat the comparison
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: u16,
 

@@ -19,7 +19,7 @@ const STARTING: Duration = Duration::from_secs(120);
 
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Where {
-    /// Start so many nodes on this machine and measure them, in place of the log at --endpoints.
+    /// Start this many nodes on this machine and measure them, instead of the log at --endpoints.
     /// They and their data are removed at the end
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=7))]
     pub(crate) nodes: Option<u16>,
@@ -38,8 +38,8 @@ pub(crate) struct Where {
     #[arg(long, value_name = "TIME", default_value = "0 s", value_parser = parse_duration)]
     pub(crate) busy_poll: Duration,
 
-    /// Admin endpoints of the nodes, separated by commas, to measure what they use. Those of
-    /// --nodes are known
+    /// Admin endpoints of the nodes, separated by commas, to measure the nodes' use of resources.
+    /// Not needed with --nodes
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', conflicts_with = "nodes")]
     pub(crate) admin: Vec<String>,
 }

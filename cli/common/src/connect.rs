@@ -113,8 +113,9 @@ pub fn with_commas(written: &str) -> Result<String, String> {
 
 #[derive(Args, Clone, Debug)]
 pub struct Endpoints {
-    /// Addresses of the nodes, separated by commas: host:port, or unix:/path. The URL or path of an
-    /// archive among them serves what the nodes have trimmed, or all reads if it stands alone
+    /// Addresses of the nodes, separated by commas: host:port, or unix:/path. If you add the URL or
+    /// path of an archive, trimmed entries are read from there. An archive alone is enough for
+    /// reading
     #[arg(
         long,
         global = true,
@@ -125,8 +126,8 @@ pub struct Endpoints {
     )]
     endpoints: String,
 
-    /// Encrypt connections, with ca.crt, tls.crt and tls.key of this folder (`loglog certs`). With
-    /// a token in the file that LOGLOG_TOKEN_FILE names, ca.crt is enough
+    /// Encrypt connections, with ca.crt, tls.crt and tls.key of this folder (`loglog certs`). If
+    /// LOGLOG_TOKEN_FILE names a file with a token, only ca.crt is needed
     #[arg(long, global = true, value_name = "DIR", env = "LOGLOG_TLS")]
     tls: Option<PathBuf>,
 }

@@ -16,8 +16,13 @@ use tokio::runtime::Builder;
 #[command(name = "loglog-streams", version, max_term_width = 110)]
 #[command(args_conflicts_with_subcommands = true)]
 #[command(about = "Serves named streams over HTTP from a log (docs/streams.md)")]
+#[command(after_help = "\
+Exit codes:
+  0  done
+  1  the gateway could not start or has failed, or `check` has found damage
+  2  the command line is wrong")]
 struct Cli {
-    /// Addresses of the nodes, and perhaps of the log's archive, separated by commas
+    /// Addresses of the nodes, and optionally of the log's archive, separated by commas
     #[arg(
         long,
         value_name = "HOST:PORT,…",
@@ -31,7 +36,7 @@ struct Cli {
     #[arg(long, value_name = "DIR", env = "LOGLOG_TLS")]
     tls: Option<PathBuf>,
 
-    /// A file with the token by which the nodes know this gateway
+    /// A file with the token that authenticates this gateway to the nodes
     #[arg(long, value_name = "FILE", env = "LOGLOG_TOKEN_FILE", hide_env_values = true)]
     token_file: Option<PathBuf>,
 

@@ -27,7 +27,8 @@ pub(crate) struct Until {
     #[arg(long)]
     pub(super) learner: bool,
 
-    /// How long it may take to answer and to catch up. After that, run the same command again
+    /// How long to wait until the node has caught up. If the time runs out, run the same command
+    /// again
     #[arg(long, value_name = "TIME", default_value = "30 \
         min", value_parser = loglog::units::parse_duration)]
     pub(super) timeout: Duration,

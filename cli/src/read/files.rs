@@ -139,7 +139,7 @@ impl Found {
             Some((first, places)) => Err(Stop::new(
                 Exit::Damaged,
                 format!(
-                    "{places} damaged places were left out, the first at offset {first}: `loglog \
+                    "{places} damaged ranges were left out, the first at offset {first}: `loglog \
                      inspect` shows them"
                 ),
             )),

@@ -100,7 +100,7 @@ pub enum ReplicaError {
         /// The cluster of the snapshot.
         found: ClusterId,
     },
-    /// The log does not have the entries of which the state was made.
+    /// The log does not have the entries from which the state was built.
     #[error(
         "the state was made of an entry at {offset} of term {term}, and the log has none there: \
          it has lost data, or is damaged; \

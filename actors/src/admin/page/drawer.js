@@ -10,8 +10,8 @@ import * as rates from "./rates.js";
 import { spark, trace } from "./spark.js";
 
 const RESTARTS = {
-  permanent: "restarted in its place",
-  transient: "restarted, unless it ended in peace",
+  permanent: "restarted alone",
+  transient: "restarted, unless it ended normally",
   group: "its whole group is restarted, through recovery",
   never: "it is gone",
 };

@@ -82,7 +82,7 @@ fn log_panics(log: Logger) {
         let at = panic.location().map(ToString::to_string);
         let trace = Backtrace::capture();
         let trace = (trace.status() == BacktraceStatus::Captured).then(|| trace.to_string());
-        error!(log, "panicked: {}", panic.payload_as_str().unwrap_or("without words"); "at" => at,
+        error!(log, "panicked: {}", panic.payload_as_str().unwrap_or("no message"); "at" => at,
             "backtrace" => trace);
     }));
 }

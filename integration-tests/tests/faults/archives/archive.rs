@@ -78,7 +78,7 @@ fn s44_an_archive_takes_no_other_log_and_no_other_history() {
     run!(0, "backup {data} {}", dir.path("backup"));
     append(&log, 10..200);
     run!(0, "archive {url} --endpoints {}", node.address());
-    assert!(run!(1, "archive {data} --endpoints {}", node.address()).contains("an empty place"));
+    assert!(run!(1, "archive {data} --endpoints {}", node.address()).contains("an empty folder"));
     let before = run!(0, "archive check {url}");
 
     let (other, _) = dir.node("other", &[]);
