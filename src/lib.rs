@@ -39,7 +39,15 @@ pub mod units {
     pub use crate::legacy::{Quantity, UnitError};
 }
 
-/// The guide's code, compiled and where it needs no node run.
+// The manual's examples in Rust run as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../docs/guide.md")]
 struct Guide;
+
+#[cfg(doctest)]
+#[doc = include_str!("../docs/state-machines.md")]
+struct StateMachines;
+
+#[cfg(doctest)]
+#[doc = include_str!("../docs/simulation.md")]
+struct Simulation;

@@ -1,12 +1,8 @@
-//! The README's first session, and the quick examples.
-
-use std::path::Path;
-use std::process::Command;
+//! The quick examples.
 
 use loglog_sim::{Host, check};
 use rand::seq::IndexedRandom as _;
 
-use crate::kit::daemon;
 use crate::kit::examples::{has, key_value_tells, run};
 
 // Only their state machines are used. That of `bank` has a mistake on purpose.
@@ -36,30 +32,6 @@ async fn arbitrary_commands(host: Host) -> Result<(), Box<dyn std::error::Error>
 fn snapshots_of_the_examples_hold_any_payload() {
     check(key_value::Pairs::default).program(arbitrary_commands).run(0..1);
     check(work_queue::Queue::default).program(arbitrary_commands).run(0..1);
-}
-
-#[test]
-fn the_readme_shows_what_its_commands_print() {
-    let readme = include_str!("../../../README.md");
-    let session = readme.split("```console\n").nth(1).unwrap().split("```").next().unwrap();
-    let mut steps = session.split("$ ").skip(1).map(|step| step.split_once('\n').unwrap());
-    assert!(steps.next().unwrap().0.starts_with("export PATH"), "the test sets its own");
-    let dir = tempfile::tempdir().unwrap();
-    let node = daemon(&dir).start();
-    let programs = Path::new(crate::kit::LOGLOG).parent().unwrap().to_str().unwrap();
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
-    let mut count = 0;
-    for (command, shown) in steps {
-        let output = Command::new("sh")
-            .args(["-c", command])
-            .env("PATH", &path)
-            .env("LOGLOG_ENDPOINTS", node.address())
-            .output()
-            .unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), shown, "{command}: {output:?}");
-        count += 1;
-    }
-    assert_eq!(count, 3);
 }
 
 #[test]

@@ -27,6 +27,7 @@ mod holding;
 mod input;
 mod life;
 mod limits;
+mod manual;
 mod members;
 mod named;
 mod notify;

@@ -82,7 +82,7 @@ fn each_rule_of_the_safety_page_names_a_test_that_exists() {
     let rules: Vec<&str> = page.split("\n## S").skip(1).collect();
     assert!(rules.len() >= 40);
     for (number, rule) in (1..).zip(rules) {
-        assert!(rule.starts_with(&format!("{number}\n")), "S{number} is missing, or out of order");
+        assert!(rule.starts_with(&format!("{number}: ")), "S{number} is missing, or out of order");
         let test = rule.split_once("\nTest: `").and_then(|(_, rest)| rest.split('`').next());
         let test = test.unwrap_or_else(|| panic!("S{number} names no test"));
         assert!(test.starts_with(&format!("s{number:02}_")), "S{number} names {test}");
@@ -90,60 +90,6 @@ fn each_rule_of_the_safety_page_names_a_test_that_exists() {
             code.contains(&format!("fn {test}(")),
             "S{number} names {test}, which does not exist"
         );
-    }
-}
-
-/// The anchor that GitHub gives a heading.
-fn anchor(heading: &str) -> String {
-    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
-    text.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
-}
-
-/// All documents of the repository.
-fn pages() -> Vec<PathBuf> {
-    let root = crate::kit::root();
-    let names = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md"];
-    let mut pages: Vec<PathBuf> = names.iter().map(|name| root.join(name)).collect();
-    for name in ["docs", "bench", "configs"] {
-        find("md", &root.join(name), &mut pages);
-    }
-    pages
-}
-
-#[test]
-fn files_that_documents_name_exist() {
-    let root = crate::kit::root();
-    let is_file =
-        |name: &&str| name.contains('/') && [".rs", ".md"].iter().any(|end| name.ends_with(end));
-    let mut count = 0;
-    for page in pages() {
-        let text = std::fs::read_to_string(&page).unwrap();
-        for name in text.split('`').skip(1).step_by(2).filter(is_file) {
-            assert!(root.join(name).exists(), "{name} in {}", page.display());
-            count += 1;
-        }
-    }
-    assert!(count >= 5, "{count} files are named");
-}
-
-#[test]
-fn links_between_documents_lead_somewhere() {
-    for page in &pages() {
-        let text = std::fs::read_to_string(page).unwrap();
-        for link in text.split("](").skip(1).map(|rest| rest.split(')').next().unwrap()) {
-            if link.starts_with("http") {
-                continue;
-            }
-            let (file, part) = link.split_once('#').unwrap_or((link, ""));
-            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
-            assert!(target.exists(), "{link} in {}", page.display());
-            let found = part.is_empty()
-                || std::fs::read_to_string(&target)
-                    .unwrap()
-                    .lines()
-                    .any(|line| line.starts_with('#') && anchor(line) == part);
-            assert!(found, "{link} in {}", page.display());
-        }
     }
 }
 

@@ -20,6 +20,7 @@ pub(crate) mod holding;
 pub(crate) mod hostile;
 pub(crate) mod life;
 pub(crate) mod limits;
+pub(crate) mod manual;
 pub(crate) mod members;
 pub(crate) mod named;
 pub(crate) mod peers;

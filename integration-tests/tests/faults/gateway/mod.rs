@@ -2,6 +2,7 @@
 
 mod access;
 mod crowds;
+mod manual;
 mod nginx;
 mod others;
 mod restarts;

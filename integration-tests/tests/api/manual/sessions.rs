@@ -1,0 +1,29 @@
+//! The shell sessions of the manual, each against a new node.
+
+use crate::kit::daemon;
+use crate::kit::manual::{is_shown, read, run_console};
+
+fn run(page: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    run_console(&read(page).replace("127.0.0.1:19196", node.admin()), dir.path(), node.address());
+}
+
+#[test]
+fn the_readme_shows_what_its_commands_print() {
+    run("README.md");
+}
+
+#[test]
+fn the_shell_page_shows_what_its_commands_print() {
+    run("docs/shell.md");
+}
+
+#[test]
+fn only_an_ellipsis_stands_for_other_text() {
+    assert!(is_shown("a…c\n…e", "abc\r\nde\n"));
+    for (shown, printed) in [("", "a"), ("a", "ab"), ("a…a", "a"), ("…b…a…", "ab"), ("…a", "ab")]
+    {
+        assert!(!is_shown(shown, printed), "{shown} matches {printed}");
+    }
+}
