@@ -71,7 +71,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.why }}"
-          description: "docs/admin.md tells more about health."
+          description: "docs/operations/troubleshooting.md has the cause and the cure of this message."
 
       - alert: LogLogActorPanicked
         expr: increase(loglog_actor_panics_total[10m]) > 0

@@ -13,7 +13,7 @@ rule_files:
 scrape_configs:
   # The alerts and the dashboard need this name.
   - job_name: loglog
-    # For nodes with certificates (docs/security.md):
+    # For nodes with certificates (docs/operations/security.md):
     #   scheme: https
     #   tls_config: { ca_file: certs/ca.crt, server_name: node.loglog }
     #   authorization: { credentials_file: token }
