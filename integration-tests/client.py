@@ -1,4 +1,4 @@
-"""A small LogLog client, written from docs/protocol.md alone. `python3 client.py HOST:PORT` tries it, on a log nobody else appends to."""
+"""A small LogLog client, written from docs/reference/protocol.md alone. `python3 client.py HOST:PORT` tries it, on a log nobody else appends to."""
 import collections, itertools, os, random, socket, struct, sys, threading, time
 import msgpack
 
@@ -349,7 +349,7 @@ def check(holds, what):
         raise AssertionError(what)
 
 def try_packs():
-    """The examples of docs/protocol.md, and each of them cut and changed everywhere."""
+    """The examples of docs/reference/protocol.md, and each of them cut and changed everywhere."""
     expected, exes, sums = [b"hi", b"", b"x" * 130], "78" * 130, "9ad2d653 7fe12295 eec17884"
     block = "7f 0268690082 0178 0100 68 60 787878787878"
     for name, text in [("version 1", f"4c506b 01 03000000 02 6869 00 8201 {exes}"),

@@ -57,7 +57,7 @@ impl Archive {
             return Err(ArchiveError::Empty { url });
         }
         // Read last, so that its level covers all that is listed.
-        let why = "it has segments and no archive.json: see docs/format.md".to_owned();
+        let why = "it has segments and no archive.json: see docs/reference/format.md".to_owned();
         let description = store.description().await?.ok_or(ArchiveError::Unusable { url, why })?;
         Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)) })
     }

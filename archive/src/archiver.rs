@@ -194,7 +194,7 @@ impl Archiver {
         let found = match (self.store.description().await, self.contents.last()) {
             (Ok(None), Some(_)) => {
                 let why = "it has segments and no archive.json: choose an empty folder, or write \
-                    that file again (docs/format.md)"
+                    that file again (docs/reference/format.md)"
                     .to_owned();
                 return Err(ArchiveError::Unusable { url, why });
             }

@@ -109,7 +109,7 @@ impl std::fmt::Debug for Bucket {
 
 pub(crate) fn choose_cryptography() {
     // This fails if the program has chosen its cryptography already.
-    #[expect(deprecated, reason = "docs/decisions.md says why it is ring")]
+    #[expect(deprecated, reason = "docs/internals/decisions.md says why it is ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
 }
 

@@ -18,7 +18,8 @@
 //! [`Archiver`] fills an archive. A request to the store is repeated through an outage of a minute.
 //! After a failure the next one waits, for up to a minute, so you may repeat a call at once.
 //!
-//! Everything here needs a tokio runtime. Source: docs/years.md, and docs/format.md, "Archives".
+//! Everything here needs a tokio runtime. Source: docs/operations/archives.md, and
+//! docs/reference/format.md#archives.
 
 #![warn(missing_docs)]
 

@@ -36,7 +36,7 @@ pub struct Description {
     /// The id of the log.
     #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
     pub cluster: ClusterId,
-    /// The level that a reader must know (docs/compatibility.md).
+    /// The level that a reader must know (docs/operations/upgrades.md).
     pub level: u32,
     /// The cluster's segment limit, in bytes.
     pub segment_bytes_max: u64,
@@ -311,7 +311,9 @@ impl Store {
         let why = match bytes.and_then(parse) {
             Ok(description) if LEVELS.contains(description.level) => return Ok(Some(description)),
             Ok(Description { level, .. }) => format!("its log is at level {level}: update LogLog"),
-            Err(error) => format!("{DESCRIPTION} is damaged ({error}): see docs/format.md"),
+            Err(error) => {
+                format!("{DESCRIPTION} is damaged ({error}): see docs/reference/format.md")
+            }
         };
         Err(ArchiveError::Unusable { url: self.url.clone(), why })
     }

@@ -37,7 +37,7 @@ container or pod are used.
   gs://  GOOGLE_APPLICATION_CREDENTIALS or GOOGLE_SERVICE_ACCOUNT, with the path of a key file
   az://  AZURE_STORAGE_ACCOUNT, and AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN
 AWS_PROFILE and ~/.aws are not read. A variable that is ignored gets a warning.
-More: docs/years.md."
+More: docs/operations/archives.md."
 )]
 pub(crate) struct Args {
     /// A folder, or s3://, gs:// or az:// and BUCKET/PREFIX

@@ -11,7 +11,7 @@ use serde_json::json;
 #[derive(clap::Args)]
 #[command(after_help = "\
 The copy has everything that the node had committed when the copying began. Every byte is checked.
-How to restore it: docs/backups.md, \"Restore it\".")]
+How to restore it: docs/operations/backups.md#restore-it.")]
 pub(crate) struct Args {
     /// The node's data directory (data.dir) on this machine. The node may be running
     data_dir: PathBuf,

@@ -26,7 +26,7 @@ const OPEN_PAUSE_MAX: Duration = Duration::from_secs(60);
 #[command(after_help = "\
 The command keeps its position in the logs, and waits while a log is unavailable.
 You can kill it at any time. Two of them at once copy no entry twice.
-More: docs/years.md, \"Copies\".")]
+More: docs/operations/archives.md#copies.")]
 pub(crate) struct Args {
     /// The logs to read, each written as for --endpoints: nodes, an archive, or both
     #[arg(required = true, value_name = "FROM")]
@@ -208,7 +208,7 @@ fn stop_copy(error: CopyError) -> Stop {
         CopyError::Source(error) => stop(&error).after("the source: "),
         CopyError::Target(error) => stop(&error).after("the target: "),
         CopyError::PositionLost { .. } => Stop::failed(format!(
-            "{error}. Continue with --from OFFSET (docs/years.md, \"Restore\")"
+            "{error}. Continue with --from OFFSET (docs/operations/archives.md#restore)"
         )),
         CopyError::SourceRestored { ref writer, last } => Stop::failed(format!(
             "{error}. Run `loglog names release {writer}` on the target, and continue with --from \

@@ -58,7 +58,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ORIGIN", requires = "streams")]
     allow_origin: Vec<String>,
 
-    /// Encrypt all connections, and make certificates for three clients with different rights
+    /// Encrypt all connections, and make certificates for three clients with different permissions
     // It takes the place of the global --tls DIR, so clap needs the same type.
     #[arg(long, num_args = 0, default_missing_value = "on")]
     tls: Option<PathBuf>,

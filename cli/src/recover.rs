@@ -16,7 +16,7 @@ use serde_json::json;
 The new directory is the only member of a new cluster, and has everything from the old one, which is
 not changed. Entries that only the lost nodes had are lost. The new cluster refuses the old nodes:
 do not start them again for clients.
-The steps before and after: docs/backups.md, \"Most members are lost\".")]
+The steps before and after: docs/operations/backups.md#most-members-are-lost.")]
 pub(crate) struct Args {
     /// The data directories of all stopped nodes that are left, or backups. The newest log is taken
     #[arg(required = true)]

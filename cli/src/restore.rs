@@ -33,7 +33,7 @@ use crate::recover::{draw_identity, warn_of_missing_names};
 const PARALLEL: usize = 4;
 
 #[derive(clap::Args)]
-#[command(after_help = "The steps after it: docs/years.md, \"Restore\".")]
+#[command(after_help = "The steps after it: docs/operations/archives.md#restore.")]
 pub(crate) struct Args {
     /// The archive: a folder, or s3://, gs:// or az:// and BUCKET/PREFIX
     url: String,
@@ -102,7 +102,8 @@ pub(crate) async fn run(args: Args) -> Outcome {
             "{dir} holds the log from offset {start} to {end}, whole and checked: {} entries\n\
              it is a new cluster, {cluster}, whose only member is node 1\n\
              start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id\n\
-             set no limits in [keep] until it is archived to a new URL: see docs/years.md",
+             set no limits in [keep] until it is archived to a new URL: see \
+             docs/operations/archives.md",
             grouped(entries)
         ))
     };

@@ -1,7 +1,8 @@
 //! Changes to a directory, as a fuzzer's bytes say: some blind, some that keep checksums right and
 //! so get deep.
 //!
-//! Owns:   the changes. They know the format by heart (docs/format.md), since the product writes
+//! Owns:   the changes. They know the format by heart (docs/reference/format.md), since the product
+//! writes
 //!         none of this.
 
 use loglog_proto::entry::{Kind, Prefix, encode_into};

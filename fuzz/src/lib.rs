@@ -2,7 +2,7 @@
 //!
 //! Owns:   reading of a fuzzer's bytes, data directories that are whole and then changed, what must
 //!         hold of any directory.
-//! Never:  part of the product: see docs/reliability.md, "Fuzzing".
+//! Never:  part of the product: see docs/internals/testing.md#fuzzing.
 
 pub mod alter;
 pub mod base;

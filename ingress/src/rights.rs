@@ -133,8 +133,11 @@ impl Rights {
     #[cold]
     fn refusal(self, who: &impl Display, right: Right) -> Refusal {
         let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
-        let message =
-            format!("'{who}' may {all}; {} needs the right {}", right.activity(), right.name());
+        let message = format!(
+            "'{who}' may {all}; {} needs the permission {}",
+            right.activity(),
+            right.name()
+        );
         Refusal::new(Code::Forbidden, message)
     }
 }
@@ -156,7 +159,7 @@ impl Client {
                     let rights = may.insert(Rights::NONE);
                     for (at, right) in texts(value)? {
                         let found = Right::ALL.into_iter().find(|it| it.name() == right);
-                        let why = "no such right; there are read, append, trim, manage";
+                        let why = "no such permission; there are read, append, trim, manage";
                         rights.0 |= found.ok_or((at, why))? as u8;
                     }
                 }
@@ -169,7 +172,7 @@ impl Client {
                 _ => return Err((key.span().start, EXPECTED)),
             }
         }
-        let why = "this client has no rights: add a line such as may = [\"read\"], or may = []";
+        let why = "this client has no permissions: add for example may = [\"read\"], or may = []";
         Ok(Self { may: may.ok_or((at, why))?, token, names })
     }
 }
@@ -408,12 +411,12 @@ mod tests {
         for (text, wanted) in [
             (
                 "[orders]\nmay = [\"apend\"]",
-                "line 2: no such right; there are read, append, trim, manage",
+                "line 2: no such permission; there are read, append, trim, manage",
             ),
             ("[a]\nmay = []\ntoken = \"secret\"", "line 3: no token"),
             ("[a]\nmay = []\nhe = 1", "line 3: not as expected"),
             ("[a]\nmay = 'read'", "line 2: write a list"),
-            ("[a]\nmay = []\n[b.c]", "line 3: this client has no rights"),
+            ("[a]\nmay = []\n[b.c]", "line 3: this client has no permissions"),
             ("[a]\nmay = []\n[a]\nmay = []", "line 3: this client or key is there twice"),
             ("[a.b]\nmay = []\n['a.b']\nmay = []", "is there twice"),
             ("[uid:7]\nmay = []", "line 1: a name with other characters"),

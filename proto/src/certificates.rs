@@ -1,5 +1,5 @@
 //! How nodes and clients are known: names in certificates, tokens, and what TLS calls the protocols
-//! of the ports (ALPN, RFC 7301). Source: docs/security.md.
+//! of the ports (ALPN, RFC 7301). Source: docs/operations/security.md.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,5 +1,5 @@
 //! A node's answer to a client that found damaged bytes. It is rare, so it travels as a map that
-//! can grow. Source: docs/protocol.md, "Check".
+//! can grow. Source: docs/reference/protocol.md#check.
 
 use serde::{Deserialize, Serialize};
 

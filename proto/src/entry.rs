@@ -14,7 +14,7 @@
 //! CRC of a CRC makes one pass over the payload enough. All-zero bytes are never an entry, since
 //! kind 0 is invalid.
 //!
-//! Source: docs/protocol.md, "Entries".
+//! Source: docs/reference/protocol.md#entries.
 
 use crate::ids::{Sequence, WriterId};
 use crate::position::{Length, Offset, TermTag};

@@ -1,5 +1,5 @@
 //! Error codes: what a node answers to a request that it refuses. A number is never used again for
-//! another meaning. Source: docs/protocol.md, "Errors".
+//! another meaning. Source: docs/reference/protocol.md#errors.
 
 use std::fmt;
 
@@ -69,7 +69,7 @@ codes! {
     Interrupted = 14,
     /// The append has no payload, and none was uploaded for it.
     NotUploaded = 15,
-    /// The client lacks a right, or the cluster's configuration or state does not allow the
+    /// The client lacks a permission, or the cluster's configuration or state does not allow the
     /// request.
     Forbidden = 16,
     /// The node failed; its log says more.

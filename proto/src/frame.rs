@@ -2,7 +2,7 @@
 //!
 //! A length is checked against its limit before memory is reserved for it, and nothing recurses
 //! without a bound, so hostile bytes cost little. Payloads are never copied: they stay slices of
-//! the received bytes. Source: docs/protocol.md, "Frames".
+//! the received bytes. Source: docs/reference/protocol.md#frames.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 

@@ -13,7 +13,8 @@
 //! ```
 //!
 //! All integers are little-endian. The CRC-32C runs over the first 60 bytes. A header depends on
-//! the log alone, so all nodes have the same one (S35). Source: docs/format.md, "Segment file".
+//! the log alone, so all nodes have the same one (S35). Source:
+//! docs/reference/format.md#segment-file.
 
 use crate::ids::ClusterId;
 use crate::limits::POSITION_MAX;

@@ -1,5 +1,5 @@
 //! The forms of the first release (commit 4857736), which later ones changed under the same version
-//! number. Source: docs/compatibility.md.
+//! number. Source: docs/operations/upgrades.md.
 //!
 //! | | First release | Since |
 //! | --- | --- | --- |
@@ -25,7 +25,8 @@ pub const LEVEL: u32 = 1;
 
 /// Both sides log this, so it does not say which of them is the old one.
 pub(crate) const MIXED_CLUSTER: &str = "a node of LogLog's first release cannot work with a later \
-    one: stop all nodes, replace the program on each, and start them again (docs/compatibility.md)";
+    one: stop all nodes, replace the program on each, and start them again \
+    (docs/operations/upgrades.md)";
 
 /// A term of 32 bits as one of 64. The order of terms stays, and so does the tag in their entries.
 /// Term 1 stands for the cluster's birth, then as now.

@@ -22,8 +22,8 @@ pub const BATCH_ENTRIES_MAX: usize = 16_384;
 pub const INLINE_BYTES_MAX: usize = 2048;
 
 /// The most bytes that may be written and not yet synced, unless one batch alone is larger: G in
-/// docs/safety.md (S3). A constant of the format, since recovery tells an unfinished write from
-/// damage by it (S9).
+/// docs/internals/safety.md (S3). A constant of the format, since recovery tells an unfinished
+/// write from damage by it (S9).
 pub const WRITE_GROUP_BYTES_MAX: Length = Length::new(4 << 20);
 
 /// The largest frame on a client connection, without its length: the largest payload and the

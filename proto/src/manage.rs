@@ -1,5 +1,5 @@
 //! Requests that trim the log, change its members or move the lead. They are rare, so they travel
-//! as maps that can grow. Source: docs/protocol.md, "Manage".
+//! as maps that can grow. Source: docs/reference/protocol.md#manage.
 
 use std::fmt;
 

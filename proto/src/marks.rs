@@ -1,4 +1,5 @@
-//! Time marks: entries in which a leader tells its clock. Source: docs/format.md, "Time marks".
+//! Time marks: entries in which a leader tells its clock. Source:
+//! docs/reference/format.md#time-marks.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Requests of clients, one MessagePack array each. Source: docs/protocol.md.
+//! Requests of clients, one MessagePack array each. Source: docs/reference/protocol.md.
 
 use bytes::{Bytes, BytesMut};
 

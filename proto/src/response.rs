@@ -1,5 +1,5 @@
 //! Responses to clients, one MessagePack array each. Rare ones carry a map, which can grow;
-//! frequent ones have fixed fields. Source: docs/protocol.md.
+//! frequent ones have fixed fields. Source: docs/reference/protocol.md.
 
 use std::fmt;
 

@@ -1,5 +1,5 @@
 //! Finds where the entries of a moment begin: by the first time marks of a few segments, and a scan
-//! of one. Source: docs/format.md, "Time marks".
+//! of one. Source: docs/reference/format.md#time-marks.
 //!
 //! Keeps:  the answer is never late, since a trim by age deletes what lies before it. So marks
 //!         count only if they are reached from a segment's base, entry by entry: a payload may look

@@ -1,4 +1,5 @@
-//! Versions: how programs of different ages agree on what to say. Source: docs/compatibility.md.
+//! Versions: how programs of different ages agree on what to say. Source:
+//! docs/operations/upgrades.md.
 
 use std::fmt;
 

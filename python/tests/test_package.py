@@ -95,7 +95,8 @@ class Package(unittest.TestCase):
 
     @unittest.skipUnless(importlib.util.find_spec("msgpack"), "needs msgpack")
     def test_the_smallest_client_of_the_protocol_page_runs(self):
-        code = code_of(PAGE.with_name("protocol.md")).replace("19194", self.node().split(":")[1])
+        page = PAGE.parent / "reference/protocol.md"
+        code = code_of(page).replace("19194", self.node().split(":")[1])
         self.assertEqual(run(sys.executable, "-c", code).stdout, "b'hello'\n")
 
     def test_appends_are_there_once_and_in_order_though_connections_are_cut(self):

@@ -63,7 +63,7 @@ impl NodeBuilder {
         self.set("listen.peer", address)
     }
 
-    /// Serves the admin endpoint (docs/admin.md).
+    /// Serves the admin endpoint (docs/operations/monitoring.md).
     pub fn listen_admin(self, address: &str) -> Self {
         self.set("listen.admin", address)
     }

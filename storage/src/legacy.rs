@@ -1,5 +1,6 @@
 //! Reads and migrates directories of the first release (commit 4857736), whose terms had 32 bits.
-//! Its files have the same version number as today's. Source: docs/format.md, "The first release".
+//! Its files have the same version number as today's. Source:
+//! docs/reference/format.md#the-first-release.
 //!
 //! Entries are never rewritten. Recovery migrates both slots of `meta`, so that the old program
 //! stays away, and then each segment header. Every state on the way can be read.

@@ -11,7 +11,7 @@
 //!                                      └─ LogReader       bytes and entries, for many readers
 //! ```
 //!
-//! What was reported as durable survives any crash. Source: docs/format.md.
+//! What was reported as durable survives any crash. Source: docs/reference/format.md.
 
 pub mod backup;
 mod blocks;

@@ -21,8 +21,8 @@ pub struct Options {
     #[arg(long, value_name = "DIR")]
     pub serve_tls: Option<PathBuf>,
 
-    /// The rights of callers, in the format of a node's access file: `read`, `append`, and `trim`
-    /// to delete
+    /// The permissions of callers, in the format of a node's access file: `read`, `append`, and
+    /// `trim` to delete
     #[arg(long, value_name = "FILE")]
     pub access: Option<PathBuf>,
 

@@ -116,7 +116,7 @@ impl Access {
     }
 }
 
-/// Why a client has no rights at all.
+/// Why a client has no permissions at all.
 pub(super) fn why_unknown(who: &Who) -> String {
     match who {
         Who::Unknown => "say who you are: a certificate (--tls) or a token".to_owned(),

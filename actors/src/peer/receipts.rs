@@ -102,7 +102,7 @@ impl Receipts {
         self.inherited.retain(|it| it.issuer != hello.from);
     }
 
-    /// The file `receipts` (docs/format.md).
+    /// The file `receipts` (docs/reference/format.md).
     pub(super) fn encode(&self) -> Vec<u8> {
         let former = self.former.iter().map(|id| id.get()).collect();
         let lists =

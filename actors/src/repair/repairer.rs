@@ -442,7 +442,7 @@ impl Repairer {
             _ if self.alternative.accepts_loss || self.waits_for_disk() => "",
             _ if gap.is_unreadable => {
                 "; the disk cannot read it now, and that may pass. Check the disk before you give \
-                 anything up (docs/guide.md)"
+                 anything up (docs/operations/troubleshooting.md#damage)"
             }
             Alternative { has_other_voters: false, .. } => {
                 "; no other node votes. Start once with data.accept_loss = true to go on without \
@@ -451,8 +451,8 @@ impl Repairer {
             _ if !self.may_be_given_up(gap) => "",
             _ => {
                 "; it may have been acknowledged, so start the other voters. If they wait for \
-                 other batches, repair by hand (docs/reliability.md). Accept the loss only if \
-                 every other voter is lost or waits for the same batch: save the output of `loglog \
+                 other batches, repair by hand (docs/operations/troubleshooting.md). Accept the \
+                 loss only if every other voter is lost or waits for the same batch: save the output of `loglog \
                  read DIR` on every remaining node, then start once with data.accept_loss = true"
             }
         };

@@ -1,5 +1,5 @@
 //! Just enough of the protocol to read raw bytes, for benches in which a complete client would cost
-//! more than the node. Source: docs/protocol.md, "Hello" and "Read".
+//! more than the node. Source: docs/reference/protocol.md#hello and "Read".
 
 use bytes::{Bytes, BytesMut};
 use loglog_proto::frame::LENGTH;

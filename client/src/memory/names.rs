@@ -13,7 +13,7 @@ use loglog_proto::{Offset, Sequence, WriterId};
 
 use super::model::ModelNode;
 
-/// How a control entry begins that changes some names: docs/format.md, "Control entries".
+/// How a control entry begins that changes some names: docs/reference/format.md#control-entries.
 const SOME_NAMES: [u8; 2] = [4, 0];
 
 #[derive(Clone, Copy, Debug)]

@@ -1,4 +1,4 @@
-//! The bytes of a pack. Source: docs/protocol.md, "Packs".
+//! The bytes of a pack. Source: docs/reference/protocol.md#packs.
 
 use std::ops::Range;
 

@@ -8,7 +8,7 @@
 //!   An event's checksum also covers it before and after: in the packer's memory, and wherever the
 //!   pack is copied. It names the one event that has changed.
 //!
-//! Source: docs/protocol.md, "Packs".
+//! Source: docs/reference/protocol.md#packs.
 
 mod builder;
 mod error;

@@ -14,7 +14,8 @@ const LZ4: PackOptions = PackOptions { compression: Compression::Lz4, checksums:
 const BOTH: PackOptions = PackOptions { compression: Compression::Lz4, checksums: true };
 const ALL: [PackOptions; 4] = [PLAIN, SUMS, LZ4, BOTH];
 
-/// The examples of docs/protocol.md: "hi", "" and 130 times "x", which are inserted at the end.
+/// The examples of docs/reference/protocol.md: "hi", "" and 130 times "x", which are inserted at
+/// the end.
 const GOLDEN_PLAIN: &[u8] = b"LPk\x01\x03\x00\x00\x00\x02hi\x00\x82\x01";
 const GOLDEN_SUMS: [&[u8]; 2] = [
     b"LPk\x02\x03\x00\x00\x00\x88\x00\x00\x01\x02hi\x00\x82\x01",

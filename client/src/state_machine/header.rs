@@ -7,8 +7,8 @@
 //!     16   offset
 //! ```
 //!
-//! A header of zeros, as of a file that was never finished, is invalid. Source: docs/format.md,
-//! "Snapshots of state machines".
+//! A header of zeros, as of a file that was never finished, is invalid. Source:
+//! docs/reference/format.md#snapshots-of-state-machines.
 
 use loglog_proto::{ClusterId, Length, Offset, TermTag, crc32c};
 

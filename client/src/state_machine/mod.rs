@@ -65,7 +65,7 @@
 //!
 //! After that, a new replica, or one without its snapshot, needs a copy of another replica's file.
 //!
-//! Source: docs/format.md, "Snapshots of state machines".
+//! Source: docs/reference/format.md#snapshots-of-state-machines.
 
 mod decide;
 mod error;

@@ -94,7 +94,7 @@ impl fmt::Display for Fork {
             "the log has forked: node {} has committed another batch {} than this node (of term \
              {theirs} there, {} here), \
              so one of the two was put back from an older copy. Keep both directories; \
-             docs/backups.md says how to go on",
+             docs/operations/backups.md says how to go on",
             peer.node(),
             ours.index,
             ours.term

@@ -47,7 +47,8 @@ impl fmt::Display for Trouble {
                 f,
                 "the logs of this node and node {node} are too many elections apart to be \
                  compared. If one was put back from a copy, keep both directories \
-                 (docs/backups.md). Otherwise start this node once with data.accept_loss = true"
+                 (docs/operations/backups.md). Otherwise start this node once with \
+                 data.accept_loss = true"
             ),
             Self::NoSpaceForSnapshot(bytes) => write!(
                 f,
@@ -65,7 +66,7 @@ impl fmt::Display for Trouble {
                 f,
                 "the members of cluster {cluster} know this node with another directory: if it \
                  was lost, what is appended here is not in their log. Stop this node, keep its \
-                 directory, and see docs/backups.md"
+                 directory, and see docs/operations/backups.md"
             ),
             Self::Removed => write!(
                 f,
@@ -76,8 +77,8 @@ impl fmt::Display for Trouble {
                 f,
                 "another node says that members came since: this directory may be a copy from \
                  before. If only this node was put back, replace it. If all were, name their peer \
-                 addresses in cluster.nodes here, and restart (docs/backups.md). If no members \
-                 came, start once with data.accept_loss = true"
+                 addresses in cluster.nodes here, and restart (docs/operations/backups.md). If no \
+                 members came, start once with data.accept_loss = true"
             ),
             Self::InDoubt => write!(
                 f,
@@ -101,7 +102,8 @@ impl fmt::Display for Trouble {
                 f,
                 "no leader is known: node {node} was put back to an older copy, and this node \
                  lacks what it had committed. Start a member that holds it. If none does, this \
-                 node was put back, too: stop it and keep its directory (docs/backups.md)"
+                 node was put back, too: stop it and keep its directory \
+                 (docs/operations/backups.md)"
             ),
             Self::AwaitsBatches(node) => write!(
                 f,
@@ -134,7 +136,7 @@ impl fmt::Display for Trouble {
 fn reverted(node: NodeId) -> String {
     format!(
         "directory was put back to before node {node} joined. Stop this node and keep its \
-         directory (docs/backups.md). Or, to give up the newer entries, stop all nodes that \
-         joined since, and restart this node"
+         directory (docs/operations/backups.md). Or, to give up the newer entries, stop all nodes \
+         that joined since, and restart this node"
     )
 }

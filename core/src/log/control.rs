@@ -21,7 +21,7 @@
 //! Keeps:  what decodes can be written to `meta` and read back, and names nobody twice.
 //! Never:  decides whether a change is a good one: `membership` does.
 //!
-//! Source: docs/format.md, "Control entries".
+//! Source: docs/reference/format.md#control-entries.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

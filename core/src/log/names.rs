@@ -4,7 +4,7 @@
 //! Keeps:  a function of the log's bytes. All names stand in the log again once in half of what a
 //!         node remembers of it, and before a trim would remove them.
 //!
-//! Source: docs/format.md, "Control entries".
+//! Source: docs/reference/format.md#control-entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

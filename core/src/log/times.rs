@@ -4,7 +4,7 @@
 //!         and the batch that reached it behind a mark, and was proposed less than [`VALID`] after
 //!         it, unless its leader did not know the time yet and said so when it opened its term.
 //!
-//! Source: docs/format.md, "Time marks".
+//! Source: docs/reference/format.md#time-marks.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Remembers which payloads a connection has uploaded, even after the upload buffer has lost them.
 //!
 //! An append names an upload only by its CRC, which another client can match. So an append without
-//! a payload is refused if its connection's upload is gone (docs/protocol.md, "Upload").
+//! a payload is refused if its connection's upload is gone (docs/reference/protocol.md#upload).
 
 use loglog_proto::request::Upload;
 use loglog_proto::{Sequence, WriterId};

@@ -91,7 +91,7 @@ impl std::fmt::Display for Why {
             }
             Self::Fork => {
                 "no node can vouch for the damaged batch: if the others report a fork, stop the \
-                 forked node, then restart the rest (docs/backups.md)"
+                 forked node, then restart the rest (docs/operations/backups.md)"
             }
             Self::Contradiction => {
                 "the other nodes have committed other batches: does this directory belong to their \

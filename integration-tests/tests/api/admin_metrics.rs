@@ -12,7 +12,8 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 #[test]
 fn the_documentation_names_metrics_that_exist() {
-    let text = std::fs::read_to_string(crate::kit::root().join("docs/admin.md")).unwrap();
+    let text =
+        std::fs::read_to_string(crate::kit::root().join("docs/operations/monitoring.md")).unwrap();
     let rows = text.lines().filter_map(|line| line.strip_prefix("| `loglog_")?.split('`').next());
     let named: Vec<String> =
         rows.map(|name| format!("loglog_{}", name.trim_end_matches("_total"))).collect();

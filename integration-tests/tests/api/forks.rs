@@ -25,7 +25,7 @@ fn s39_a_copy_that_ran_without_a_port_for_peers_is_a_copy_still() {
     }
 }
 
-/// docs/backups.md says so of volumes that were made from a snapshot.
+/// docs/operations/backups.md says so of volumes that were made from a snapshot.
 #[test]
 fn s39_a_directory_counts_as_a_copy_once_its_meta_is_one() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! A connection stays within the limits of docs/protocol.md, "What a client may hold".
+//! A connection stays within the limits of docs/reference/protocol.md#what-a-client-may-hold.
 
 use loglog_integration_tests::{Daemon, RawClient, until};
 use loglog_proto::manage::Change;

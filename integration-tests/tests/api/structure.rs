@@ -78,7 +78,7 @@ fn each_rule_of_the_safety_page_names_a_test_that_exists() {
         find("rs", &root.join(name), &mut files);
     }
     let code: String = files.iter().map(|path| std::fs::read_to_string(path).unwrap()).collect();
-    let page = std::fs::read_to_string(root.join("docs/safety.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("docs/internals/safety.md")).unwrap();
     let rules: Vec<&str> = page.split("\n## S").skip(1).collect();
     assert!(rules.len() >= 40);
     for (number, rule) in (1..).zip(rules) {

@@ -1,5 +1,5 @@
-//! The description that the admin endpoint serves, and the examples in docs/admin.md, against
-//! what nodes answer.
+//! The description that the admin endpoint serves, and the examples in
+//! docs/operations/monitoring.md, against what nodes answer.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -143,9 +143,11 @@ fn every_answer_is_as_its_description_says() {
     description.check("get", "/api/cluster", &get(&leads, "/api/cluster"));
 }
 
-/// The commands of docs/admin.md, each with the JSON printed behind it, if there is one.
+/// The commands of docs/operations/monitoring.md, each with the JSON printed behind it, if there is
+/// one.
 fn examples() -> Vec<(String, Option<Value>)> {
-    let text = std::fs::read_to_string(crate::kit::root().join("docs/admin.md")).unwrap();
+    let text =
+        std::fs::read_to_string(crate::kit::root().join("docs/operations/monitoring.md")).unwrap();
     let mut found: Vec<(String, Option<Value>)> = Vec::new();
     let mut blocks = text.split("\n```");
     blocks.next();

@@ -1,4 +1,5 @@
-//! A client in another language, written from docs/protocol.md alone, against a real node.
+//! A client in another language, written from docs/reference/protocol.md alone, against a real
+//! node.
 
 use std::process::Command;
 

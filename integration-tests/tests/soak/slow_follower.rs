@@ -163,7 +163,7 @@ fn a_frozen_follower_costs_a_client_neither_appends_nor_memory() {
 
 #[test]
 fn a_leaders_memory_does_not_grow_with_the_lag_of_a_slow_follower() {
-    /// From `docs/protocol.md`: the node itself, the log's tail, payloads, and two peers.
+    /// From `docs/reference/protocol.md`: the node itself, the log's tail, payloads, and two peers.
     const BOUND: u64 = (30 + 32 + 72 + 2 * 32) << 20;
     let mut layout = Layout::new(LOGLOGD, 3).segment_bytes_max("64 MiB");
     for place in layout.places.values_mut() {

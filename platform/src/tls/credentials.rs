@@ -276,7 +276,7 @@ fn no_certificate() -> io::Error {
     io::Error::new(io::ErrorKind::NotFound, "the folder has no tls.crt and tls.key")
 }
 
-/// `ring` rather than `aws-lc-rs`, which takes minutes to build (docs/decisions.md).
+/// `ring` rather than `aws-lc-rs`, which takes minutes to build (docs/internals/decisions.md).
 #[expect(deprecated, reason = "it has no post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();

@@ -12,7 +12,7 @@
 //!
 //! No protobuf travels: Raft's messages have types of their own here (S19). The first three lines
 //! are what programs of different ages say to each other: a later version may add fields at their
-//! end, which an older one ignores. Source: docs/peers.md.
+//! end, which an older one ignores. Source: docs/internals/peer-protocol.md.
 
 mod codec;
 #[cfg(test)]

@@ -11,7 +11,7 @@
 //! ```
 //!
 //! Only whole pages are written, and a slot never shares a page with a mark (S6). Source:
-//! docs/format.md, "Meta".
+//! docs/reference/format.md#meta.
 
 use std::cmp::Ordering;
 

@@ -42,7 +42,8 @@ impl TrimmedTerms {
         (index < oldest.first).then_some(oldest.term)
     }
 
-    /// Term, first and last index of each run, as little-endian u64 (docs/format.md, "Meta").
+    /// Term, first and last index of each run, as little-endian u64
+    /// (docs/reference/format.md#meta).
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let numbers = self.0.iter().flat_map(|it| [it.term.get(), it.first.get(), it.last.get()]);

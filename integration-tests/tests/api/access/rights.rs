@@ -26,8 +26,8 @@ fn a_refusal_names_the_missing_word_and_the_connection_goes_on() {
     let certs = Certs::new();
     let node = certs.daemon_with(&certs.usual_rights()).start();
     let (mut orders, writer) = known(node.address(), &certs.client("orders"));
-    let reading = "'orders' may append; reading needs the right read";
-    let trimming = "'orders' may append; trimming needs the right trim";
+    let reading = "'orders' may append; reading needs the permission read";
+    let trimming = "'orders' may append; trimming needs the permission trim";
     let trim = manage(Change::Trim(Offset::ZERO), false);
     for (sequence, (body, why)) in (1..).zip([(READ, reading), (CHECK, reading), (trim, trimming)])
     {

@@ -76,7 +76,7 @@ fn a_mistake_in_the_access_file_is_named_by_its_line_and_changes_nothing() {
     let options = certs.daemon_with(&certs.usual_rights());
     let node = options.start();
     certs.rights("[orders]\nmay = [\"apend\"]");
-    let why = "line 2: no such right; there are read, append, trim, manage";
+    let why = "line 2: no such permission; there are read, append, trim, manage";
     signal(node.id(), "HUP");
     wait_for_record(&node, why);
     printed(&run(loglog_as(node.address(), &certs.client("orders")).arg("append")));

@@ -218,7 +218,7 @@ fn the_providers_variables_work_or_get_a_warning() {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     fs::write(dir.path("ca.pem"), made.cert.pem()).unwrap();
     let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-    #[expect(deprecated, reason = "docs/decisions.md says why it is ring")]
+    #[expect(deprecated, reason = "docs/internals/decisions.md says why it is ring")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let tls = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let tls = tls.unwrap().with_no_client_auth();

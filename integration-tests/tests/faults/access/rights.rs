@@ -32,7 +32,7 @@ fn users_of_the_unix_socket_have_the_words_of_their_line() {
     };
     assert_says(says(&as_user(1002, "append")), "'uid:1002' may do nothing");
     printed(&as_user(1001, "append"));
-    assert_says(says(&as_user(1001, "read")), "needs the right read");
+    assert_says(says(&as_user(1001, "read")), "needs the permission read");
     printed(&as_user(0, "append"));
     assert_eq!(printed(&as_user(0, "read")), "a line\na line\n");
 }

@@ -4,7 +4,7 @@
 //!
 //! What is promised here: a power cut takes nothing that was synced, and only that counts; and a
 //! node whose log is short of its mark knows that it is damaged, helps nobody to lead, and waits
-//! for one that has the bytes (S9, S10). What is not (docs/reliability.md): that a node notices
+//! for one that has the bytes (S9, S10). What is not (docs/guarantees.md): that a node notices
 //! when its disk loses *synced* bytes above the mark. The mark follows within a tick of idleness.
 //!
 //! `simulations/published.rs` tries it in the simulator.

@@ -21,7 +21,7 @@ use self::schedule::{NODE_IDS, Schedule, for_each_seed, leader, status, until};
 
 /// Both sides report a fork so soon after the forked node starts: its first exchange shows it.
 const FORK_NOTICED_WITHIN: Duration = Duration::from_secs(1);
-/// The bytes behind an entry's payload (docs/format.md).
+/// The bytes behind an entry's payload (docs/reference/format.md).
 const TRAILER_BYTES: usize = 8;
 
 /// The nodes in a random order.
