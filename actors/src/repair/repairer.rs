@@ -452,8 +452,9 @@ impl Repairer {
             _ => {
                 "; it may have been acknowledged, so start the other voters. If they wait for \
                  other batches, repair by hand (docs/operations/troubleshooting.md). Accept the \
-                 loss only if every other voter is lost or waits for the same batch: save the output of `loglog \
-                 read DIR` on every remaining node, then start once with data.accept_loss = true"
+                 loss only if every other voter is lost or waits for the same batch: save the \
+                 output of `loglog read DIR` on every remaining node, then start once with \
+                 data.accept_loss = true"
             }
         };
         self.view.publish_wait(format!(
