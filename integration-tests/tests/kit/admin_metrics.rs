@@ -18,6 +18,7 @@ pub(crate) fn scrape(admin: &str) -> (String, Exposition) {
 /// Dashboards and alerts go by these names.
 pub(crate) const EXPECTED: &[&str] = &[
     "loglog_append_seconds",
+    "loglog_cursor_lost_bytes",
     "loglog_sync_seconds",
     "loglog_write_group_bytes",
     "loglog_write_group_entries",
