@@ -253,7 +253,7 @@ mod tests {
         let mut crowd = Crowd::new();
         let totals: Vec<Arc<AtomicU64>> = (0..900).map(|_| Arc::default()).collect();
         totals.iter().enumerate().for_each(|(at, total)| crowd.add(at % 300, 100, total));
-        until(&totals[0], 1).await;
+        until(&totals[899], 1).await;
         assert!(totals.iter().all(|it| it.load(Relaxed) >= SLICE_US / 2));
         crowd.tasks.shutdown().await;
         let state = crowd.scheduler.state.lock();
