@@ -1,6 +1,7 @@
 //! The messages to consensus and to the fetcher, and the slots in which senders find these actors.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actix::Message;
 use bytes::Bytes;
@@ -67,6 +68,8 @@ pub struct Synced {
     pub generation: u64,
     /// The group's number.
     pub group: u64,
+    /// How long its write and sync took.
+    pub took: Duration,
     /// Free bytes for new entries, after it.
     pub available: u64,
     /// A segment was sealed: the mark is to be synced.

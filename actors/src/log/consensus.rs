@@ -10,7 +10,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message, SpawnHandle};
@@ -223,6 +223,7 @@ impl Consensus {
 
     fn synced(&mut self, synced: Synced) {
         self.core.synced(synced.group);
+        self.core.write_took(synced.took);
         self.core.set_available(synced.available);
         if synced.is_sealed {
             self.core.segment_sealed();
@@ -391,11 +392,9 @@ impl Consensus {
     }
 
     fn write_here(&mut self, group: WriteGroup, ctx: &Ctx<Self>) {
-        let began = Instant::now();
         match self.parts.shared_writer.write_now(group, ctx.log()) {
             Ok(Some(synced)) => {
                 self.synced(synced);
-                self.core.wrote_here(began.elapsed());
                 self.core.turn(moment(), &mut self.effects);
             }
             // It is held until there is room, or the process ends.

@@ -13,6 +13,8 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use loglog_platform::clock::now_us;
 // Not `parking_lot`: poisoning keeps everybody from a writer that has panicked in mid-write.
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::time::{Duration, Instant};
@@ -154,7 +156,7 @@ impl WriterState {
                 None => Ok(()),
             };
             group.truncate.take_if(|_| result.is_ok());
-            let (before, began) = (self.writer.end(), self.parts.measures.now());
+            let (before, began) = (self.writer.end(), now_us());
             let result = result.and_then(|()| self.writer.write(&group.batches));
             let bytes = (self.writer.end() - before).get();
             self.parts.written.fetch_add(bytes, Ordering::Relaxed);
@@ -166,7 +168,8 @@ impl WriterState {
                     self.parts.measures.synced(began, entries as u64, bytes);
                     self.groups += 1;
                     self.held.pop_front();
-                    synced.push(self.report(number, bytes));
+                    let took = Duration::from_micros(now_us().saturating_sub(began));
+                    synced.push(self.report(number, bytes, took));
                 }
                 Err(WriteError::Shortage { failure, .. }) => {
                     let done = self.writer.end();
@@ -228,13 +231,13 @@ impl WriterState {
         self.writer.available()
     }
 
-    fn report(&mut self, group: u64, bytes: u64) -> Synced {
+    fn report(&mut self, group: u64, bytes: u64, took: Duration) -> Synced {
         let active = self.parts.reader.segment_base_at_or_before(self.writer.end());
         let is_sealed = active != self.active;
         self.active = active;
         let available = self.available(bytes);
         self.parts.view.publish_available(available);
-        Synced { generation: self.parts.generation, group, available, is_sealed }
+        Synced { generation: self.parts.generation, group, took, available, is_sealed }
     }
 
     /// Writes what is held, and tells consensus.

@@ -107,6 +107,7 @@ impl Cluster {
             known_end: Some(Offset::ZERO),
             expect_end: None,
             is_legacy: false,
+            digest: None,
             payload: self.payload.clone(),
             payload_crc: self.crc,
         };

@@ -277,6 +277,7 @@ impl Cluster {
             known_end: Some(state.knows),
             expect_end: None,
             is_legacy: false,
+            digest: None,
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };

@@ -30,8 +30,7 @@ pub(super) struct Disk {
     /// Ticks in which the disk hung and a majority had synced more than it, minus all other ticks
     /// since. So one that hangs again and again, but never for long, is noticed, too.
     pub(super) hung_ticks: usize,
-    /// How long the last group took that was written without the writer's thread. It is halved with
-    /// each group that the thread writes: the disk may have become faster.
+    /// How long the last group took.
     took: Duration,
     /// Groups that were made until the last tick.
     groups_at_tick: u64,
@@ -76,11 +75,13 @@ impl Disk {
     /// The writer is through with a group.
     pub(super) fn synced(&mut self) {
         self.unsynced_ticks = 0;
-        self.took /= 2;
     }
 
-    /// The last group was written without the writer's thread, and took so long.
-    pub(super) const fn wrote_here(&mut self, took: Duration) {
+    pub(super) fn is_slow(&self) -> bool {
+        self.took >= WRITTEN_HERE_WITHIN
+    }
+
+    pub(super) const fn write_took(&mut self, took: Duration) {
         self.took = took;
     }
 
@@ -95,7 +96,7 @@ impl Disk {
             batch.entries.iter().map(|entry| entry.payload.len() + OVERHEAD).sum::<usize>()
         };
         group.truncate.is_none()
-            && self.took < WRITTEN_HERE_WITHIN
+            && !self.is_slow()
             && group.batches.iter().map(bytes).sum::<usize>() <= WRITTEN_HERE_BYTES_MAX
     }
 }

@@ -157,9 +157,10 @@ impl<T> Consensus<T> {
         self.persisted();
     }
 
-    /// The group synced last was written without the writer's thread, and took so long.
-    pub fn wrote_here(&mut self, took: Duration) {
-        self.disk.wrote_here(took);
+    /// The group synced last took so long to write.
+    pub fn write_took(&mut self, took: Duration) {
+        self.disk.write_took(took);
+        self.write.set_slow(self.disk.is_slow());
     }
 
     /// A segment was sealed: with a mark behind its end, recovery need not read it.

@@ -2,7 +2,11 @@
 //!
 //! Never:  knows how the answer travels: that is the token beside it.
 
+use std::hash::BuildHasher as _;
+use std::sync::LazyLock;
+
 use bytes::Bytes;
+use foldhash::quality::RandomState;
 use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{Length, Offset, Sequence, WriterId, request};
@@ -28,6 +32,21 @@ pub struct Append {
     pub payload: Bytes,
     /// Their CRC-32C.
     pub payload_crc: u32,
+    /// Their [`Digest`], if a thread other than that of consensus had the time for it.
+    pub digest: Option<Digest>,
+}
+
+/// A hash that tells apart payloads with equal CRCs. Its key is drawn for each process and never
+/// shown, so collisions are hard to predict. It is not cryptographic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Digest(u64);
+
+impl Digest {
+    #[must_use]
+    pub fn of(payload: &[u8]) -> Self {
+        static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::default);
+        Self(KEY.hash_one(payload))
+    }
 }
 
 impl Append {
@@ -49,6 +68,7 @@ impl Append {
             known_end: request.known_end,
             expect_end: request.expect_end,
             is_legacy: request.is_legacy,
+            digest: Some(Digest::of(&payload)),
             payload,
             payload_crc,
         })

@@ -16,6 +16,9 @@ use std::sync::Arc;
 use loglog_proto::{Index, Length, LogId, Offset};
 use loglog_storage::NewBatch;
 
+/// From this size on, a group's bytes take about as long as its sync.
+const LARGE_GROUP: Length = Length::new(256 << 10);
+
 /// What the segment writer does next: a truncation, if there is one, then one write and one sync
 /// for each segment it touches.
 #[derive(Debug)]
@@ -51,6 +54,7 @@ pub(crate) struct Durable {
 #[derive(Debug)]
 pub(crate) struct WriteQueue {
     groups_max: usize,
+    is_slow: bool,
     group_bytes: Length,
     waiting: VecDeque<Item>,
     /// Of the batches that wait.
@@ -92,6 +96,7 @@ impl WriteQueue {
         assert!(groups_max > 0, "a writer that may hold nothing writes nothing");
         Self {
             groups_max,
+            is_slow: false,
             group_bytes,
             waiting: VecDeque::new(),
             waiting_bytes: Length::ZERO,
@@ -137,9 +142,18 @@ impl WriteQueue {
         self.readies.push_back((number, self.queued));
     }
 
-    /// Whether the writer would take a group now.
-    pub(crate) fn has_room(&self) -> bool {
-        self.writing.len() < self.groups_max
+    /// Whether the writer would take a group now, of what waits and so many `more` bytes.
+    ///
+    /// A group that is closed while a slow disk is busy makes the next appends wait for three
+    /// syncs. Closing it early only saves the wake-up of two threads, and their work on it.
+    pub(crate) fn has_room(&self, more: Length) -> bool {
+        let is_large = self.waiting_bytes + more >= LARGE_GROUP.min(self.group_bytes);
+        self.is_idle() || (self.writing.len() < self.groups_max && (is_large || !self.is_slow))
+    }
+
+    /// Whether a sync takes much longer than waking a thread.
+    pub(crate) const fn set_slow(&mut self, is_slow: bool) {
+        self.is_slow = is_slow;
     }
 
     /// Log bytes that wait for the writer.
@@ -169,7 +183,7 @@ impl WriteQueue {
 
     /// The next group, if the writer has room and something waits.
     pub(crate) fn next_group(&mut self) -> Option<WriteGroup> {
-        if !self.has_room() || self.waiting.is_empty() {
+        if !self.has_room(Length::ZERO) || self.waiting.is_empty() {
             return None;
         }
         let (mut truncate, mut batches, mut bytes, mut durable) =

@@ -18,7 +18,7 @@ use loglog_proto::response::Appended;
 use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId};
 
 use self::weights::Weights;
-use crate::log::append::Append;
+use crate::log::append::{Append, Digest};
 use crate::log::batch::Reference;
 use crate::log::names::Names;
 
@@ -219,6 +219,17 @@ impl Writers {
     /// # Panics
     /// If entries are not noted in the log's order.
     pub fn record(&mut self, entry: &Reference, payload: &[u8], offset: Offset, term: TermTag) {
+        self.record_digest(entry, Digest::of(payload), offset, term);
+    }
+
+    /// As [`Writers::record`], for a payload that is hashed already.
+    pub(crate) fn record_digest(
+        &mut self,
+        entry: &Reference,
+        payload: Digest,
+        offset: Offset,
+        term: TermTag,
+    ) {
         let Reference { writer, sequence, payload_len, payload_crc } = *entry;
         let payload_hash = self.hash(payload, offset);
         if let Some(last) = self.tail.back() {
@@ -313,12 +324,12 @@ impl Writers {
     fn is_repeat(&self, append: &Append, record: &Record) -> bool {
         record.payload_len as usize == append.payload.len()
             && record.payload_crc == append.payload_crc
-            && record.payload_hash == self.hash(&append.payload, record.offset)
+            && record.payload_hash == self.hash(Digest::of(&append.payload), record.offset)
     }
 
     /// The offset is hashed too, so a collision that a client finds by trying fits no other entry.
     #[expect(clippy::cast_possible_truncation, reason = "a record has 32 bits to spare")]
-    fn hash(&self, payload: &[u8], offset: Offset) -> u32 {
+    fn hash(&self, payload: Digest, offset: Offset) -> u32 {
         self.payload_key.hash_one((offset.get(), payload)) as u32
     }
 

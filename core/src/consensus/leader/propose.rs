@@ -22,7 +22,7 @@ use crate::consensus::members::Members;
 use crate::consensus::turn::Turn;
 use crate::consensus::{Consensus, Role};
 use crate::effects::{Answer, Committed};
-use crate::log::append::Append;
+use crate::log::append::{Append, Digest};
 use crate::log::batch::{Content, Reference};
 use crate::log::control::Control;
 use crate::log::writers::{Decision, Writers};
@@ -95,11 +95,12 @@ impl<T> Leader<T> {
                     turn.answers.push((token, Answer::Refused(refusal)));
                 }
                 Decision::Go => {
-                    let Append { writer, sequence, payload, payload_crc, .. } = append;
+                    let Append { writer, sequence, payload, payload_crc, digest, .. } = append;
+                    let digest = digest.unwrap_or_else(|| Digest::of(&payload));
                     let entry =
                         NewEntry { kind: Kind::Data, writer, sequence, payload, payload_crc };
                     let reference = Reference::of(&entry);
-                    writers.record(&reference, &entry.payload, end, log_id.term.tag());
+                    writers.record_digest(&reference, digest, end, log_id.term.tag());
                     waiting.push((
                         token,
                         Appended { offset: end, end: end + length, term: log_id.term.tag() },
@@ -268,7 +269,10 @@ impl<T> Consensus<T> {
     fn may_propose(&self) -> bool {
         let is_open = self.leader.window.is_open(self.members.clocks().now.steady_ms);
         // With full disks nothing is committed, and appends must still be refused (S37).
-        self.write.has_room() && (is_open || self.members.disk_full(&self.local, 0))
+        if self.members.disk_full(&self.local, 0) {
+            return self.write.with_writer() < self.local.settings.groups_max;
+        }
+        is_open && self.write.has_room(self.leader.queue.bytes())
     }
 
     /// Whether a time mark is due before an append that will add no entry behind it.

@@ -8,7 +8,9 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use loglog_proto::Length;
 use loglog_proto::entry::OVERHEAD;
+use loglog_proto::limits::INLINE_BYTES_MAX;
 
 use crate::log::append::Append;
 
@@ -18,6 +20,10 @@ const TURN_BYTES: u64 = 256 << 10;
 /// Appends, each with its token.
 #[derive(Debug)]
 pub(super) struct AppendQueue<T> {
+    /// The oldest small appends, while all fit one turn. Their order then matters to nobody, and a
+    /// lane for each writer would cost more than its append.
+    head: VecDeque<(T, Append)>,
+    bytes: u64,
     owners: Ring<Ring<VecDeque<(T, Append)>>>,
     len: usize,
 }
@@ -55,21 +61,32 @@ struct Lane<S> {
 
 impl<T> AppendQueue<T> {
     pub(super) fn new() -> Self {
-        Self { owners: Ring::default(), len: 0 }
+        Self { head: VecDeque::new(), bytes: 0, owners: Ring::default(), len: 0 }
     }
 
     pub(super) const fn len(&self) -> usize {
         self.len
     }
 
+    /// What all these appends take in the log.
+    pub(super) const fn bytes(&self) -> Length {
+        Length::new(self.bytes)
+    }
+
     pub(super) fn push(&mut self, token: T, owner: u64, append: Append) {
-        self.owners.lane(owner).lane(append.writer.get()).push_back((token, append));
+        self.bytes += append.entry_len().get();
+        let is_small = append.payload.len() <= INLINE_BYTES_MAX;
+        if is_small && self.bytes <= TURN_BYTES && self.owners.is_empty() {
+            self.head.push_back((token, append));
+        } else {
+            self.owners.lane(owner).lane(append.writer.get()).push_back((token, append));
+        }
         self.len += 1;
     }
 
     /// The append that is next.
     pub(super) fn next(&mut self) -> Option<&Append> {
-        self.owners.next()
+        self.head.next().or_else(|| self.owners.next())
     }
 
     /// How many appends fit `bytes` of the log, if all are like the next one.
@@ -80,7 +97,8 @@ impl<T> AppendQueue<T> {
 
     /// Takes the next append.
     pub(super) fn pop(&mut self) -> Option<(T, Append)> {
-        let (next, _) = self.owners.pop()?;
+        let (next, bytes) = self.head.pop().or_else(|| self.owners.pop())?;
+        self.bytes -= bytes;
         self.len -= 1;
         Some(next)
     }
@@ -195,6 +213,7 @@ mod tests {
             known_end: None,
             expect_end: None,
             is_legacy: false,
+            digest: None,
             payload: Bytes::from(vec![0; bytes]),
             payload_crc: 0,
         }

@@ -17,6 +17,7 @@ fn the_mark_is_synced_every_so_many_bytes_though_the_disk_is_never_idle() {
             known_end: Some(Offset::ZERO),
             expect_end: None,
             is_legacy: false,
+            digest: None,
             payload_crc,
             payload: payload.clone(),
         };
@@ -46,6 +47,25 @@ fn s36_a_trim_up_to_what_is_not_committed_yet_is_refused_for_now() {
     shell.consensus.manage(4, beyond(35), false);
     shell.settle();
     assert!(matches!(shell.answer(4), Some(Answer::Managed(_))));
+}
+
+#[test]
+fn on_a_slow_disk_an_append_waits_for_two_syncs_at_most() {
+    for (sync_us, groups) in [(2000, 2), (100, 3)] {
+        let mut shell = Shell::new();
+        shell.settle();
+        shell.consensus.write_took(std::time::Duration::from_micros(sync_us));
+        for writer in 1..=3 {
+            shell.append(writer, writer, None, 1);
+            shell.turn();
+        }
+        let mut synced = 0;
+        while shell.sync() {
+            synced += 1;
+        }
+        assert!(matches!(shell.answer(3), Some(Answer::Appended(_))));
+        assert_eq!(synced, groups);
+    }
 }
 
 #[test]

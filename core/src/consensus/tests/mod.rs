@@ -156,6 +156,7 @@ impl Shell {
             known_end: Some(Offset::ZERO),
             expect_end: end.map(Offset::new),
             is_legacy: false,
+            digest: None,
             payload_crc: loglog_proto::crc32c(&payload),
             payload,
         };

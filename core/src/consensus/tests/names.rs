@@ -112,6 +112,7 @@ fn a_client_of_the_first_release_finds_the_end_where_it_was_told() {
     for (writer, bytes) in [(1, 1 << 20), (2, 10)] {
         let (payload, at) = (Bytes::from(vec![1; bytes]), end(&shell));
         let append = Append {
+            digest: None,
             writer: WriterId::new(writer),
             previous: None,
             previous_crc: None,

@@ -18,6 +18,7 @@ fn append(writer: u64, previous: Option<u64>, sequence: u64, known_end: Option<u
         known_end: known_end.map(Offset::new),
         expect_end: None,
         is_legacy: false,
+        digest: None,
         payload: Bytes::from_static(&[0; 8]),
         payload_crc: 0,
     }
