@@ -53,6 +53,8 @@ pub struct Route {
     state: Arc<NodeState>,
     /// Logged with the answer, also if the client has hung up by then.
     audit: OnceLock<AuditedChange>,
+    /// Tells the connection that some of these appends may still be in the upload buffer.
+    offered: OnceLock<Arc<()>>,
 }
 
 /// The duty to answer one request. It is small, since it is moved with each append many times.
@@ -73,8 +75,33 @@ impl Route {
         state: Arc<NodeState>,
     ) -> Arc<Self> {
         let since = state.measures.now();
-        let (paid, audit) = (Mutex::default(), OnceLock::new());
-        Arc::new(Self { client, owner, connection, held, own_uploads, paid, since, state, audit })
+        let (paid, audit, offered) = Default::default();
+        Arc::new(Self {
+            client,
+            owner,
+            connection,
+            held,
+            own_uploads,
+            paid,
+            since,
+            state,
+            audit,
+            offered,
+        })
+    }
+
+    /// A route for requests whose memory is counted elsewhere.
+    pub(crate) fn bare(
+        client: ClientId,
+        owner: Owner,
+        to: Arc<dyn Tell<Replies>>,
+        state: Arc<NodeState>,
+    ) -> Arc<Self> {
+        Self::new(client, owner, to, Held::default(), OwnUploads::default(), state)
+    }
+
+    pub(crate) fn note_offer(&self, offered: Arc<()>) {
+        self.offered.get_or_init(|| offered);
     }
 
     /// Logs the answer of a route that has a single request.
@@ -90,18 +117,8 @@ impl Ticket {
 
     /// A ticket for a request of the node itself, and where its answer arrives.
     pub(crate) fn own(state: Arc<NodeState>) -> (Self, UnboundedReceiver<Replies>) {
-        // Answers to equal clients are sent together. Connections count up, so these count down.
-        static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
         let (to, replies) = unbounded_channel();
-        let client = NEXT.fetch_sub(1, Ordering::Relaxed);
-        let route = Route::new(
-            client,
-            Owner::SERVER,
-            Arc::new(to),
-            Held::default(),
-            OwnUploads::default(),
-            state,
-        );
+        let route = Route::bare(internal_client(), Owner::SERVER, Arc::new(to), state);
         (Self::new(&route, RequestId::new(0)), replies)
     }
 
@@ -158,6 +175,12 @@ impl Drop for Ticket {
             let _ = route.connection.tell(Replies(vec![response]));
         }
     }
+}
+
+/// A new id for a client inside the node. Connections count up, so these count down.
+pub(crate) fn internal_client() -> ClientId {
+    static NEXT: AtomicU64 = AtomicU64::new(u64::MAX);
+    NEXT.fetch_sub(1, Ordering::Relaxed)
 }
 
 /// Answers many, with one message for each connection, however their answers are mixed.

@@ -5,8 +5,10 @@ use std::time::Duration;
 /// The time that clients' tasks get between two turns of a thread's other tasks. It is enough for
 /// some hundred appends, which then share a sync.
 pub(crate) const SLICE_US: u64 = 5_000;
-/// Tasks that are woken for one slice: about as many as it has time for.
-pub(crate) const SLICE_TASKS_MAX: usize = 256;
+/// The shortest slice on a node's thread for sockets. An append beside many readers waits for two.
+pub(crate) const SHORT_SLICE_US: u64 = 250;
+/// A turn with one small request. As many tasks are woken as a slice has time for such turns.
+pub(crate) const LIGHT_TURN_US: u64 = 10;
 
 /// How long an owner that holds nothing waits before unfinished requests of others are refused.
 pub(crate) const RECALL_AFTER: Duration = Duration::from_secs(1);
@@ -20,7 +22,7 @@ pub(crate) const FEW_CONNECTIONS: usize = 8;
 pub const BACKLOG: i32 = 4096;
 /// Connections that are accepted in a row. A slice has time for all their first requests.
 pub const ACCEPTS_PER_TURN: usize = 32;
-/// The same where a TLS handshake follows, or the table is small. With more, a burst would evict
+/// The same where a TLS handshake follows, or slices are short. With more, a burst would evict
 /// connections before they are heard.
 pub const SLOW_ACCEPTS_PER_TURN: usize = 8;
 /// The wait after a failed accept: the process may be out of file descriptors.
@@ -100,6 +102,13 @@ pub mod client {
     pub const PART_COST: usize = 128;
     /// What a request keeps in memory of a connection that has ended.
     pub const CONNECTION_COST: usize = 8 << 10;
+
+    /// Connections whose small appends pass the scheduler by. A round over one owner's half takes
+    /// some 20 ms.
+    pub const SHORT_PATH_QUOTA: usize = 4096;
+    /// After so many of their appends, the thread's other tasks have a turn. With their answers
+    /// they take about one slice.
+    pub const ROUND_APPENDS_MAX: usize = 512;
 
     /// Open reads of all connections, beyond their own: some 10 MB.
     pub const READS_QUOTA: usize = 1 << 16;

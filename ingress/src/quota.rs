@@ -141,13 +141,16 @@ impl Permit {
         true
     }
 
-    /// How large it should get for something that can also do with less. That stops at a third of
-    /// the quota, and leaves the rest of the owner's half for what cannot.
-    #[must_use]
-    pub fn modest_size(&self) -> usize {
-        let ledger = self.quota.0.lock();
+    /// Grows towards `wanted` units for something that can also do with less, and returns its size.
+    /// That stops at a third of the quota, and leaves the rest of the owner's half for what cannot.
+    pub fn grow_modestly(&mut self, wanted: usize) -> usize {
+        let mut ledger = self.quota.0.lock();
         let held = ledger.accounts.get(&self.owner).map_or(0, |account| account.held);
-        self.units + ledger.free.saturating_sub(2 * held) / 3
+        let more = wanted.saturating_sub(self.units).min(ledger.free.saturating_sub(2 * held) / 3);
+        if ledger.try_grant(self.owner, more) {
+            self.units += more;
+        }
+        self.units
     }
 
     /// Offers these units to an owner that holds nothing and has waited for long.
@@ -417,8 +420,7 @@ mod tests {
     fn a_modest_owner_can_grow_to_its_half_after_others_have_come() {
         let quota = Quota::new(900);
         let mut permits = [1, 2, 3].map(|owner| quota.empty_permit(numbered(owner)));
-        permits.iter_mut().for_each(|permit| assert!(permit.resize(permit.modest_size())));
-        assert_eq!(permits.each_ref().map(|permit| permit.units), [300, 200, 133]);
+        assert_eq!(permits.each_mut().map(|permit| permit.grow_modestly(900)), [300, 200, 133]);
         assert!(permits[0].resize(450) && !permits[0].resize(451));
         assert!(permits[2].resize(0) && permits[1].resize(400) && !permits[1].resize(401));
     }

@@ -17,10 +17,10 @@ use tokio::sync::Notify;
 use tokio::task::yield_now;
 
 use crate::Owner;
-use crate::limits::{SLICE_TASKS_MAX, SLICE_US};
+use crate::limits::{LIGHT_TURN_US, SHORT_SLICE_US, SLICE_US};
 
 /// The tasks of one thread that wait for their turn.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Scheduler {
     state: Mutex<State>,
     slice_is_over: Notify,
@@ -28,7 +28,10 @@ pub struct Scheduler {
 
 #[derive(Debug, Default)]
 struct State {
-    /// How much of the present slice is used.
+    slice_min_us: u64,
+    /// The length of the present slice, when it began, and how much of it is used.
+    slice_us: u64,
+    began_us: u64,
     used_us: u64,
     /// The owners that have waiting tasks. The first has gone longest without a turn.
     ring: BTreeMap<u64, Owner>,
@@ -56,7 +59,26 @@ pub struct Turns {
     waits_as: Option<u64>,
 }
 
+/// For a thread that has little else to do.
+impl Default for Scheduler {
+    fn default() -> Self {
+        Self::new(SLICE_US)
+    }
+}
+
 impl Scheduler {
+    /// For a thread whose other tasks work for clients, too, in short steps. A slice is as long as
+    /// these took before it, so that each side gets about half of the thread.
+    #[must_use]
+    pub fn sharing_its_thread() -> Self {
+        Self::new(SHORT_SLICE_US)
+    }
+
+    fn new(slice_min_us: u64) -> Self {
+        let state = State { slice_min_us, slice_us: slice_min_us, ..State::default() };
+        Self { state: Mutex::new(state), slice_is_over: Notify::new() }
+    }
+
     /// Turns for one more task of `owner`.
     #[must_use]
     pub fn turns(self: &Arc<Self>, owner: Owner) -> Turns {
@@ -84,7 +106,7 @@ impl Scheduler {
             loop {
                 // Behind every task that is ready, and behind a look at the sockets.
                 yield_now().await;
-                if !self.state.lock().begin_slice() {
+                if !self.state.lock().begin_slice(now_us()) {
                     break;
                 }
             }
@@ -95,13 +117,16 @@ impl Scheduler {
 impl State {
     /// Wakes the tasks that are next. Those for which no time is left keep their position.
     /// Returns whether any task waits.
-    fn begin_slice(&mut self) -> bool {
-        self.used_us = 0;
-        let owners = self.ring.len().min(SLICE_TASKS_MAX);
+    fn begin_slice(&mut self, now_us: u64) -> bool {
+        let others_us = now_us.saturating_sub(self.began_us + self.used_us);
+        self.slice_us = others_us.clamp(self.slice_min_us, SLICE_US);
+        (self.began_us, self.used_us) = (now_us, 0);
+        let tasks = usize::try_from(self.slice_us / LIGHT_TURN_US).expect("a slice is short");
+        let owners = self.ring.len().min(tasks);
         for owner in self.ring.values().take(owners) {
             let queue = self.queues.get_mut(owner).expect("an owner in the ring has a queue");
-            queue.left_us = SLICE_US / owners as u64;
-            for (number, task) in queue.tasks.iter().take(SLICE_TASKS_MAX / owners) {
+            queue.left_us = self.slice_us / owners as u64;
+            for (number, task) in queue.tasks.iter().take(tasks / owners) {
                 queue.called = *number;
                 task.wake_by_ref();
             }
@@ -138,7 +163,7 @@ impl Turns {
     /// Ready if the task may have a turn now. [`Turns::used`] must follow the turn.
     pub fn poll_turn(&mut self, task: &Context<'_>) -> Poll<()> {
         let mut state = self.scheduler.state.lock();
-        let has_time = state.used_us < SLICE_US;
+        let has_time = state.used_us < state.slice_us;
         let Some(number) = self.waits_as else {
             if state.ring.is_empty() {
                 if has_time {
@@ -236,6 +261,17 @@ mod tests {
             let waited = waited.await.unwrap();
             assert!(waited <= 2 * (SLICE_US + turn_us), "{waited} µs");
         }
+    }
+
+    #[test]
+    fn on_a_shared_thread_a_slice_is_as_long_as_the_other_tasks_took() {
+        let mut state = Scheduler::sharing_its_thread().state.into_inner();
+        let slices = [1, 1000, 100_000].map(|others_us| {
+            state.used_us = state.slice_us;
+            state.begin_slice(state.began_us + state.used_us + others_us);
+            state.slice_us
+        });
+        assert_eq!(slices, [SHORT_SLICE_US, 1000, SLICE_US]);
     }
 
     #[tokio::test]

@@ -45,6 +45,11 @@ pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
     socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
 }
 
+/// Names the calling thread for tools such as `top`, if the system allows it.
+pub fn name_thread(name: &std::ffi::CStr) {
+    let _ = nix::sys::prctl::set_name(name);
+}
+
 /// A Unix socket that does not wait, not yet connected.
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;

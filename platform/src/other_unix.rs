@@ -50,6 +50,9 @@ pub(crate) fn limit_unsent(_: impl AsFd, _: u32) -> io::Result<()> {
     Ok(())
 }
 
+/// The thread keeps the name with which it was started.
+pub const fn name_thread(_: &std::ffi::CStr) {}
+
 /// A Unix socket that does not wait, not yet connected.
 pub fn unix_socket() -> io::Result<OwnedFd> {
     let socket = socket(AddressFamily::UNIX, SocketType::STREAM, None)?;

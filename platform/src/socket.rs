@@ -45,9 +45,14 @@ pub enum SendHalf {
 
 /// A connection that no task uses, on its way to another thread's runtime.
 #[derive(Debug)]
-pub struct DetachedSocket {
-    tcp: std::net::TcpStream,
-    session: Option<Arc<Session>>,
+pub struct DetachedSocket(Detached);
+
+#[derive(Debug)]
+enum Detached {
+    Tcp(std::net::TcpStream, Option<Arc<Session>>),
+    Unix(std::os::unix::net::UnixStream),
+    /// It belongs to no runtime.
+    Simulated(Socket),
 }
 
 impl Socket {
@@ -132,15 +137,21 @@ impl Socket {
         tokio::io::copy(&mut wire, &mut tokio::io::sink()).await.map(drop)
     }
 
-    /// Takes a TCP connection out of this thread's runtime.
+    /// Takes the connection out of this thread's runtime.
     pub fn detach(self) -> io::Result<DetachedSocket> {
-        let (tcp, session) = match (self.receive, self.send) {
+        Ok(DetachedSocket(match (self.receive, self.send) {
             (ReceiveHalf::Tls(receive, session), SendHalf::Tls(send, _)) => {
-                (receive.reunite(send).map_err(io::Error::other)?, Some(session))
+                let tcp = receive.reunite(send).map_err(io::Error::other)?;
+                Detached::Tcp(tcp.into_std()?, Some(session))
             }
-            (receive, send) => (Self { receive, send }.into_tcp()?, None),
-        };
-        Ok(DetachedSocket { tcp: tcp.into_std()?, session })
+            (ReceiveHalf::Unix(receive), SendHalf::Unix(send)) => {
+                Detached::Unix(receive.reunite(send).map_err(io::Error::other)?.into_std()?)
+            }
+            (receive @ ReceiveHalf::Simulated(_), send) => {
+                Detached::Simulated(Self { receive, send })
+            }
+            (receive, send) => Detached::Tcp(Self { receive, send }.into_tcp()?.into_std()?, None),
+        }))
     }
 
     #[must_use]
@@ -161,10 +172,13 @@ pub fn network(address: IpAddr) -> IpAddr {
 impl DetachedSocket {
     /// Brings the connection into this thread's runtime.
     pub fn attach(self) -> io::Result<Socket> {
-        let tcp = TcpStream::from_std(self.tcp)?;
-        Ok(match self.session {
-            Some(session) => Socket::over_tls(tcp, session),
-            None => tcp.into(),
+        Ok(match self.0 {
+            Detached::Tcp(tcp, Some(session)) => {
+                Socket::over_tls(TcpStream::from_std(tcp)?, session)
+            }
+            Detached::Tcp(tcp, None) => TcpStream::from_std(tcp)?.into(),
+            Detached::Unix(unix) => UnixStream::from_std(unix)?.into(),
+            Detached::Simulated(socket) => socket,
         })
     }
 }

@@ -2,6 +2,7 @@
 //! future that the machine polls beside its other threads.
 
 use std::cell::Cell;
+use std::ffi::CString;
 use std::io;
 use std::sync::mpsc;
 use std::time::Duration;
@@ -60,12 +61,16 @@ enum Command {
 }
 
 impl Thread {
+    /// `top` and `perf` show the first 15 bytes of `name`.
+    ///
     /// # Errors
     /// The system allows no further thread, or file descriptor.
-    pub fn start() -> io::Result<Self> {
+    pub fn start(name: &str) -> io::Result<Self> {
         let (sender, alive) = mpsc::channel();
         let Some(machine) = machine::here() else {
-            let arbiter = Arbiter::try_with_tokio_rt(|| {
+            let name = CString::new(name)?;
+            let arbiter = Arbiter::try_with_tokio_rt(move || {
+                loglog_platform::name_thread(&name);
                 ALIVE.set(Some(sender));
                 new_runtime()
             })?;

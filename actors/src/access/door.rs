@@ -8,9 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use futures_util::stream::{Stream, unfold};
-use loglog_ingress::limits::{
-    ACCEPTS_PER_TURN, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, handshakes_max,
-};
+use loglog_ingress::limits::{HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, handshakes_max};
 use loglog_ingress::{ConnectionTable, ConnectionTasks, Incoming, Scheduler};
 use loglog_platform::tls::ClientAuth;
 use loglog_platform::{DetachedSocket, Listener, Socket, tls};
@@ -49,7 +47,7 @@ pub(crate) enum Port {
 
 /// Starts the thread for handshakes.
 pub(super) fn start() -> io::Result<Thread> {
-    let door = Thread::start()?;
+    let door = Thread::start("handshakes")?;
     // Under a flood of handshakes, connected clients go first. Only Linux keeps this to one thread.
     if cfg!(target_os = "linux") {
         door.handle().run(|| {
@@ -93,9 +91,7 @@ impl Access {
         port: Port,
     ) -> io::Result<Arrivals> {
         let (Listener::Tcp(_), Some(_), Some(door)) = (listener, &self.tls, &self.door) else {
-            let per_turn =
-                if port == Port::Clients { ACCEPTS_PER_TURN } else { SLOW_ACCEPTS_PER_TURN };
-            return Incoming::new(listener, per_turn).map(Arrivals::Direct);
+            return Incoming::new(listener, SLOW_ACCEPTS_PER_TURN).map(Arrivals::Direct);
         };
         let incoming = Incoming::new(listener, SLOW_ACCEPTS_PER_TURN)?;
         let (to, arrivals) = mpsc::channel(ARRIVALS_MAX);

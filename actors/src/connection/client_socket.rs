@@ -13,7 +13,8 @@ use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, PermissionsExt}
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
-use loglog_platform::{Listener, Socket};
+use loglog_ingress::Owner;
+use loglog_platform::{DetachedSocket, Listener, Socket};
 use loglog_proto::request::Request;
 use loglog_proto::response::Response;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
@@ -36,7 +37,29 @@ pub(crate) struct LocalSocket {
     pub(crate) responses: UnboundedSender<Vec<Response>>,
 }
 
+/// A client on its way to the thread that serves it.
+pub(super) struct Arrival {
+    /// Where it is, for people.
+    pub(super) peer: String,
+    pub(super) owner: Owner,
+    pub(super) transport: Transport,
+}
+
+pub(super) enum Transport {
+    Socket(DetachedSocket),
+    Local(LocalSocket),
+}
+
 impl ClientSocket {
+    pub(super) fn detach(self) -> io::Result<Arrival> {
+        let (peer, owner) = (self.peer(), Owner::address(self.source()));
+        let transport = match self {
+            Self::Port(socket) | Self::Unix(socket) => Transport::Socket(socket.detach()?),
+            Self::Local(local) => Transport::Local(local),
+        };
+        Ok(Arrival { peer, owner, transport })
+    }
+
     /// Where the client is, for people.
     pub(crate) fn peer(&self) -> String {
         match self {

@@ -11,6 +11,9 @@ use loglog_runtime::context::Ctx;
 use slog::info;
 
 use super::batch::Batch;
+use super::dispatcher::propose;
+use super::lane::{Terms, checked};
+use super::reader::OWN_REQUESTS;
 use super::{Connection, services};
 use crate::access::Right;
 use crate::log::upload_buffer::{Offer, Uploads};
@@ -26,6 +29,13 @@ impl Connection {
         if let Some(slot) = &self.slot {
             slot.note_use(ctx.turn_began_us());
         }
+        let is_append = |it: &Request| matches!(it.body, RequestBody::Append(_));
+        self.offer_lane(
+            self.in_flight == 0
+                && held.buffer.is_none()
+                && requests.len() < OWN_REQUESTS
+                && requests.iter().all(is_append),
+        );
         for (id, refusal) in refused {
             self.own_uploads.note_unknown();
             self.refuse(id, refusal);
@@ -41,6 +51,7 @@ impl Connection {
             Route::new(self.client, self.owner, self.this(ctx), held, self.own_uploads, state);
         // Nearly always all of one kind.
         let (mut appends, mut uploads, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut offers, may_pass_by) = (Vec::new(), self.offered.strong_count() == 0);
         match requests.last() {
             Some(Request { body: RequestBody::Append(_), .. }) => {
                 appends.reserve_exact(requests.len())
@@ -78,9 +89,17 @@ impl Connection {
                     let message = "7 fields after the request id instead of 8";
                     self.refuse(id, Refusal::new(Code::BadRequest, message));
                 }
-                RequestBody::Append(append) => {
+                RequestBody::Append(mut append) => {
                     self.in_flight += 1;
-                    appends.push((Ticket::new(&route, id), append));
+                    let ticket = Ticket::new(&route, id);
+                    if may_pass_by
+                        && offers.is_empty()
+                        && let Some(checked) = checked(&mut append)
+                    {
+                        appends.push((ticket, checked));
+                    } else {
+                        offers.push((ticket, append));
+                    }
                 }
                 RequestBody::Upload(upload) => {
                     self.in_flight += 1;
@@ -116,9 +135,13 @@ impl Connection {
             // Uploads that the buffer cannot take are answered by their tickets.
             let _ = self.services.uploads.tell(Uploads { client: self.client, uploads });
         }
-        if !appends.is_empty() {
+        propose(&self.services.consensus, appends);
+        if !offers.is_empty() {
+            let offered = self.offered.upgrade().unwrap_or_default();
+            self.offered = Arc::downgrade(&offered);
+            route.note_offer(offered);
             // Appends that the buffer cannot take are answered by their tickets.
-            let _ = self.services.uploads.tell(Offer { client: self.client, appends });
+            let _ = self.services.uploads.tell(Offer { client: self.client, appends: offers });
         }
         if let Some(refusal) = last {
             if let Some(left_out) = self.services.refusals.may_log(&refusal.message) {
@@ -132,6 +155,27 @@ impl Connection {
         self.is_draining |= rights.is_none();
         self.set_alarm(ctx);
         self.go_on(ctx);
+    }
+
+    /// Lets the dispatcher take the next appends, if the last batch `is_suited` and the client may
+    /// append.
+    fn offer_lane(&self, is_suited: bool) {
+        let terms = || {
+            let access = &self.services.state.access;
+            // First, so that no change slips in between.
+            let rights_changes = access.changes();
+            let rights = access.rights_of(&self.caller.who).filter(|it| it.has(Right::Append))?;
+            Some(Terms {
+                allowance: Arc::clone(self.greeted.get()?),
+                slot: self.slot.clone()?,
+                writer_prefix: self.writer_prefix.filter(|_| !rights.has(Right::Manage)),
+                rights_changes,
+                _permit: self.services.quotas.lanes.try_take(self.owner, 1)?,
+            })
+        };
+        if let Some(lane) = &self.lane {
+            lane.set_terms((is_suited && !self.is_legacy).then(terms).flatten());
+        }
     }
 
     fn ask_end(&self, tickets: Vec<Ticket>) {

@@ -72,11 +72,11 @@ impl Connection {
 
     /// Counts all that this connection holds from now on for `owner`.
     fn count_for(&mut self, owner: Owner, ctx: &mut Ctx<Self>) {
-        let Services { quotas, scheduler, state, .. } = &*self.services;
+        let Services { quotas, state, .. } = &*self.services;
         self.owner = owner;
         self.greeted.get_or_init(|| quotas.appends.allowance(owner));
         self.reads = Reads::new(quotas.reads.empty_permit(owner), Arc::clone(&state.waiting_reads));
-        ctx.take_turns(Scheduled(scheduler.turns(owner)));
+        ctx.take_turns(Scheduled(self.thread.scheduler.turns(owner)));
         if let Some(slot) = &self.slot {
             slot.identify(owner);
         }

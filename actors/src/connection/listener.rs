@@ -12,24 +12,25 @@ use std::time::{Duration, Instant};
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
 use futures_util::TryStreamExt as _;
-use loglog_ingress::limits::ACCEPT_RETRY_WAIT;
 use loglog_ingress::limits::client::unidentified_max;
+use loglog_ingress::limits::{ACCEPT_RETRY_WAIT, SLOW_ACCEPTS_PER_TURN};
 use loglog_ingress::{ConnectionTable, Owner, Slot};
 use loglog_runtime::backoff::Restart;
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, fail_as_told};
 use loglog_runtime::handle::Handle;
 use loglog_runtime::supervisor::{Child, Supervisor};
-use loglog_runtime::thread::ThreadHandle;
 use parking_lot::Mutex;
 use serde_json::json;
 use slog::warn;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
+use tokio::task::yield_now;
 
 use crate::access::Port;
 use crate::connection::client_socket::{ClientSocket, ClientSockets};
 use crate::connection::permission::RightsChanged;
 use crate::connection::services::{CONNECTION, Services};
+use crate::connection::threads::SocketThread;
 use crate::connection::{Connection, Drain};
 
 /// The name of the one actor of this kind in a node.
@@ -52,7 +53,7 @@ pub struct Listener {
 #[derive(Clone)]
 pub struct Connections {
     supervisor: Supervisor,
-    thread: ThreadHandle,
+    threads: Arc<[Arc<SocketThread>]>,
     next: Arc<AtomicU64>,
     living: Arc<Mutex<BTreeMap<u64, Handle<Connection>>>>,
     port: ConnectionTable,
@@ -60,13 +61,13 @@ pub struct Connections {
 }
 
 impl Connections {
-    /// None yet; at most `max` through each socket at a time, on `thread`.
-    pub fn new(supervisor: Supervisor, thread: ThreadHandle, max: u64) -> Self {
+    /// None yet; at most `max` through each socket at a time, spread over `threads`.
+    pub(crate) fn new(supervisor: Supervisor, threads: &[Arc<SocketThread>], max: u64) -> Self {
         let max = usize::try_from(max).unwrap_or(usize::MAX);
         let table = || ConnectionTable::new(max, unidentified_max(max));
         Self {
             supervisor,
-            thread,
+            threads: threads.into(),
             next: Arc::new(AtomicU64::new(1)),
             living: Arc::default(),
             port: table(),
@@ -76,6 +77,11 @@ impl Connections {
 
     /// Starts the actor of a new connection, which is killed if it loses its `slot`.
     pub(crate) fn open(&self, socket: ClientSocket, slot: Option<Slot>, services: &Arc<Services>) {
+        // A socket that cannot move is closed, and its client tries again.
+        let Ok(arrival) = socket.detach() else { return };
+        // Each connection holds its thread once.
+        let least_busy = self.threads.iter().min_by_key(|thread| Arc::strong_count(thread));
+        let thread = least_busy.expect("there is a thread");
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let child = Child {
             name: format!("connection-{number}"),
@@ -84,12 +90,12 @@ impl Connections {
             restart: Restart::Never,
         };
         let is_evicted = slot.as_ref().map(Slot::is_evicted);
-        let (own, count) = (Arc::clone(services), Arc::clone(&services.state.connections));
-        let build = move || Connection::new(number, socket, slot, own, count);
-        let handle = self.supervisor.spawn_once(child, &self.thread, build);
+        let (services, own) = (Arc::clone(services), Arc::clone(thread));
+        let build = move || Connection::new(number, arrival, slot, services, own);
+        let handle = self.supervisor.spawn_once(child, &thread.handle, build);
         self.living.lock().insert(number, handle.clone());
         let living = Arc::clone(&self.living);
-        self.thread.spawn(async move {
+        thread.handle.spawn(async move {
             if let Some(is_evicted) = is_evicted
                 && is_evicted.await
             {
@@ -98,6 +104,21 @@ impl Connections {
             handle.ended().await;
             living.lock().remove(&number);
         });
+    }
+
+    /// Waits until each thread has looked at its new connections. A listener that ran ahead of
+    /// them would evict clients before their hello is read.
+    async fn wait_for_threads(self) {
+        let (looking, mut done) = mpsc::channel::<()>(1);
+        for thread in &*self.threads {
+            let looking = looking.clone();
+            thread.handle.spawn(async move {
+                yield_now().await;
+                drop(looking);
+            });
+        }
+        drop(looking);
+        done.recv().await;
     }
 
     /// Tells every connection to take no more requests, and waits until the last has ended.
@@ -197,6 +218,14 @@ impl StreamHandler<io::Result<ClientSocket>> for Listener {
                 let table = if matches!(socket, ClientSocket::Unix(_)) { unix } else { port };
                 if let Some(slot) = table.admit(Owner::address(socket.source())) {
                     self.connections.open(socket, Some(slot), &self.services);
+                    let opened = self.connections.next.load(Ordering::Relaxed);
+                    if self.connections.threads.len() > 1
+                        && opened.is_multiple_of(SLOW_ACCEPTS_PER_TURN as u64)
+                    {
+                        ctx.wait(wrap_future::<_, Self>(
+                            self.connections.clone().wait_for_threads(),
+                        ));
+                    }
                 } else if self.told_full.is_none_or(|told| told.elapsed() >= TELL_INTERVAL) {
                     self.told_full = Some(Instant::now());
                     warn!(

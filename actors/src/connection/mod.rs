@@ -6,6 +6,9 @@
 //!      └──────── Outbox ◄──────────────────── replies ◄──────────────┘
 //! ```
 //!
+//! Appends that bring their payload pass the upload buffer by. While a client sends only small
+//! ones, they also pass this actor by: see `lane.rs`.
+//!
 //! Keeps:  memory is bounded whatever the client sends or does not read; the thread is shared with
 //!         others, which have their turn after a bounded portion of work.
 //! Never:  is restarted: its end is the client's to notice. Never blocks its thread on a file.
@@ -15,7 +18,9 @@ pub(crate) mod batch;
 pub(crate) mod client_socket;
 pub(crate) mod disk_jobs;
 mod dispatch;
+mod dispatcher;
 mod greeting;
+mod lane;
 pub mod listener;
 mod local;
 pub(crate) mod local_port;
@@ -29,10 +34,11 @@ mod reading;
 mod reads;
 pub mod services;
 mod since;
+pub(crate) mod threads;
 
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -60,13 +66,15 @@ use tokio_util::sync::CancellationToken;
 
 use self::awake::Awake;
 use self::batch::{Batch, Greeted};
+use self::lane::{Lane, Progress};
 use self::local::LocalReader;
 use self::outbox::{FileSend, Flushed, Outbox};
 use self::quotas::Allowance;
 use self::reader::RequestReader;
 use self::reads::Reads;
+use self::threads::SocketThread;
 use crate::access::{Caller, Usage, Who};
-use crate::connection::client_socket::{ClientSocket, LocalSocket};
+use crate::connection::client_socket::{Arrival, LocalSocket, Transport};
 use crate::connection::services::Services;
 use crate::log::read_waiters::{ClientGone, Woken};
 use crate::ticket::Replies;
@@ -79,7 +87,15 @@ const SHOWN_WITHIN: Duration = Duration::from_secs(1);
 pub struct Connection {
     client: ClientId,
     services: Arc<Services>,
-    socket: Option<ClientSocket>,
+    thread: Arc<SocketThread>,
+    transport: Option<Transport>,
+    /// A client in this program has none.
+    lane: Option<Arc<Lane>>,
+    /// Acknowledgements that wait for those of earlier appends, which the dispatcher has.
+    behind_lane: Vec<Response>,
+    /// Lives while a batch that went to the upload buffer is unanswered. Until then later appends
+    /// go the same way, or they would overtake it.
+    offered: Weak<()>,
     /// Its reader looks at this, too.
     greeted: Greeted,
     /// For `Manage` requests, once it has made one.
@@ -110,9 +126,8 @@ pub struct Connection {
     in_flight: usize,
     /// No further requests are taken; the connection ends when the last reply has left.
     is_draining: bool,
-    count: Arc<AtomicU64>,
     /// A client in this program needs none.
-    slot: Option<Slot>,
+    slot: Option<Arc<Slot>>,
 }
 
 /// Take no more requests; end when what is in flight is answered.
@@ -134,24 +149,26 @@ impl Pacer for Scheduled {
 }
 
 impl Connection {
-    /// A connection over `socket`. `count` is how many there are.
-    pub(crate) fn new(
+    fn new(
         client: ClientId,
-        socket: ClientSocket,
+        Arrival { peer, owner, transport }: Arrival,
         slot: Option<Slot>,
         services: Arc<Services>,
-        count: Arc<AtomicU64>,
+        thread: Arc<SocketThread>,
     ) -> Self {
-        let caller = Caller { who: Who::Anyone, from: socket.peer() };
-        let owner = Owner::address(socket.source());
+        let caller = Caller { who: Who::Anyone, from: peer };
         let permit = services.quotas.reads.empty_permit(owner);
         let reads = Reads::new(permit, Arc::clone(&services.state.waiting_reads));
         let awake = Arc::new(Awake::new(services.busy_poll));
-        count.fetch_add(1, Ordering::Relaxed);
+        services.state.connections.fetch_add(1, Ordering::Relaxed);
         Self {
             client,
             services,
-            socket: Some(socket),
+            thread,
+            transport: Some(transport),
+            lane: None,
+            behind_lane: Vec::new(),
+            offered: Weak::new(),
             greeted: Arc::default(),
             manage: None,
             outbox: None,
@@ -172,28 +189,35 @@ impl Connection {
             own_uploads: OwnUploads::default(),
             in_flight: 0,
             is_draining: false,
-            count,
-            slot,
+            slot: slot.map(Arc::new),
         }
     }
 
     fn open(&mut self, ctx: &mut Ctx<Self>) -> io::Result<()> {
-        let Some(socket) = self.socket.take() else {
+        let Some(transport) = self.transport.take() else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        ctx.take_turns(Scheduled(self.services.scheduler.turns(self.owner)));
-        match socket {
-            ClientSocket::Port(socket) | ClientSocket::Unix(socket) => {
+        ctx.take_turns(Scheduled(self.thread.scheduler.turns(self.owner)));
+        match transport {
+            Transport::Socket(socket) => {
+                let socket = socket.attach()?;
                 self.meet(&socket, ctx);
                 socket.give_up_after(GONE_AFTER)?;
                 let quotas = Arc::clone(&self.services.quotas);
                 let (receive, send) = socket.into_split();
-                receive.limit_unsent(unsent_bytes_max(self.count.load(Ordering::Relaxed)))?;
+                receive.limit_unsent(unsent_bytes_max(
+                    self.services.state.connections.load(Ordering::Relaxed),
+                ))?;
                 let (choke, is_choked) = watch::channel(false);
                 let permit = quotas.answers.empty_permit(self.owner);
-                self.outbox = Some(Outbox::new(Arc::new(send), permit, choke));
+                let send = Arc::new(send);
+                let lane =
+                    Lane::new(Arc::downgrade(&self.thread.ready), ctx.this(), Arc::clone(&send));
+                self.lane = Some(Arc::clone(&lane));
+                self.outbox = Some(Outbox::new(send, permit, choke));
                 let (greeted, awake) = (Arc::clone(&self.greeted), Arc::clone(&self.awake));
-                let reader = RequestReader::new(receive, quotas, greeted, is_choked, awake);
+                let reader =
+                    RequestReader::new(receive, quotas, greeted, is_choked, awake, Some(lane));
                 portions::add_stream(
                     ctx,
                     unfold(reader, |mut reader| async move {
@@ -201,7 +225,7 @@ impl Connection {
                     }),
                 );
             }
-            ClientSocket::Local(LocalSocket { requests, responses }) => {
+            Transport::Local(LocalSocket { requests, responses }) => {
                 let reader =
                     LocalReader::new(requests, responses.clone(), Arc::clone(&self.greeted));
                 self.outbox = Some(Outbox::Local(responses, Vec::new()));
@@ -226,11 +250,12 @@ impl Connection {
     }
 
     fn observe(&self) -> Value {
+        let in_lane = self.lane.as_ref().map_or(0, |lane| lane.in_flight());
         json!({
             "peer": self.caller.from,
             "who": self.caller.who.to_string(),
             "bytes_held": self.greeted.get().map_or(0, |it| it.held()),
-            "requests_in_flight": self.in_flight + self.reads.len(),
+            "requests_in_flight": self.in_flight + self.reads.len() + in_lane,
             "unsent_bytes": self.outbox.as_ref().map_or(0, Outbox::len),
         })
     }
@@ -247,6 +272,7 @@ impl Connection {
 
     /// Lets reads run, sends replies, and ends a connection that has nothing left to do.
     fn go_on(&mut self, ctx: &mut Ctx<Self>) {
+        let in_lane = self.catch_up_with_lane();
         let mut began = None;
         let mut is_over = || began.get_or_insert_with(Instant::now).elapsed() >= TURN;
         loop {
@@ -266,10 +292,14 @@ impl Connection {
                 break;
             }
         }
-        if self.in_flight > 0
-            || self.is_reading
-            || self.outbox.as_ref().is_some_and(|it| !it.is_empty())
-        {
+        let is_quiet = self.in_flight == 0
+            && self.behind_lane.is_empty()
+            && !self.is_reading
+            && self.outbox.as_ref().is_none_or(Outbox::is_empty);
+        if let Some(lane) = &self.lane {
+            lane.set_clear(is_quiet && !self.is_draining);
+        }
+        if !is_quiet || in_lane > 0 {
             return;
         }
         if let Some(outbox) = &mut self.outbox {
@@ -281,6 +311,20 @@ impl Connection {
             }
             self.awake.answered();
         }
+    }
+
+    /// Takes the answers that the dispatcher has left. Returns how many appends it still has.
+    fn catch_up_with_lane(&mut self) -> usize {
+        let (Some(lane), Some(outbox)) = (&self.lane, &mut self.outbox) else { return 0 };
+        let Progress { in_flight, appended, unsent, is_begun } = lane.take_progress();
+        self.usage.entries_appended += appended;
+        if !unsent.is_empty() {
+            outbox.push_encoded(unsent.freeze(), is_begun);
+        }
+        if in_flight == 0 && !self.behind_lane.is_empty() {
+            outbox.extend(std::mem::take(&mut self.behind_lane), self.is_legacy);
+        }
+        in_flight
     }
 
     /// Waits until the client has the last answer: closing with unread requests would drop it.
@@ -399,10 +443,11 @@ impl Actor for Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        self.usage.entries_appended += self.lane.take().map_or(0, |lane| lane.close().appended);
         self.part();
-        self.count.fetch_sub(1, Ordering::Relaxed);
+        self.services.state.connections.fetch_sub(1, Ordering::Relaxed);
         // Waiters that are down have forgotten this client already.
-        let _ = self.services.waiters.tell(ClientGone(self.client));
+        let _ = self.thread.waiters.actor.tell(ClientGone(self.client));
     }
 }
 
@@ -429,12 +474,17 @@ impl StreamHandler<io::Result<Batch>> for Connection {
 impl Handler<Replies> for Connection {
     type Result = ();
 
-    fn handle(&mut self, Replies(replies): Replies, ctx: &mut Self::Context) {
+    fn handle(&mut self, Replies(mut replies): Replies, ctx: &mut Self::Context) {
         self.in_flight = self.in_flight.saturating_sub(replies.len());
         self.listing.take_if(|listing| replies.iter().any(|it| it.id == listing.0));
         if self.writer_prefix.is_some() {
             let appended = replies.iter().filter(|it| matches!(it.body, ResponseBody::Appended(_)));
             self.usage.entries_appended += appended.count() as u64;
+        }
+        if self.catch_up_with_lane() > 0 {
+            let is_acknowledgement =
+                |it: &mut Response| matches!(it.body, ResponseBody::Appended(_));
+            self.behind_lane.extend(replies.extract_if(.., is_acknowledgement));
         }
         if let Some(outbox) = &mut self.outbox {
             outbox.extend(replies, self.is_legacy);

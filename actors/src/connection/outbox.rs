@@ -124,14 +124,16 @@ impl Outbox {
         }
     }
 
-    /// How many of the `wanted` bytes of the log it can take from memory.
-    pub(crate) fn room(&self, wanted: usize) -> usize {
+    /// How many of the `wanted` bytes of the log it can take from memory. They are paid for at
+    /// once, since other threads share the quota. The next flush returns what was not used.
+    pub(crate) fn room(&mut self, wanted: usize) -> usize {
         let Self::Socket(outbox) = self else { return wanted };
         let used = outbox.len() + outbox.reserved;
         if used + wanted <= OWN_BYTES {
             return wanted;
         }
-        (OWN_BYTES + outbox.permit.modest_size()).saturating_sub(used).min(wanted)
+        let paid = outbox.permit.grow_modestly(used + wanted - OWN_BYTES);
+        (OWN_BYTES + paid).saturating_sub(used).min(wanted)
     }
 
     /// Reserves memory for the answer that another thread reads; 0 once it has arrived.
@@ -158,6 +160,14 @@ impl Outbox {
             Self::Local(_, responses) if responses.is_empty() => *responses = more,
             Self::Local(_, responses) => responses.append(&mut more),
         }
+    }
+
+    /// Adds answers that are encoded already. If their sending `is_begun`, they go first.
+    pub(crate) fn push_encoded(&mut self, unsent: Bytes, is_begun: bool) {
+        let Self::Socket(outbox) = self else { return };
+        outbox.seal();
+        outbox.append(unsent);
+        outbox.pieces.rotate_right(usize::from(is_begun));
     }
 
     /// Whether the log's bytes can be sent from their file.

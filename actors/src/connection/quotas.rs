@@ -24,6 +24,8 @@ pub(crate) struct Quotas {
     /// Bytes of answers that clients have not taken.
     pub(super) answers: Quota,
     pub(super) reads: Quota,
+    /// Connections whose appends a dispatcher takes.
+    pub(super) lanes: Quota,
     /// Lists of all names that their connection has not taken yet.
     pub(super) listings: Quota,
     /// Unanswered appends, uploads and questions for the end.
@@ -85,6 +87,7 @@ impl Quotas {
             pipelines: Quota::new(client::pipeline_quota(bytes)),
             answers: Quota::new(client::request_and_answer_quota(bytes)),
             reads: Quota::new(READS_QUOTA),
+            lanes: Quota::new(client::SHORT_PATH_QUOTA),
             listings: Quota::new(COSTLY_REQUESTS_QUOTA),
             appends: requests(client::request_and_answer_quota(bytes), connection_bytes),
             manage: requests(

@@ -31,13 +31,14 @@ use tokio::time::timeout;
 
 use super::awake::Awake;
 use super::batch::{Backpressure, Batch, Greeted, is_append};
+use super::lane::Lane;
 use super::quotas::Quotas;
 
 /// The largest frame until a hello is accepted. A hello ends its batch, so it is answered before
 /// the next frame is looked at.
 const HELLO_BYTES_MAX: usize = OWN_BYTES;
 /// A frame that fits the connection's own memory, with its length.
-const OWN_FRAME_BYTES: usize = LENGTH + OWN_BYTES;
+pub(super) const OWN_FRAME_BYTES: usize = LENGTH + OWN_BYTES;
 /// A batch is closed at this many payload bytes or requests. Other connections are served before
 /// the next one if it holds so many, or [`ANSWERS_OF_TURN`] that are answered at once, or one whose
 /// answer is long.
@@ -45,7 +46,7 @@ pub(super) const BATCH_BYTES: usize = 1 << 20;
 pub(super) const BATCH_REQUESTS: usize = 4096;
 /// The most requests in a batch without a shared buffer. Decoded requests take ten times their
 /// bytes, and no quota counts them while they wait for credit.
-const OWN_REQUESTS: usize = 32;
+pub(super) const OWN_REQUESTS: usize = 32;
 const ANSWERS_AT_ONCE: usize = 64;
 /// From so many of these on, a batch ends its connection's turn.
 const ANSWERS_OF_TURN: usize = 16;
@@ -56,7 +57,9 @@ const RESERVED_MAX: usize = 1024;
 
 /// The receiving side of a connection.
 pub(crate) struct RequestReader {
-    socket: ReceiveHalf,
+    /// `None` while it is lent.
+    socket: Option<ReceiveHalf>,
+    lane: Option<Arc<Lane>>,
     /// What has come and was not read as requests yet.
     received: BytesMut,
     memory: Memory,
@@ -98,9 +101,11 @@ impl RequestReader {
         greeted: Greeted,
         is_choked: watch::Receiver<bool>,
         awake: Arc<Awake>,
+        lane: Option<Arc<Lane>>,
     ) -> Self {
         Self {
-            socket,
+            socket: Some(socket),
+            lane,
             received: BytesMut::new(),
             memory: Memory::Own,
             quotas,
@@ -157,6 +162,20 @@ impl RequestReader {
 
     /// Reads once, when there is something to be read.
     async fn receive(&mut self) -> io::Result<Received> {
+        if self.received.is_empty()
+            && self.to_skip == 0
+            && let Some(lane) = self.lane.as_ref().filter(|lane| lane.has_terms())
+            && let Some(socket) = self.socket.take()
+        {
+            (self.received, self.memory, self.is_pipelined) = (BytesMut::new(), Memory::Own, false);
+            let (socket, unused) = lane.lend(socket).await;
+            self.socket = Some(socket);
+            self.received = unused?;
+            self.is_filled = self.received.len() == OWN_FRAME_BYTES;
+            if !self.received.is_empty() {
+                return Ok(Received::Bytes(self.received.len()));
+            }
+        }
         loop {
             if !self.wait().await? {
                 return Ok(Received::Recalled);
@@ -181,7 +200,10 @@ impl RequestReader {
         let had = self.received.len();
         let (room, read) = match self.memory {
             Memory::Own => (OWN_FRAME_BYTES - had, self.receive_few(OWN_FRAME_BYTES - had).await?),
-            _ => (self.received.capacity() - had, self.socket.read_buf(&mut self.received).await?),
+            _ => (
+                self.received.capacity() - had,
+                own(&mut self.socket).read_buf(&mut self.received).await?,
+            ),
         };
         self.is_filled = read == room;
         self.is_pipelined &= had > 0 || read > OWN_FRAME_BYTES;
@@ -193,7 +215,7 @@ impl RequestReader {
         poll_fn(|task| {
             let mut few = [const { MaybeUninit::uninit() }; OWN_FRAME_BYTES];
             let mut few = ReadBuf::uninit(&mut few[..most]);
-            ready!(Pin::new(&mut self.socket).poll_read(task, &mut few))?;
+            ready!(Pin::new(own(&mut self.socket)).poll_read(task, &mut few))?;
             self.received.extend_from_slice(few.filled());
             Poll::Ready(Ok(few.filled().len()))
         })
@@ -202,7 +224,7 @@ impl RequestReader {
 
     /// Waits until there is something to be read. False if the frame's memory is recalled.
     async fn wait(&mut self) -> io::Result<bool> {
-        let Self { socket, awake, .. } = self;
+        let (socket, awake) = (own(&mut self.socket), &self.awake);
         let mut readable = pin!(awake.wait_for(poll_fn(|task| socket.poll_readable(task))));
         if let Poll::Ready(readable) = poll!(readable.as_mut()) {
             return readable.map(|()| true);
@@ -345,6 +367,10 @@ impl RequestReader {
     }
 }
 
+const fn own(socket: &mut Option<ReceiveHalf>) -> &mut ReceiveHalf {
+    socket.as_mut().expect("a reader waits until its socket is back")
+}
+
 /// What a client is told whose frame is no request.
 fn refusal(error: &FrameError) -> (RequestId, Refusal) {
     let (id, code) = match error {
@@ -382,7 +408,7 @@ mod tests {
         let greeted = Arc::new(allowance.map(Into::into).unwrap_or_default());
         let (is_choked, awake) = (watch::channel(false).1, Arc::new(Awake::new(Duration::ZERO)));
         let socket = Socket::from(node).into_split().0;
-        (client, RequestReader::new(socket, Arc::clone(quotas), greeted, is_choked, awake))
+        (client, RequestReader::new(socket, Arc::clone(quotas), greeted, is_choked, awake, None))
     }
 
     fn upload(id: u64, bytes: usize) -> BytesMut {

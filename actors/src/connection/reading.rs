@@ -80,7 +80,7 @@ impl Connection {
         let Some(Alarm { end, deadline }) = self.reads.alarm() else { return };
         let timeout = deadline.saturating_duration_since(Instant::now());
         let wait = Wait { client: self.client, connection: self.this(ctx), end, timeout };
-        if self.services.waiters.tell(wait).is_err() {
+        if self.thread.waiters.actor.tell(wait).is_err() {
             for id in self.reads.close_waiting() {
                 self.refuse(id, unavailable());
             }
@@ -104,7 +104,7 @@ impl Connection {
         let committed = self.services.state.view.committed();
         let there = usize::try_from((committed - offset).get()).unwrap_or(usize::MAX);
         let limit = limit.min(there);
-        let room = self.outbox.as_ref().map_or(0, |outbox| outbox.room(limit));
+        let room = self.outbox.as_mut().map_or(0, |outbox| outbox.room(limit));
         let found = if limit > room && room < FILE_BYTES {
             // It is better sent from its file than in small pieces.
             Ok(None)

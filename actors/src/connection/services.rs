@@ -13,7 +13,7 @@ use loglog_core::cluster::membership::Reached;
 use loglog_core::consensus::{AdminRequest, MemberRole};
 use loglog_core::log::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
-use loglog_ingress::{Owner, Scheduler};
+use loglog_ingress::Owner;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::Managed;
@@ -29,7 +29,6 @@ use parking_lot::Mutex;
 use super::disk_jobs::DiskJobs;
 use super::quotas::Quotas;
 use crate::admin::health::{self, Health};
-use crate::log::read_waiters::ReadWaiters;
 use crate::log::upload_buffer::UploadBuffer;
 use crate::messages::{ConsensusSlot, Ordered};
 use crate::peer::SharedIdentity;
@@ -88,16 +87,12 @@ pub struct Services {
     pub busy_poll: Duration,
     /// Where appends and uploads go.
     pub uploads: Handle<UploadBuffer>,
-    /// Where reads wait.
-    pub waiters: Handle<ReadWaiters>,
     /// The consensus of the moment.
     pub consensus: ConsensusSlot,
     /// What the status shows of the actors.
     pub surveys: Surveys,
     /// What clients may hold of the node's memory.
     pub(crate) quotas: Arc<Quotas>,
-    /// Where connections wait while more of them have work than the thread can do.
-    pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) disk_jobs: Arc<DiskJobs>,
     /// One connection's byte budget.
     pub connection_bytes_max: u32,

@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 use slog::{info, warn};
 
 use crate::failure::Fatal;
-use crate::log::read_waiters::{Grown, ReadWaiters};
+use crate::log::read_waiters::WaitersHandle;
 use crate::log::segment_keeper::{SegmentKeeper, Trim};
 use crate::log::segment_writer::{SegmentWriter, SharedWriter, Write};
 use crate::log::upload_buffer::{CutPayloads, Unneeded, UploadBuffer, Wanted};
@@ -90,7 +90,7 @@ pub struct ConsensusParts {
     /// Where the writer finds this actor.
     pub own_slot: ConsensusSlot,
     /// Whom to tell that the log has grown.
-    pub waiters: Handle<ReadWaiters>,
+    pub waiters: Vec<WaitersHandle>,
     /// Where payloads wait.
     pub uploads: Handle<UploadBuffer>,
     /// Bytes that the upload buffer holds.
@@ -370,8 +370,7 @@ impl Consensus {
             Effect::PublishCommitted(committed) => {
                 parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
                 parts.view.publish_committed(committed);
-                // While the waiters restart, each wait looks at the view again by itself.
-                let _ = parts.waiters.tell(Grown);
+                parts.waiters.iter().for_each(WaitersHandle::grown);
             }
             Effect::AnswerClients(answers) => answer_all(answers),
             Effect::SyncMark => self.save("the mark", Meta::sync),

@@ -7,6 +7,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::AcqRel};
 use std::time::{Duration, Instant};
 
 use actix::{Actor, AsyncContext, Handler, Message, SpawnHandle};
@@ -15,18 +16,65 @@ use loglog_core::payloads::upload::ClientId;
 use loglog_proto::Offset;
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, Faults, fail_as_told};
-use loglog_runtime::handle::Tell;
+use loglog_runtime::handle::{Handle, Tell};
+use loglog_runtime::supervisor::Supervisor;
+use loglog_runtime::thread::ThreadHandle;
 use serde_json::json;
 
+use crate::state::NodeState;
+use crate::tree::permanent;
 use crate::view::LogView;
 
-/// The name of the one actor of this kind in a node.
+/// The name of the first thread's. The others have their thread's number behind it.
 pub const NAME: &str = "read-waiters";
 
 /// How finely deadlines are kept.
 const GRAIN: Duration = Duration::from_millis(5);
 
+/// The read waiters of one thread.
+#[derive(Clone)]
+pub struct WaitersHandle {
+    pub(crate) actor: Handle<ReadWaiters>,
+    /// Whether it wants to hear that the log has grown.
+    is_listening: Arc<AtomicBool>,
+}
+
+impl WaitersHandle {
+    pub(crate) fn spawn(
+        name: &str,
+        thread: &ThreadHandle,
+        supervisor: &Supervisor,
+        state: &NodeState,
+    ) -> Self {
+        let is_listening = Arc::<AtomicBool>::default();
+        let (view, faults) = (Arc::clone(&state.view), state.faults.clone());
+        let (own_name, flag) = (name.to_owned(), Arc::clone(&is_listening));
+        let actor = supervisor.spawn(permanent(name, "ReadWaiters"), thread, move || ReadWaiters {
+            name: own_name.clone(),
+            is_listening: Arc::clone(&flag),
+            waiters: Waiters::default(),
+            connections: HashMap::new(),
+            view: Arc::clone(&view),
+            faults: faults.clone(),
+            began: Instant::now(),
+            alarm: None,
+        });
+        state.faults.enlist(name, &actor);
+        Self { actor, is_listening }
+    }
+
+    /// To be called after the view shows the new end. Without readers it costs no actor's turn.
+    pub(crate) fn grown(&self) {
+        if self.is_listening.swap(false, AcqRel) {
+            // While the waiters restart, each wait looks at the view again by itself.
+            let _ = self.actor.tell(Grown);
+        }
+    }
+}
+
 pub struct ReadWaiters {
+    name: String,
+    is_listening: Arc<AtomicBool>,
     waiters: Waiters<ClientId>,
     connections: HashMap<ClientId, Arc<dyn Tell<Woken>>>,
     view: Arc<LogView>,
@@ -65,10 +113,11 @@ pub struct ClientGone(pub ClientId);
 pub struct Grown;
 
 impl ReadWaiters {
-    /// Nobody waits yet.
-    pub fn new(view: Arc<LogView>, faults: Faults) -> Self {
-        let (waiters, connections) = (Waiters::default(), HashMap::new());
-        Self { waiters, connections, view, faults, began: Instant::now(), alarm: None }
+    fn wake_committed(&mut self) {
+        // Both sides swap, so either this sees the new end, or consensus sees the flag.
+        self.is_listening.swap(!self.connections.is_empty(), AcqRel);
+        let woken = self.waiters.committed(self.view.committed());
+        self.wake(woken);
     }
 
     fn now_ms(&self) -> u64 {
@@ -108,7 +157,7 @@ impl Actor for ReadWaiters {
     type Context = Ctx<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        self.faults.on_start(NAME);
+        self.faults.on_start(&self.name);
         ctx.show(|it| json!({ "connections": it.connections.len() }));
     }
 }
@@ -131,8 +180,7 @@ impl Handler<Wait> for ReadWaiters {
         self.waiters.wait(client, end, deadline);
         self.connections.insert(client, connection);
         // The log may have grown since the connection looked.
-        let woken = self.waiters.committed(self.view.committed());
-        self.wake(woken);
+        self.wake_committed();
         self.set_alarm(ctx);
     }
 }
@@ -141,8 +189,7 @@ impl Handler<Grown> for ReadWaiters {
     type Result = ();
 
     fn handle(&mut self, _grown: Grown, _ctx: &mut Self::Context) {
-        let woken = self.waiters.committed(self.view.committed());
-        self.wake(woken);
+        self.wake_committed();
     }
 }
 

@@ -39,7 +39,7 @@ use slog::{Logger, info, o, warn};
 
 use crate::failure::{Fatal, RecoveryError};
 use crate::log::consensus::{self, Consensus, ConsensusParts, Peers};
-use crate::log::read_waiters::ReadWaiters;
+use crate::log::read_waiters::WaitersHandle;
 use crate::log::segment_keeper::{self, SegmentKeeper};
 use crate::log::segment_writer::{self, SegmentWriter, SharedWriter, WriterParts};
 use crate::log::upload_buffer::UploadBuffer;
@@ -66,7 +66,7 @@ pub(crate) struct GroupParts {
     pub(crate) tick: Duration,
     pub(crate) seed: u64,
     pub(crate) supervisor: Supervisor,
-    pub(crate) waiters: Handle<ReadWaiters>,
+    pub(crate) waiters: Vec<WaitersHandle>,
     pub(crate) uploads: Handle<UploadBuffer>,
     /// Bytes that the upload buffer holds.
     pub(crate) upload_bytes: Arc<AtomicUsize>,
@@ -116,7 +116,7 @@ impl StorageGroup {
     /// # Errors
     /// The system allows no further thread.
     pub(crate) fn new(parts: GroupParts) -> io::Result<Self> {
-        let threads = [Thread::start()?, Thread::start()?];
+        let threads = [Thread::start(segment_writer::NAME)?, Thread::start(segment_keeper::NAME)?];
         let restart = Restart::Permanent(tree::LIMITS);
         let stats =
             parts.supervisor.registry().part(STORAGE_GROUP, "Group", Some(tree::NAME), restart);

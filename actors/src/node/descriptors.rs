@@ -4,10 +4,13 @@
 use rustix::process::{Resource, getrlimit};
 
 use super::NodeError;
+use crate::connection::threads::own_threads;
 use crate::settings::NodeSettings;
 
 /// For segments, threads, peers and the admin endpoint.
 const OWN: u64 = 80;
+/// For the runtime of each thread that serves sockets.
+const PER_THREAD: u64 = 4;
 /// What unidentified connections may hold at the peer port and the admin endpoint.
 const UNIDENTIFIED: u64 = 128;
 /// The handshakes of the three ports take less than one descriptor in so many.
@@ -24,12 +27,13 @@ pub(super) fn connections_max(settings: &NodeSettings) -> Result<u64, NodeError>
     if sockets == 0 {
         return Ok(wanted);
     }
+    let threads = PER_THREAD * own_threads(settings) as u64;
     match getrlimit(Resource::Nofile).current {
         None => Ok(wanted),
-        Some(found) if found < OWN + sockets => {
-            Err(NodeError::Descriptors { found, least: OWN + sockets })
+        Some(found) if found < OWN + threads + sockets => {
+            Err(NodeError::Descriptors { found, least: OWN + threads + sockets })
         }
-        Some(found) => Ok(wanted.min(share(found, sockets))),
+        Some(found) => Ok(wanted.min(share(found - threads, sockets))),
     }
 }
 

@@ -55,8 +55,9 @@ use crate::connection::listener::{self, Connections};
 use crate::connection::local_port::LocalPort;
 use crate::connection::quotas::Quotas;
 use crate::connection::services::{Services, Surveys};
+use crate::connection::threads;
 use crate::failure::{Fatal, RecoveryError};
-use crate::log::read_waiters::{self, ReadWaiters};
+use crate::log::read_waiters::WaitersHandle;
 use crate::log::storage_group::{GroupParts, Opened, StorageGroup};
 use crate::log::upload_buffer::{self, UploadBuffer};
 use crate::measures::Measures;
@@ -98,7 +99,7 @@ pub struct Node {
     local: LocalPort,
     connections: Connections,
     uploads: Handle<UploadBuffer>,
-    waiters: Handle<ReadWaiters>,
+    waiters: Vec<WaitersHandle>,
     trimmer: Option<Handle<trimmer::Trimmer>>,
     group: StorageGroup,
     dir: Arc<DataDir>,
@@ -119,6 +120,7 @@ pub struct Node {
     stats: Arc<ActorStats>,
     _watch: Watch,
     address: Option<SocketAddr>,
+    socket_threads: Vec<Thread>,
     net: Thread,
     /// Ends after `net`, whose actors use it.
     _door: Option<Thread>,
@@ -214,8 +216,9 @@ impl Node {
         self.listener.kill();
         self.connections.kill();
         self.uploads.stop();
-        self.waiters.stop();
+        self.waiters.iter().for_each(|waiters| waiters.actor.stop());
         self.trimmer.iter().for_each(Handle::kill);
+        self.socket_threads.iter().for_each(Thread::stop);
         self.net.stop();
         self.stop_group(true).await;
         error
@@ -462,9 +465,10 @@ impl Node {
             Some(reason) = self.fatal.recv() => return Err(self.give_up(NodeError::Disk(reason)).await),
         }
         self.uploads.stop();
-        self.waiters.stop();
+        self.waiters.iter().for_each(|waiters| waiters.actor.stop());
         self.trimmer.iter().for_each(Handle::kill);
         self.stop_group(false).await;
+        self.socket_threads.iter().for_each(Thread::stop);
         self.net.stop();
         // A write that failed just now was acknowledged to nobody, but whoever stopped us should
         // know.
@@ -574,7 +578,7 @@ impl Node {
         let (supervisor, events) = Supervisor::with_registry(log.clone(), rng.random(), registry);
         let (fatal_sender, mut fatal) = unbounded_channel();
         let fatal_handle = Fatal::new(fatal_sender);
-        let net = Thread::start().map_err(NodeError::Thread)?;
+        let net = Thread::start("consensus").map_err(NodeError::Thread)?;
         let consensus_thread = net.handle();
         let (view, slot, faults) =
             (Arc::new(LogView::default()), ConsensusSlot::default(), Faults::default());
@@ -640,16 +644,10 @@ impl Node {
                 },
             )
         };
-        let waiters = {
-            let (view, faults) = (Arc::clone(&view), faults.clone());
-            supervisor.spawn(
-                permanent(read_waiters::NAME, "ReadWaiters"),
-                &net.handle(),
-                move || ReadWaiters::new(Arc::clone(&view), faults.clone()),
-            )
-        };
+        let (socket_threads, serving) = threads::start(settings, &net, &supervisor, &slot, &state)
+            .map_err(NodeError::Thread)?;
+        let waiters: Vec<_> = serving.iter().map(|thread| thread.waiters.clone()).collect();
         faults.enlist(upload_buffer::NAME, &uploads);
-        faults.enlist(read_waiters::NAME, &waiters);
 
         let group = StorageGroup::new(GroupParts {
             dir: Arc::clone(&dir),
@@ -825,7 +823,6 @@ impl Node {
             identity,
             client_address: here.map(|(_, client)| client),
             uploads: uploads.clone(),
-            waiters: waiters.clone(),
             consensus: slot,
             surveys: Surveys::default(),
             quotas: Arc::new(Quotas::new(
@@ -833,7 +830,6 @@ impl Node {
                 connection_bytes_max as usize,
                 settings.connection.max as usize,
             )),
-            scheduler: Arc::default(),
             disk_jobs: Arc::new(DiskJobs::new(DISK_JOBS_QUOTA)),
             connection_bytes_max,
             busy_poll: settings.connection.busy_poll,
@@ -844,8 +840,7 @@ impl Node {
             never_before: settings.keep.never_before,
             data_dir: settings.data.dir.clone(),
         });
-        net.handle().spawn(Arc::clone(&services.scheduler).run());
-        let connections = Connections::new(supervisor.clone(), net.handle(), connections_max);
+        let connections = Connections::new(supervisor.clone(), &serving, connections_max);
         let listener = {
             let (services, connections, sockets) =
                 (Arc::clone(&services), connections.clone(), Arc::clone(&sockets));
@@ -887,6 +882,7 @@ impl Node {
             stats,
             _watch: watch,
             address,
+            socket_threads,
             net,
             _door: door,
             log,

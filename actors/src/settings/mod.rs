@@ -65,6 +65,7 @@ pub struct NodeSettings {
     pub tls: TlsSettings,
     pub access: AccessSettings,
     pub connection: ConnectionSettings,
+    pub network: NetworkSettings,
     pub peers: PeersSettings,
     pub raft: RaftSettings,
     pub actors: ActorsSettings,
@@ -209,6 +210,14 @@ settings! {
         /// After a longer time, polling saves nothing.
         #[serde(with = "Span::<0, { 10 * MS }>")]
         busy_poll: Duration = Duration::ZERO,
+    }
+
+    /// Which threads serve clients.
+    #[non_exhaustive]
+    NetworkSettings {
+        /// Threads for clients' sockets and TLS. 1 is the thread of consensus; 0 follows the cores.
+        #[serde(with = "Whole::<0, 256>")]
+        threads: u32 = 0,
     }
 
     /// What copying between nodes may take.

@@ -130,9 +130,11 @@ impl Storm {
         let count = options.nodes.unwrap_or_else(|| SIZES[chance.random_range(0..SIZES.len())]);
         let segment = SEGMENTS[chance.random_range(0..SEGMENTS.len())];
         let settings = draw_settings(&mut chance);
+        let threads = chance.random_range(1..=2);
         let node = |id| {
             SimulatedNode::new(&world, id, count, |options| {
                 options.consensus = settings;
+                options.settings.network.threads = threads;
                 options.settings.segment.bytes_max = segment;
                 options.settings.data.tail_bytes_max = Length::new(48 << 10);
                 options.settings.data.free_min = FREE_MIN;

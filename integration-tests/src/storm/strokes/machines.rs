@@ -11,12 +11,13 @@ use crate::storm::disk::recover;
 use crate::storm::state::Storm;
 
 /// Actors that there are in each node.
-const ACTORS: [&str; 9] = [
+const ACTORS: [&str; 10] = [
     "consensus",
     "segment-writer",
     "segment-keeper",
     "upload-buffer",
     "read-waiters",
+    "dispatcher",
     "listener",
     "peer-listener",
     "fetcher",

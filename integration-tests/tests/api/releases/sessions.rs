@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 
 use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::layout::reserve_port;
-use loglog_integration_tests::{until, within};
+use loglog_integration_tests::{RawClient, until, within};
+use loglog_proto::request::{RequestBody, Upload};
+use loglog_proto::{Sequence, WriterId};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -111,6 +113,11 @@ impl Session<'_> {
             "run" => self.run(step, &mut facts),
             "http" => addresses.iter().for_each(|address| observe_route(address, step, &mut facts)),
             "actors" => {
+                if step["kind"] == "UploadBuffer" {
+                    // It lists messages once it has had one, and appends with payloads pass it by.
+                    let upload = Upload::one(WriterId::new(7), Sequence::new(1), "a".into());
+                    RawClient::connect(&self.fill("{client1}")).ask(RequestBody::Upload(upload));
+                }
                 addresses.iter().for_each(|address| observe_actors(address, step, &mut facts))
             }
             other => panic!("no step is called {other}"),
