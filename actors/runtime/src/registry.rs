@@ -125,7 +125,7 @@ impl Registry {
     /// Enters a part of the node that is no actor; its owner tells how it is.
     ///
     /// # Panics
-    /// As [`register`](Self::register).
+    /// If an actor of this name is alive.
     pub fn part(
         &self,
         name: &str,

@@ -1,6 +1,7 @@
 //! Receipts: issues this node's own, and holds those of other members (S22, S40).
 //!
-//! Only this directory and its copies have the key. `core::cluster::peer_auth` decides what receipts prove.
+//! Only this directory and its copies have the key. `core::cluster::peer_auth` decides what
+//! receipts prove.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -103,7 +103,7 @@ impl<T> Leader<T> {
 }
 
 impl<T> Consensus<T> {
-    /// Old batches that were asked for by [`Effect::ReadBatches`](crate::Effect::ReadBatches),
+    /// Old batches that were asked for by [`Effect::ReadBatches`],
     /// read from the segments, in order, beginning with the one asked for. Empty if they could
     /// not be read.
     pub fn fetched(&mut self, fetch: u64, batches: Vec<OldBatch>) {
