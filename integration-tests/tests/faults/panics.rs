@@ -245,7 +245,8 @@ fn an_actor_that_is_stuck_is_noticed_from_outside_and_the_node_serves_on_afterwa
     assert_eq!(stuck()[0]["in"], "Fault", "in what it is stuck");
     println!("noticed after {noticed:?}");
 
-    // It answers only once it is over.
+    // Consensus answers only once it is over. Sockets may have other threads.
+    client.ask(RequestBody::End { linearizable: true });
     let after = status(&mut client);
     assert!(
         began.elapsed() >= Duration::from_secs(8),
