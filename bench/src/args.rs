@@ -131,8 +131,6 @@ pub(crate) enum What {
     Three,
     /// Both of these.
     All,
-    /// One node and three, with 64, 256 and 1,000 connections that have one append each.
-    Many,
     /// One load, on the systems that --systems names.
     Run {
         /// Bytes of payload in each entry, with or without a unit: 100, 1KiB, 64KiB.
@@ -155,7 +153,6 @@ impl Args {
             What::Single => vec![Plan::single()],
             What::Three => vec![Plan::three()],
             What::All => vec![Plan::single(), Plan::three()],
-            What::Many => [Plan::single(), Plan::three()].map(Plan::with_many_clients).to_vec(),
             &What::Run { payload, in_flight, apart } => {
                 let systems = [Plan::single().systems, Plan::three().systems].concat();
                 vec![Plan { systems, loads: vec![Load { payload, in_flight, is_apart: apart }] }]

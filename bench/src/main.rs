@@ -5,13 +5,11 @@
 //!         left; no server and no folder outlives the program, unless it is killed outright.
 
 mod args;
-mod cluster;
 mod gauge;
 mod plan;
 mod proc;
 mod report;
 mod servers;
-mod stats;
 mod systems;
 mod table;
 
@@ -22,6 +20,7 @@ use std::time::Duration;
 use clap::Parser;
 use loglog_bench_kit::disk;
 use loglog_bench_kit::folder::Folder;
+use loglog_bench_many::{cluster, stats};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 

@@ -127,13 +127,6 @@ impl Plan {
             [Kind::LogLog, Kind::Nats, Kind::Etcd].map(|kind| System { kind, nodes: 3 }).to_vec();
         Self { systems, loads: loads(&[(100, 1), (100, 1024), (1024, 1024), (65536, 64)]) }
     }
-
-    /// The same systems with many clients, each with one append in flight.
-    pub(crate) fn with_many_clients(self) -> Self {
-        let load = |payload, in_flight| Load { payload, in_flight, is_apart: true };
-        let loads = [100, 1024].map(|payload| [64, 256, 1000].map(|count| load(payload, count)));
-        Self { loads: loads.concat(), ..self }
-    }
 }
 
 fn loads(pairs: &[(usize, usize)]) -> Vec<Load> {

@@ -6,31 +6,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_bench_kit::cluster::Layout;
 use loglog_client::{Client, PipelineOptions};
 
 use crate::args::Connections;
 use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
-use crate::servers::Server;
-
-pub(super) fn start(
-    cluster: &mut Cluster,
-    server: &Server,
-    nodes: usize,
-    busy_poll: Duration,
-) -> Result<(), String> {
-    let layout = Layout::on_free_ports(nodes)?;
-    let settings =
-        ["listen.admin=".to_owned(), format!("connection.busy_poll={} us", busy_poll.as_micros())];
-    for number in 1..=nodes {
-        let data = cluster.node_path(number)?.join("data");
-        cluster.start(&mut layout.command(&server.program, number, &data, &settings))?;
-    }
-    cluster.clients = layout.clients();
-    Ok(())
-}
 
 async fn connect(cluster: &Cluster, busy_poll: Duration) -> Result<Client, String> {
     let endpoints: Vec<String> = cluster.clients.iter().map(ToString::to_string).collect();

@@ -10,12 +10,12 @@ mod etcd;
 mod loglog;
 mod nats;
 mod redis;
-mod resp;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use loglog_bench_many::{launch, resp};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::args::Connections;
@@ -36,9 +36,13 @@ pub(crate) fn start(
 ) -> Result<Cluster, String> {
     let mut cluster = Cluster::new(within)?;
     match system.kind {
-        Kind::LogLog => loglog::start(&mut cluster, server, system.nodes, connections.busy_poll)?,
-        Kind::Redis => redis::start(&mut cluster, server)?,
-        Kind::Nats => nats::start(&mut cluster, server, system.nodes)?,
+        Kind::LogLog => {
+            let busy_poll =
+                format!("connection.busy_poll={} us", connections.busy_poll.as_micros());
+            launch::loglog(&mut cluster, &server.program, system.nodes, &[busy_poll])?;
+        }
+        Kind::Redis => launch::redis(&mut cluster, &server.program)?,
+        Kind::Nats => launch::nats(&mut cluster, &server.program, system.nodes)?,
         #[cfg(feature = "etcd")]
         Kind::Etcd => etcd::start(&mut cluster, server, system.nodes)?,
         #[cfg(not(feature = "etcd"))]

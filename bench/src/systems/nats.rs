@@ -5,47 +5,19 @@
 //!         each connection.
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_nats::jetstream::context::{ContextBuilder, PublishAckFuture};
 use async_nats::jetstream::stream::{Config, StorageType};
 use async_nats::jetstream::{self, Context};
-use loglog_bench_kit::cluster::free_ports;
 
 use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
-use crate::servers::Server;
 
 const STREAM: &str = "s";
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-pub(super) fn start(cluster: &mut Cluster, server: &Server, nodes: usize) -> Result<(), String> {
-    let addresses = free_ports(2 * nodes)?;
-    let (clients, peers) = addresses.split_at(nodes);
-    let routes: Vec<String> = peers.iter().map(|peer| format!("nats://{peer}")).collect();
-    for (at, (client, peer)) in clients.iter().zip(peers).enumerate() {
-        let path = cluster.node_path(at + 1)?;
-        let mut config = format!(
-            "server_name: n{at}\nlisten: \"{client}\"\n\
-             jetstream {{ store_dir: \"{}\", sync_interval: always }}\n",
-            path.join("store").display()
-        );
-        if nodes > 1 {
-            let routes = routes.join(", ");
-            let _ =
-                writeln!(config, "cluster {{ name: c, listen: \"{peer}\", routes: [{routes}] }}");
-        }
-        let file = path.join("nats.conf");
-        std::fs::write(&file, config).map_err(|error| format!("{}: {error}", file.display()))?;
-        cluster.start(Command::new(&server.program).arg("-c").arg(&file))?;
-    }
-    cluster.clients = clients.to_vec();
-    Ok(())
-}
 
 async fn connect(cluster: &Cluster, node: usize, in_flight: usize) -> Result<Context, String> {
     // To that node alone: the client would go to any that the cluster tells it of.

@@ -4,11 +4,9 @@
 //!         replies are matched in order. One task a connection, no allocation for an append.
 
 use std::collections::VecDeque;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use loglog_bench_kit::cluster::free_ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::yield_now;
@@ -17,7 +15,6 @@ use super::resp;
 use crate::cluster::Cluster;
 use crate::gauge::{Gauge, Lane, Payloads, shares, side_by_side};
 use crate::plan::Load;
-use crate::servers::Server;
 
 const STREAM: &str = "s";
 const READ_BYTES: usize = 64 << 10;
@@ -26,29 +23,6 @@ const READ_BYTES: usize = 64 << 10;
 /// so with large payloads more of them share a sync; with small ones more only cost.
 pub(super) fn connections(load: Load) -> usize {
     if load.payload < 16 << 10 { 4 } else { 16 }
-}
-
-pub(super) fn start(cluster: &mut Cluster, server: &Server) -> Result<(), String> {
-    let addresses = free_ports(1)?;
-    let path = cluster.node_path(1)?;
-    let mut command = Command::new(&server.program);
-    command.current_dir(&path).arg("--dir").arg(&path).args(["--bind", "127.0.0.1", "--port"]);
-    command.arg(addresses[0].port().to_string());
-    command.args([
-        "--appendonly",
-        "yes",
-        "--appendfsync",
-        "always",
-        "--save",
-        "",
-        "--daemonize",
-        "no",
-    ]);
-    // Rewriting the file beside the load would slow it down.
-    command.args(["--auto-aof-rewrite-percentage", "0"]);
-    cluster.start(&mut command)?;
-    cluster.clients = addresses;
-    Ok(())
 }
 
 pub(super) async fn answers(cluster: &Cluster) -> Result<(), String> {

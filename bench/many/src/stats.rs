@@ -8,14 +8,14 @@ use loglog_bench_kit::quantiles::median;
 /// The least, the median and the most of the rounds' ratios: each is of two figures that one round
 /// gave, one after the other.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
-pub(crate) struct Ratio {
-    pub(crate) least: f64,
-    pub(crate) median: f64,
-    pub(crate) most: f64,
+pub struct Ratio {
+    pub least: f64,
+    pub median: f64,
+    pub most: f64,
 }
 
 /// Of pairs (ours, peer's). What divides by nothing is left out; nothing of nothing.
-pub(crate) fn ratio(pairs: impl IntoIterator<Item = (f64, f64)>) -> Option<Ratio> {
+pub fn ratio(pairs: impl IntoIterator<Item = (f64, f64)>) -> Option<Ratio> {
     let all: Vec<f64> =
         pairs.into_iter().filter(|(_, peer)| *peer > 0.0).map(|(ours, peer)| ours / peer).collect();
     Some(Ratio {
@@ -26,7 +26,7 @@ pub(crate) fn ratio(pairs: impl IntoIterator<Item = (f64, f64)>) -> Option<Ratio
 }
 
 /// `1,234,567`.
-pub(crate) fn grouped(value: f64) -> String {
+pub fn grouped(value: f64) -> String {
     let digits = format!("{value:.0}");
     let mut out = String::new();
     for (place, digit) in digits.chars().enumerate() {
@@ -39,7 +39,7 @@ pub(crate) fn grouped(value: f64) -> String {
 }
 
 /// Bytes, as whoever names a payload writes them.
-pub(crate) fn bytes_text(bytes: usize) -> String {
+pub fn bytes_text(bytes: usize) -> String {
     match bytes {
         0 => "0 B".to_owned(),
         _ if bytes.is_multiple_of(1 << 20) => format!("{} MiB", bytes >> 20),
@@ -49,7 +49,7 @@ pub(crate) fn bytes_text(bytes: usize) -> String {
 }
 
 /// Microseconds, in the unit that suits them.
-pub(crate) fn micros_text(micros: f64) -> String {
+pub fn micros_text(micros: f64) -> String {
     match micros {
         _ if micros < 1e3 => format!("{micros:.0} us"),
         _ if micros < 1e4 => format!("{:.2} ms", micros / 1e3),

@@ -6,12 +6,12 @@
 use std::io::Write as _;
 
 /// Puts `XADD stream * d payload` behind what is in `out`.
-pub(super) fn xadd(out: &mut Vec<u8>, stream: &str, payload: &[u8]) {
+pub fn xadd(out: &mut Vec<u8>, stream: &str, payload: &[u8]) {
     command(out, &[b"XADD", stream.as_bytes(), b"*", b"d", payload]);
 }
 
 /// Puts a command behind what is in `out`.
-pub(super) fn command(out: &mut Vec<u8>, words: &[&[u8]]) {
+pub fn command(out: &mut Vec<u8>, words: &[&[u8]]) {
     let _ = write!(out, "*{}\r\n", words.len());
     for word in words {
         let _ = write!(out, "${}\r\n", word.len());
@@ -22,7 +22,7 @@ pub(super) fn command(out: &mut Vec<u8>, words: &[&[u8]]) {
 
 /// How many bytes the first reply takes, once all of it is there. An error reply, or bytes that are
 /// none, is an error.
-pub(super) fn reply(bytes: &[u8]) -> Result<Option<usize>, String> {
+pub fn reply(bytes: &[u8]) -> Result<Option<usize>, String> {
     let Some(line_end) = bytes.windows(2).position(|pair| pair == b"\r\n") else {
         return Ok(None);
     };

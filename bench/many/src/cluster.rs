@@ -22,41 +22,41 @@ const WORDS: usize = 8;
 /// Servers, and where clients reach them. Fields go in this order: processes before what
 /// they write to.
 #[derive(Debug)]
-pub(crate) struct Cluster {
+pub struct Cluster {
     processes: Vec<Process>,
-    pub(crate) clients: Vec<SocketAddr>,
+    pub clients: Vec<SocketAddr>,
     folder: Folder,
 }
 
 impl Cluster {
-    pub(crate) fn new(within: &Path) -> Result<Self, String> {
+    pub fn new(within: &Path) -> Result<Self, String> {
         Ok(Self { processes: Vec::new(), clients: Vec::new(), folder: Folder::make(within)? })
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         self.folder.path()
     }
 
     /// A folder of one node's own.
-    pub(crate) fn node_path(&self, node: usize) -> Result<PathBuf, String> {
+    pub fn node_path(&self, node: usize) -> Result<PathBuf, String> {
         let path = self.path().join(format!("node-{node}"));
         fs::create_dir(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         Ok(path)
     }
 
     /// Starts one server; what it says goes to a file.
-    pub(crate) fn start(&mut self, command: &mut Command) -> Result<(), String> {
+    pub fn start(&mut self, command: &mut Command) -> Result<(), String> {
         let log = self.path().join(format!("server-{}.log", self.processes.len() + 1));
         self.processes.push(Process::start(command, log)?);
         Ok(())
     }
 
-    pub(crate) fn pids(&self) -> Vec<u32> {
+    pub fn pids(&self) -> Vec<u32> {
         self.processes.iter().map(Process::id).collect()
     }
 
     /// Whether all of them still run. The error has their last words.
-    pub(crate) fn alive(&mut self) -> Result<(), String> {
+    pub fn alive(&mut self) -> Result<(), String> {
         for (at, process) in self.processes.iter_mut().enumerate() {
             if let Some(status) = process.exit_status() {
                 return Err(format!(
@@ -70,7 +70,7 @@ impl Cluster {
     }
 
     /// What every server said last.
-    pub(crate) fn last_words(&self) -> String {
+    pub fn last_words(&self) -> String {
         self.processes.iter().map(last_words).collect::<Vec<_>>().join("\n")
     }
 }

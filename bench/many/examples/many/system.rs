@@ -1,0 +1,208 @@
+//! A running system, and what a load on it costs.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+use loglog_bench_many::cluster::Cluster;
+use loglog_bench_many::launch;
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::client::{Client, Session, TIMEOUT};
+use crate::{Args, Result, check_signals, loglog, nats, redis};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Kind {
+    LogLog,
+    Redis,
+    Nats,
+}
+
+impl Kind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::LogLog => "LogLog",
+            Self::Redis => "Redis",
+            Self::Nats => "NATS",
+        }
+    }
+}
+
+/// One measured window. Processor times are µs for each append.
+pub(crate) struct Figures {
+    pub(crate) began: Instant,
+    pub(crate) rate: f64,
+    pub(crate) p50_us: f64,
+    pub(crate) client_us: f64,
+    /// The servers' threads by name. Those of one name are added up.
+    pub(crate) threads_us: BTreeMap<String, f64>,
+}
+
+pub(crate) struct System {
+    kind: Kind,
+    cluster: Cluster,
+    leader: SocketAddr,
+}
+
+impl System {
+    /// Starts fresh servers, and returns once they have acknowledged an append.
+    pub(crate) fn start(args: &Args, kind: Kind, nodes: usize) -> Result<Self> {
+        let mut cluster = Cluster::new(&args.data)?;
+        let program = args.program(kind);
+        match kind {
+            Kind::LogLog => launch::loglog(&mut cluster, &program, nodes, &args.set)?,
+            Kind::Redis => launch::redis(&mut cluster, &program)?,
+            Kind::Nats => launch::nats(&mut cluster, &program, nodes)?,
+        }
+        let began = Instant::now();
+        let mut at = 0;
+        loop {
+            check_signals()?;
+            cluster.alive()?;
+            match try_append(kind, &cluster.clients, at) {
+                Ok(leader) => return Ok(Self { kind, cluster, leader }),
+                Err(error) if began.elapsed() > TIMEOUT => {
+                    let (name, words) = (kind.name(), cluster.last_words());
+                    return Err(format!("{name} does not answer: {error}\n{words}").into());
+                }
+                Err(_) => thread::sleep(Duration::from_millis(10)),
+            }
+            at = (at + 1) % nodes;
+        }
+    }
+
+    pub(crate) fn leader(&self) -> SocketAddr {
+        self.leader
+    }
+
+    /// Measures appends on new connections.
+    pub(crate) fn append(&self, args: &Args, count: usize, bytes: usize) -> Result<Figures> {
+        let to = self.leader;
+        let figures = match self.kind {
+            Kind::LogLog => {
+                self.measure(args, &mut loglog::Writer::connect(to, count, bytes)?, |_, _| ())
+            }
+            Kind::Redis => {
+                self.measure(args, &mut redis::Writer::connect(to, count, bytes)?, |_, _| ())
+            }
+            Kind::Nats => {
+                self.measure(args, &mut nats::Writer::connect(to, count, bytes)?, |_, _| ())
+            }
+        };
+        let figures = figures.map_err(|error| {
+            let (name, words) = (self.kind.name(), self.cluster.last_words());
+            format!("{name}, {count} connections: {error}\n{words}")
+        })?;
+        self.settle()?;
+        Ok(figures)
+    }
+
+    /// Warms up and measures. `watch` is called after each round over the sockets.
+    pub(crate) fn measure<S: Session>(
+        &self,
+        args: &Args,
+        client: &mut Client<S>,
+        mut watch: impl FnMut(&Client<S>, Instant),
+    ) -> Result<Figures> {
+        client.once()?;
+        let mut run = |duration| {
+            let end = Instant::now() + duration;
+            client.run(args.depth, |client, now| {
+                watch(client, now);
+                now >= end
+            })
+        };
+        run(args.warmup)?;
+        let own_time = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime));
+        let (before, own, began) = (self.threads()?, own_time()?, Instant::now());
+        let latencies = run(args.duration)?;
+        let (took, own, after) = (began.elapsed(), own_time()? - own, self.threads()?);
+        client.drain()?;
+        if latencies.is_empty() {
+            return Err("no append was acknowledged in time: raise --duration".into());
+        }
+        let appends = latencies.len() as f64;
+        let mut threads_us = BTreeMap::new();
+        for (thread, nanos) in after {
+            let used = nanos.saturating_sub(before.get(&thread).copied().unwrap_or(0));
+            *threads_us.entry(thread.1).or_default() += used as f64 / 1e3 / appends;
+        }
+        let (rate, client_us) = (appends / took.as_secs_f64(), own.as_secs_f64() * 1e6 / appends);
+        Ok(Figures { began, rate, p50_us: latencies.at(0.5), client_us, threads_us })
+    }
+
+    /// Waits up to 2 s until the servers use under a tenth of a core, so that the next load does
+    /// not pay for this one.
+    pub(crate) fn settle(&self) -> Result<()> {
+        let used = || self.threads().map(|all| Duration::from_nanos(all.values().sum()));
+        let step = Duration::from_millis(10);
+        for _ in 0..200 {
+            let before = used()?;
+            thread::sleep(step);
+            if used()? < before + step / 10 {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// The nanoseconds that each thread has run, by its id and name.
+    fn threads(&self) -> Result<BTreeMap<(u32, String), u64>> {
+        let mut threads = BTreeMap::new();
+        for pid in self.cluster.pids() {
+            for task in fs::read_dir(format!("/proc/{pid}/task"))? {
+                let task = task?;
+                let read = |name| fs::read_to_string(task.path().join(name));
+                // The thread may have ended meanwhile.
+                let (Ok(name), Ok(times)) = (read("comm"), read("schedstat")) else { continue };
+                let id = task.file_name().to_string_lossy().parse()?;
+                let nanos = times.split(' ').next().unwrap_or_default().parse()?;
+                threads.insert((id, name.trim().to_owned()), nanos);
+            }
+        }
+        if threads.is_empty() {
+            return Err("this kernel has no /proc/PID/schedstat (CONFIG_SCHED_INFO)".into());
+        }
+        Ok(threads)
+    }
+
+    /// The bytes that the first server has read from the disk, and not from the page cache.
+    pub(crate) fn disk_reads(&self) -> Result<u64> {
+        let path = format!("/proc/{}/io", self.cluster.pids()[0]);
+        let text = fs::read_to_string(&path).map_err(|error| format!("{path}: {error}"))?;
+        let bytes = text.lines().find_map(|line| line.strip_prefix("read_bytes: "));
+        Ok(bytes.ok_or_else(|| format!("{path} has no read_bytes"))?.parse()?)
+    }
+
+    /// Drops the servers' files from the page cache.
+    pub(crate) fn evict(&self) -> Result<()> {
+        evict(self.cluster.path())
+    }
+}
+
+fn evict(path: &Path) -> Result<()> {
+    if path.is_dir() {
+        return fs::read_dir(path)?.try_for_each(|entry| evict(&entry?.path()));
+    }
+    // The node may have renamed the file meanwhile.
+    if let Ok(file) = fs::File::open(path) {
+        rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed)?;
+    }
+    Ok(())
+}
+
+/// Returns the server that took the append. NATS says who leads; with the others, `at` is tried.
+fn try_append(kind: Kind, servers: &[SocketAddr], at: usize) -> Result<SocketAddr> {
+    let mut server = servers[at];
+    match kind {
+        Kind::LogLog => loglog::Writer::connect(server, 1, 1)?.once()?,
+        Kind::Redis => redis::Writer::connect(server, 1, 1)?.once()?,
+        Kind::Nats => {
+            server = nats::leader(servers)?;
+            nats::Writer::connect(server, 1, 1)?.once()?;
+        }
+    }
+    Ok(server)
+}

@@ -1,0 +1,7 @@
+//! What the comparisons of `bench/run` share: starting servers, Redis's protocol, and ratios.
+//! Errors are messages for the user.
+
+pub mod cluster;
+pub mod launch;
+pub mod resp;
+pub mod stats;
