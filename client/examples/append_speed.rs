@@ -4,6 +4,10 @@
 //!
 //! `cargo run --release -p loglog-client --example append_speed [PAYLOAD_BYTES]
 //! [IN_FLIGHT] [SECONDS] [NODES]`
+//!
+//! With `--many ADDRESS [PAYLOAD_BYTES] [CLIENTS] [APPENDS_OF_EACH]`, many clients on one thread
+//! append to a real log, each with one append in flight. It prints the processor time for an
+//! append, and needs Linux for that.
 
 use std::error::Error;
 use std::io::{Read, Write};
@@ -22,9 +26,56 @@ use loglog_proto::response::{MemberAddress, Response, ResponseBody, WireLimits};
 use loglog_proto::{NodeId, entry, limits};
 use tokio_util::codec::Decoder as _;
 
+type Failure = Box<dyn Error + Send + Sync>;
+
+fn main() -> Result<(), Failure> {
+    match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [flag, address, numbers @ ..] if flag == "--many" => many_clients(address, numbers),
+        numbers => one_pipeline(numbers),
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn many_clients(address: &str, numbers: &[String]) -> Result<(), Failure> {
+    let mut numbers = numbers.iter().map(|text| text.parse::<usize>());
+    let mut number = |default| numbers.next().unwrap_or(Ok(default));
+    let (payload, count, each) = (Bytes::from(vec![7; number(100)?]), number(256)?, number(200)?);
+    let mut clients = Vec::new();
+    for _ in 0..count {
+        let client = Client::connect(address).await?;
+        client.append(payload.clone()).await?;
+        clients.push(client);
+    }
+    let (began, used) = (Instant::now(), processor_time()?);
+    let mut tasks = tokio::task::JoinSet::new();
+    for client in &clients {
+        let (client, payload) = (client.clone(), payload.clone());
+        tasks.spawn(async move {
+            for _ in 0..each {
+                client.append(payload.clone()).await?;
+            }
+            Ok::<_, Failure>(())
+        });
+    }
+    tasks.join_all().await.into_iter().collect::<Result<(), _>>()?;
+    let appended = (count * each) as f64;
+    println!(
+        "{:.0} appends per second, {:.1} µs of processor time for each",
+        appended / began.elapsed().as_secs_f64(),
+        (processor_time()? - used).as_secs_f64() * 1e6 / appended
+    );
+    Ok(())
+}
+
+/// For how long this thread has run, in the kernel and outside.
+fn processor_time() -> Result<Duration, Failure> {
+    let times = std::fs::read_to_string("/proc/thread-self/schedstat")?;
+    Ok(Duration::from_nanos(times.split(' ').next().unwrap_or_default().parse()?))
+}
+
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<(), Box<dyn Error + Send + Sync>> {
-    let mut numbers = std::env::args().skip(1).map(|text| text.parse::<usize>());
+async fn one_pipeline(numbers: &[String]) -> Result<(), Failure> {
+    let mut numbers = numbers.iter().map(|text| text.parse::<usize>());
     let mut number = |default| numbers.next().unwrap_or(Ok(default));
     let (payload, entries_max, seconds, nodes) =
         (number(100)?, number(1024)?, number(3)? as u64, number(1)?);

@@ -475,3 +475,28 @@ async fn packed_events_come_back_with_positions() {
         assert_eq!(entries[0].events_unchecked().unwrap().len(), 2);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn pipelines_and_requests_on_several_threads_take_turns_at_one_socket() {
+    let node = node().await;
+    // No check for signs of life makes up for a lost wake-up.
+    let builder = Client::builder().endpoints(node.address.as_str()).request_timeout(10 * LONG);
+    let client = builder.connect().await.unwrap();
+    let mut tasks = tokio::task::JoinSet::new();
+    // A pipeline's timer does, after half a second. With so many appends that takes too long.
+    for rounds in [20, 40, 240] {
+        let client = client.clone();
+        tasks.spawn(async move {
+            for _ in 0..rounds {
+                let pipeline = client.pipeline(PipelineOptions::default());
+                for len in [1, 1, 1, 5000, 1, 1, 1] {
+                    pipeline.append(vec![7; len]).await.unwrap().await.unwrap();
+                }
+                drop(pipeline);
+                client.end().await.unwrap();
+            }
+        });
+    }
+    timeout(LONG, tasks.join_all()).await.unwrap();
+    assert_eq!((node.data().len(), node.accepted()), (300 * 7, 1));
+}

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::future::ready;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -13,7 +14,7 @@ use loglog_proto::entry::{SUFFIX, len_from_suffix};
 use loglog_proto::error::Code;
 use loglog_proto::limits::WRITER_SEQUENCES_MAX;
 use loglog_proto::{ClusterId, Length, Offset, crc32c};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::backoff;
@@ -22,6 +23,7 @@ use crate::connection::ReplySink;
 use crate::error::Error;
 use crate::hub::Route;
 use crate::names::NamedWriter;
+use crate::pipeline::inbox::Inbox;
 use crate::pipeline::state::{Attempt, LinkId};
 use crate::read::Entry;
 
@@ -238,8 +240,7 @@ impl Copier {
         });
         let entries = self.entries(copied).await.map_err(CopyError::Source)?;
         let mut entries = entries.ready_chunks(RUN_MAX);
-        let (to, mut answers) = mpsc::unbounded_channel();
-        let sink = ReplySink { link: LinkId(0), to };
+        let sink = ReplySink { link: LinkId(0), to: Arc::new(Inbox::default()) };
         // The ends of the entries that are on their way.
         let mut in_flight = VecDeque::new();
         let mut ended = None;
@@ -253,8 +254,8 @@ impl Copier {
                 && in_flight.back().is_none_or(|sent| *sent - copied < IN_FLIGHT_MAX);
             let run = tokio::select! {
                 biased;
-                Some(answers) = answers.recv() => {
-                    for (attempt, answer) in answers.replies {
+                answers = sink.to.replies() => {
+                    for (_, attempt, answer) in answers {
                         answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
                         copied = copied.max(Offset::new(attempt.sequence.get()));
                     }

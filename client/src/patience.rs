@@ -23,8 +23,7 @@ pub(crate) const fn time_to_send(payload: usize) -> Duration {
 
 /// How long the process did not run, if it should have gone on at `wake_at`.
 fn stopped(wake_at: Instant, now: Instant) -> Option<Duration> {
-    let late = now.saturating_duration_since(wake_at);
-    (late > LATE).then_some(late)
+    (now > wake_at).then(|| now - wake_at).filter(|late| *late > LATE)
 }
 
 /// As [`tokio::time::timeout`], but time in which the process did not run does not count.
@@ -67,6 +66,11 @@ impl Clock {
         }
         self.read = now;
         now - self.began
+    }
+
+    /// The moment of the last [`Clock::now`].
+    pub(crate) const fn last_read(&self) -> Instant {
+        self.read
     }
 
     /// Whether the process was stopped since this was last asked.

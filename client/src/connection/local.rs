@@ -100,7 +100,7 @@ impl Receiver {
             let mut waiting = self.waiting.lock();
             let Some(pending) = waiting.as_mut() else { break };
             let delivered = replies.into_iter().try_for_each(|reply| pending.deliver(reply));
-            pending.flush();
+            pending.flush(None);
             if delivered.is_err() {
                 break;
             }

@@ -5,16 +5,21 @@
 //!     callers ◄─ oneshot, or a batch for a pipeline ◄─ decode all that came ◄─┘
 //! ```
 //!
+//! For a few small appends, the pipeline's task does this work itself: see [`task`].
+//!
 //! A lost connection stays lost: the hub opens another. Nothing is repeated here.
 
+mod appender;
 mod hello;
 mod local;
 mod outbox;
 mod pending;
 mod task;
+#[cfg(test)]
+mod task_test;
+mod wire;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use loglog_platform::machine;
@@ -22,14 +27,16 @@ use loglog_proto::request::{Append, RequestBody};
 use loglog_proto::response::{ResponseBody, Welcome};
 use tokio::sync::{mpsc, oneshot};
 
+pub(crate) use appender::Appender;
 pub(crate) use hello::{Greeted, Greeting, HELLO_ID, greet};
 pub(crate) use outbox::{Outbox, VECTORED_FROM};
-pub(crate) use pending::{Replies, ReplySink};
+pub(crate) use pending::{Reply, ReplySink};
 pub(crate) use task::Habits;
 
 use local::LocalLink;
 use pending::Command;
-use task::Sending;
+use task::{SharedWire, Task};
+use wire::Wire;
 
 use crate::endpoints::Endpoint;
 use crate::error::Error;
@@ -55,7 +62,6 @@ struct Shared {
     endpoint: Endpoint,
     welcome: Welcome,
     way: Way,
-    sending: Arc<Sending>,
     home: Home,
     round_trip: Duration,
 }
@@ -64,15 +70,14 @@ struct Shared {
 /// their window, others because they wait for the answer.
 #[derive(Debug)]
 enum Way {
-    Socket(mpsc::UnboundedSender<Command>),
+    Socket(mpsc::UnboundedSender<Command>, Arc<SharedWire>),
     Local(LocalLink),
 }
 
 impl Way {
     fn send(&self, command: Command) {
         match self {
-            // If the task has ended, the command is dropped, and the caller gets an error.
-            Self::Socket(commands) => drop(commands.send(command)),
+            Self::Socket(commands, wire) => wire.queue(commands, command),
             Self::Local(link) => link.send(command),
         }
     }
@@ -85,7 +90,6 @@ impl Connection {
         greeting: &Greeting,
         habits: Habits,
     ) -> Result<Self, Error> {
-        let sending = Arc::default();
         let (way, welcome, round_trip) = if let Endpoint::Local(node) = endpoint {
             let Greeting { cluster, timeout, .. } = *greeting;
             let opened = patience::timeout(timeout, LocalLink::open(node, cluster)).await;
@@ -98,16 +102,16 @@ impl Connection {
             // If the socket is lost already, the task finds out.
             let _ = reader.give_up_after(GONE_AFTER);
             let (commands, receiver) = mpsc::unbounded_channel();
-            let task = task::Task::new(reader, writer, receiver, received, habits);
-            machine::spawn(task.run(Arc::clone(&sending)));
-            (Way::Socket(commands), welcome, round_trip)
+            let wire = Wire::new(reader, writer, receiver, &received, habits.busy_poll);
+            let (task, wire) = Task::new(wire, habits.quiet);
+            machine::spawn(task.run());
+            (Way::Socket(commands, wire), welcome, round_trip)
         };
         Ok(Self {
             shared: Arc::new(Shared {
                 endpoint: endpoint.clone(),
                 welcome,
                 way,
-                sending,
                 home: Home::here(),
                 round_trip,
             }),
@@ -135,24 +139,27 @@ impl Connection {
 
     /// Whether a new request would have to wait for many unsent bytes.
     pub(crate) fn is_clogged(&self) -> bool {
-        self.shared.sending.unsent.load(Relaxed) > CLOGGED_BYTES
+        matches!(&self.shared.way, Way::Socket(_, wire) if wire.unsent() > CLOGGED_BYTES)
     }
 
     /// For how long, in all, the connection was busy sending.
     pub(crate) fn busy(&self) -> Duration {
-        self.shared.sending.busy()
+        match &self.shared.way {
+            Way::Socket(_, wire) => wire.busy(),
+            Way::Local(_) => Duration::ZERO,
+        }
     }
 
     pub(crate) fn is_closed(&self) -> bool {
         match &self.shared.way {
-            Way::Socket(commands) => commands.is_closed(),
+            Way::Socket(commands, _) => commands.is_closed(),
             Way::Local(link) => link.is_closed(),
         }
     }
 
     pub(crate) async fn closed(&self) {
         match &self.shared.way {
-            Way::Socket(commands) => commands.closed().await,
+            Way::Socket(commands, _) => commands.closed().await,
             Way::Local(link) => link.closed().await,
         }
     }

@@ -83,7 +83,7 @@ impl Outbox {
         self.sealed
     }
 
-    /// Moves the open buffer to the pieces that can be written.
+    /// Ends the open buffer, so that its bytes are not copied when more are added.
     pub(crate) fn seal(&mut self) {
         if !self.open.is_empty() {
             self.sealed_len += self.open.len();
@@ -99,16 +99,18 @@ impl Outbox {
 
 impl Buf for Outbox {
     fn remaining(&self) -> usize {
-        self.sealed_len
+        self.len()
     }
 
     fn chunk(&self) -> &[u8] {
-        self.sealed.front().map_or(&[], |chunk| chunk)
+        self.sealed.front().map_or(&self.open, |chunk| chunk)
     }
 
     fn chunks_vectored<'a>(&'a self, slices: &mut [IoSlice<'a>]) -> usize {
         let mut filled = 0;
-        for (slice, chunk) in slices.iter_mut().zip(&self.sealed) {
+        let open = Some(&self.open[..]).filter(|open| !open.is_empty());
+        let chunks = self.sealed.iter().map(|chunk| &chunk[..]).chain(open);
+        for (slice, chunk) in slices.iter_mut().zip(chunks) {
             *slice = IoSlice::new(chunk);
             filled += 1;
         }
@@ -116,6 +118,11 @@ impl Buf for Outbox {
     }
 
     fn advance(&mut self, mut count: usize) {
+        if self.sealed.is_empty() && count == self.open.len() {
+            // The next request uses the same memory, which is in the processor's cache.
+            return self.open.clear();
+        }
+        self.seal();
         assert!(count <= self.sealed_len, "no more is written than there was");
         self.sealed_len -= count;
         while count > 0 {

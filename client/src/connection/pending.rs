@@ -2,6 +2,7 @@
 //! to one pipeline are delivered together.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,9 +10,10 @@ use loglog_proto::RequestId;
 use loglog_proto::error::Refusal;
 use loglog_proto::request::{Append, Request, RequestBody};
 use loglog_proto::response::{Appended, Response, ResponseBody};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
 use crate::patience::time_to_send;
+use crate::pipeline::inbox::Inbox;
 use crate::pipeline::state::{Attempt, LinkId};
 
 #[derive(Debug)]
@@ -24,23 +26,17 @@ pub(super) enum Command {
 #[derive(Clone, Debug)]
 pub(crate) struct ReplySink {
     pub(crate) link: LinkId,
-    pub(crate) to: mpsc::UnboundedSender<Replies>,
+    pub(crate) to: Arc<Inbox>,
 }
 
 impl ReplySink {
     fn is(&self, other: &Self) -> bool {
-        self.link == other.link && self.to.same_channel(&other.to)
+        self.link == other.link && Arc::ptr_eq(&self.to, &other.to)
     }
 }
 
-/// Answers to appends, in the order in which they arrived.
-#[derive(Debug)]
-pub(crate) struct Replies {
-    pub(crate) link: LinkId,
-    pub(crate) replies: Vec<Reply>,
-}
-
-pub(crate) type Reply = (Attempt, Result<Appended, Refusal>);
+/// The answer to an append.
+pub(crate) type Reply = (LinkId, Attempt, Result<Appended, Refusal>);
 
 /// The receiver of one answer.
 #[derive(Debug)]
@@ -65,10 +61,15 @@ pub(crate) struct Pending {
     waiters: HashMap<u64, Waiter>,
     /// In the order of their ids, which is roughly the order of the answers.
     runs: VecDeque<Run>,
+    /// One append that was sent alone, with its id. A run for it would cost two cache misses.
+    single: Option<(u64, Attempt, ReplySink)>,
     /// How long the large ones among the appends may take on a slow line, by id.
     large: BTreeMap<u64, Duration>,
     next: u64,
-    batch: Option<(ReplySink, Vec<Reply>)>,
+    /// The pipeline that got the last answer to an append.
+    answered: Option<ReplySink>,
+    /// Its answers that are not delivered yet.
+    batch: Vec<Reply>,
 }
 
 impl Pending {
@@ -77,15 +78,17 @@ impl Pending {
         Self {
             waiters: HashMap::new(),
             runs: VecDeque::new(),
+            single: None,
             large: BTreeMap::new(),
             next,
-            batch: None,
+            answered: None,
+            batch: Vec::new(),
         }
     }
 
     /// Whether exactly one answer is missing.
     pub(crate) fn is_lone(&self) -> bool {
-        let mut left = self.waiters.len();
+        let mut left = self.waiters.len() + usize::from(self.single.is_some());
         // Two runs without all answers are enough to know.
         for run in &self.runs {
             left += run.left;
@@ -121,14 +124,17 @@ impl Pending {
     ) {
         let (first, left) = (self.next, appends.len());
         self.next += left as u64;
-        let mut attempts = Vec::with_capacity(left);
-        for ((attempt, append), id) in appends.into_iter().zip(first..) {
-            attempts.push(Some(attempt));
+        match appends[..] {
+            [] => {}
+            [(attempt, _)] if self.single.is_none() => self.single = Some((first, attempt, sink)),
+            _ => {
+                let attempts = appends.iter().map(|(attempt, _)| Some(*attempt)).collect();
+                self.runs.push_back(Run { first, sink, attempts, left });
+            }
+        }
+        for ((_, append), id) in appends.into_iter().zip(first..) {
             self.note_large(id, append.payload.as_ref().map_or(0, Bytes::len));
             give(Request { id: RequestId::new(id), body: RequestBody::Append(append) });
-        }
-        if left > 0 {
-            self.runs.push_back(Run { first, sink, attempts, left });
         }
     }
 
@@ -138,7 +144,7 @@ impl Pending {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.waiters.is_empty() && self.runs.is_empty()
+        self.waiters.is_empty() && self.runs.is_empty() && self.single.is_none()
     }
 
     /// Delivers an answer. Answers to appends are collected until [`Pending::flush`].
@@ -147,18 +153,20 @@ impl Pending {
     /// An answer that no correct node would send.
     pub(crate) fn deliver(&mut self, response: Response) -> Result<(), String> {
         let id = response.id.get();
+        if !self.large.is_empty() {
+            self.large.remove(&id);
+        }
         if let Some(attempt) = self.take_append(id) {
             let reply = match response.body {
                 ResponseBody::Appended(appended) => Ok(appended),
                 ResponseBody::Refused(refusal) => Err(refusal),
                 _ => return Err(format!("the reply to append {id} is of another kind")),
             };
-            if let Some((_, replies)) = &mut self.batch {
-                replies.push((attempt, reply));
+            if let Some(sink) = &self.answered {
+                self.batch.push((sink.link, attempt, reply));
             }
             return Ok(());
         }
-        self.large.remove(&id);
         match (self.waiters.remove(&id), response.body) {
             // The caller may have given up.
             (Some(Waiter::Ask(to)), body) => drop(to.send(body)),
@@ -171,17 +179,16 @@ impl Pending {
 
     /// Removes the append with this id. Answers are collected for its pipeline from now on.
     fn take_append(&mut self, id: u64) -> Option<Attempt> {
+        if let Some((_, attempt, sink)) = self.single.take_if(|single| single.0 == id) {
+            self.collect_for(sink, 1);
+            return Some(attempt);
+        }
         let at = self.runs.partition_point(|run| run.first <= id).checked_sub(1)?;
         let run = &mut self.runs[at];
         let attempt = run.attempts.get_mut(usize::try_from(id - run.first).ok()?)?.take()?;
         run.left -= 1;
-        if !self.large.is_empty() {
-            self.large.remove(&id);
-        }
-        if !self.batch.as_ref().is_some_and(|(gathered, _)| gathered.is(&run.sink)) {
-            let batch = (run.sink.clone(), Vec::with_capacity(run.left + 1));
-            self.flush();
-            self.batch = Some(batch);
+        if self.batch.is_empty() || !self.last_answered(&self.runs[at].sink) {
+            self.collect_for(self.runs[at].sink.clone(), self.runs[at].left + 1);
         }
         while self.runs.front().is_some_and(|run| run.left == 0) {
             self.runs.pop_front();
@@ -189,11 +196,24 @@ impl Pending {
         Some(attempt)
     }
 
-    /// Delivers the collected answers.
-    pub(crate) fn flush(&mut self) {
-        if let Some((sink, replies)) = self.batch.take() {
-            // A pipeline that has ended needs no answers.
-            let _ = sink.to.send(Replies { link: sink.link, replies });
+    fn collect_for(&mut self, sink: ReplySink, answers: usize) {
+        if !self.last_answered(&sink) {
+            self.flush(None);
+            self.answered = Some(sink);
+        }
+        self.batch.reserve(answers);
+    }
+
+    /// Whether the last answer to an append was for this pipeline.
+    pub(crate) fn last_answered(&self, sink: &ReplySink) -> bool {
+        self.answered.as_ref().is_some_and(|answered| answered.is(sink))
+    }
+
+    /// Delivers the collected answers, and wakes their pipeline unless it is the `caller`.
+    pub(crate) fn flush(&mut self, caller: Option<&ReplySink>) {
+        if let Some(sink) = self.answered.as_ref().filter(|_| !self.batch.is_empty()) {
+            let is_caller = caller.is_some_and(|caller| caller.is(sink));
+            sink.to.answer(std::mem::take(&mut self.batch), !is_caller);
         }
     }
 }
@@ -229,7 +249,7 @@ mod tests {
 
     #[test]
     fn replies_find_their_appends_in_any_order_and_once() {
-        let (to, mut replies) = mpsc::unbounded_channel();
+        let to = Arc::new(Inbox::default());
         let sink = |link| ReplySink { link: LinkId(link), to: to.clone() };
         let mut pending = Pending::new(2);
         let mut ids = Vec::new();
@@ -246,14 +266,10 @@ mod tests {
         assert!(!pending.is_empty());
         pending.deliver(reply(4)).unwrap();
         assert!(answer.try_recv().is_ok() && pending.is_empty());
-        pending.flush();
-        let mut found = Vec::new();
-        while let Ok(Replies { link, replies }) = replies.try_recv() {
-            found.push((
-                link.0,
-                replies.iter().map(|(at, _)| at.sequence.get()).collect::<Vec<_>>(),
-            ));
-        }
-        assert_eq!(found, [(1, vec![3, 2]), (2, vec![1]), (1, vec![1])]);
+        pending.flush(None);
+        let replies = to.take_replies();
+        let found: Vec<_> =
+            replies.iter().map(|(link, at, _)| (link.0, at.sequence.get())).collect();
+        assert_eq!(found, [(1, 3), (1, 2), (2, 1), (1, 1)]);
     }
 }

@@ -1,28 +1,31 @@
-//! The task that owns a socket. It sends all waiting requests in one write, and decodes everything
-//! received before it delivers answers. When it ends, all callers get an error.
+//! Who works on a socket: the connection's task, or for a few small appends the pipeline's task.
+//!
+//! A socket wakes only the task that last tried to read it. So a pipeline that has read goes on
+//! reading, for all callers, until it wakes the connection's task. That task reads whenever it is
+//! woken. It alone waits for a full socket, for other requests, and for signs of life.
 
-use std::sync::Arc;
+use std::future::poll_fn;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
-use loglog_proto::frame::split_all;
-use loglog_proto::limits::FRAME_BYTES_MAX;
-use loglog_proto::request::{Request, RequestBody};
-use loglog_proto::response::Response;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use futures_util::task::AtomicWaker;
+use loglog_platform::{ReceiveHalf, SendHalf};
+use loglog_proto::request::Append;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 use tokio::task::yield_now;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
-use super::hello::{HELLO_ID, RECEIVE_BYTES};
-use super::outbox::{Outbox, payload_of};
-use super::pending::{Command, Pending, Waiter};
+use super::outbox::VECTORED_FROM;
+use super::pending::{Command, ReplySink};
+use super::wire::{Wire, WireEnded};
+use crate::pipeline::state::Attempt;
 
-/// No more requests are encoded while this much waits for the socket.
-const OUTBOX_BYTES: usize = 1 << 20;
-/// Bounds the requests that are encoded at once.
-const COMMANDS: usize = 256;
+/// More appends than this are worth a wake-up of the connection's task, which may have a thread of
+/// its own.
+const SHORTCUT_APPENDS_MAX: usize = 16;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Habits {
@@ -33,228 +36,191 @@ pub(crate) struct Habits {
     pub(crate) busy_poll: Duration,
 }
 
-/// How fast the socket takes what is sent.
-#[derive(Debug, Default)]
-pub(super) struct Sending {
-    /// Bytes that it has not taken yet.
-    pub(super) unsent: AtomicUsize,
-    /// For how long, in all, bytes had to wait for it; without those that still wait. Microseconds.
-    busy: AtomicU64,
+#[derive(Debug)]
+pub(super) struct SharedWire<R = ReceiveHalf, W = SendHalf> {
+    /// `None` once it has ended. Only the connection's task ever waits for this lock.
+    wire: Mutex<Option<Wire<R, W>>>,
+    task: AtomicWaker,
+    /// Commands that are not encoded yet, and that a shortcut must not overtake.
+    queued: AtomicUsize,
+    unsent: AtomicUsize,
+    busy_us: AtomicU64,
 }
 
-impl Sending {
+impl<R, W> SharedWire<R, W> {
+    /// Sends a command to the connection's task. If that has ended, the caller gets an error.
+    pub(super) fn queue(&self, commands: &mpsc::UnboundedSender<Command>, command: Command) {
+        self.queued.fetch_add(1, Relaxed);
+        drop(commands.send(command));
+    }
+
+    /// As [`Wire::unsent`].
+    pub(super) fn unsent(&self) -> usize {
+        self.unsent.load(Relaxed)
+    }
+
+    /// As [`Wire::busy`].
     pub(super) fn busy(&self) -> Duration {
-        Duration::from_micros(self.busy.load(Relaxed))
+        Duration::from_micros(self.busy_us.load(Relaxed))
+    }
+
+    /// `None` if the wire has ended, or ends now.
+    fn with<T>(&self, work: impl FnOnce(&mut Wire<R, W>) -> Result<T, WireEnded>) -> Option<T> {
+        let mut wire = self.wire.lock().ok()?;
+        work(wire.as_mut()?).inspect_err(|_| *wire = None).ok()
+    }
+
+    /// Also `None` if another task has the wire.
+    fn try_with<T>(&self, work: impl FnOnce(&mut Wire<R, W>) -> Result<T, WireEnded>) -> Option<T> {
+        let mut wire = self.wire.try_lock().ok()?;
+        work(wire.as_mut()?).inspect_err(|_| *wire = None).ok()
     }
 }
 
+/// The connection's task. Dropping it closes the connection, also if its runtime ends.
 pub(super) struct Task<R, W> {
-    reader: R,
-    writer: W,
-    commands: mpsc::UnboundedReceiver<Command>,
-    received: BytesMut,
-    outbox: Outbox,
-    pending: Pending,
-    habits: Habits,
-    /// It polls without sleeping until then.
-    awake_until: Option<Instant>,
+    shared: Arc<SharedWire<R, W>>,
+    checks: Interval,
+    commands: Vec<Command>,
+}
+
+/// What the connection's task does after a round.
+enum AfterRound {
+    Repeat,
+    Yield,
+    Sleep,
 }
 
 impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Task<R, W> {
-    /// `received` may hold bytes that followed the welcome.
-    pub(super) fn new(
-        reader: R,
-        writer: W,
-        commands: mpsc::UnboundedReceiver<Command>,
-        received: BytesMut,
-        habits: Habits,
-    ) -> Self {
-        let (outbox, pending) = (Outbox::default(), Pending::new(HELLO_ID + 1));
-        Self { reader, writer, commands, received, outbox, pending, habits, awake_until: None }
+    /// See [`Habits::quiet`].
+    pub(super) fn new(wire: Wire<R, W>, quiet: Duration) -> (Self, Arc<SharedWire<R, W>>) {
+        let shared = Arc::new(SharedWire {
+            wire: Mutex::new(Some(wire)),
+            task: AtomicWaker::new(),
+            queued: AtomicUsize::new(0),
+            unsent: AtomicUsize::new(0),
+            busy_us: AtomicU64::new(0),
+        });
+        let mut checks = interval(quiet);
+        checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        checks.reset();
+        (Self { shared: Arc::clone(&shared), checks, commands: Vec::new() }, shared)
     }
 
-    /// Runs until the socket breaks, the node is silent or breaks the protocol, or nobody has a
-    /// handle any more.
-    pub(super) async fn run(mut self, sending: Arc<Sending>) {
-        let mut commands = Vec::with_capacity(COMMANDS);
-        let mut silence = interval(self.habits.quiet);
-        silence.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        silence.reset();
-        let (mut heard, mut pinged) = (false, false);
-        // When the node last gave a sign of life, or was first asked for one.
-        let mut silent_since = Instant::now();
-        let mut open = true;
-        let mut busy_since: Option<Instant> = None;
-        if self.receive().is_err() {
-            return;
+    /// Runs until the wire has ended.
+    pub(super) async fn run(mut self) {
+        self.shared.with(Wire::decode);
+        while poll_fn(|task| self.poll(task)).await.is_ok() {
+            yield_now().await;
         }
+    }
+
+    /// Works until nothing moves. It is ready if the task must not sleep then.
+    fn poll(&mut self, task: &mut Context<'_>) -> Poll<Result<(), WireEnded>> {
+        self.shared.task.register(task.waker());
         loop {
-            tokio::select! {
-                biased;
-                count = self.commands.recv_many(&mut commands, COMMANDS), if open && self.outbox.len() < OUTBOX_BYTES => {
-                    open = count > 0;
-                    if self.pending.is_empty() {
-                        silent_since = Instant::now();
-                    }
-                    commands.drain(..).for_each(|command| self.encode(command));
-                    self.outbox.seal();
-                }
-                result = self.writer.write_buf(&mut self.outbox), if self.outbox.len() > 0 => {
-                    if !matches!(result, Ok(1..)) {
-                        break;
-                    }
-                    // A large append on a slow line: bytes still move, and answers may have to
-                    // wait.
-                    let rest = (self.outbox.len() > 0).then(Instant::now);
-                    if rest.is_some() {
-                        (heard, pinged) = (true, false);
-                        silent_since = Instant::now();
-                    }
-                    if let Some(since) = std::mem::replace(&mut busy_since, rest) {
-                        let took = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
-                        sending.busy.fetch_add(took, Relaxed);
-                    }
-                    let is_lone = !self.habits.busy_poll.is_zero() && self.pending.is_lone();
-                    self.awake_until = is_lone.then(|| Instant::now() + self.habits.busy_poll);
-                }
-                result = self.reader.read_buf(&mut self.received) => {
-                    if !matches!(result, Ok(1..)) || self.receive().is_err() {
-                        break;
-                    }
-                    (heard, pinged) = (true, false);
-                    silent_since = Instant::now();
-                }
-                () = yield_now(), if self.awake_until.is_some() => {
-                    let awake = self.awake_until.filter(|until| Instant::now() < *until);
-                    self.awake_until = awake.filter(|_| !self.pending.is_empty());
-                }
-                _ = silence.tick() => {
-                    // A busy node still answers a request for its end. A dead one does not.
-                    if !heard && !self.pending.is_empty() {
-                        if !pinged {
-                            pinged = true;
-                            self.ping();
-                        } else if silent_since.elapsed() >= self.pending.time_to_send() {
-                            // Kernels and tunnels on the way may have taken a whole large append,
-                            // and the question for the end waits behind it.
-                            break;
-                        }
-                    }
-                    heard = false;
-                }
-            }
-            sending.unsent.store(self.outbox.len(), Relaxed);
-            if !open && self.pending.is_empty() && self.outbox.len() == 0 {
-                break;
-            }
-        }
-        self.pending.flush();
-    }
-
-    fn encode(&mut self, command: Command) {
-        match command {
-            Command::Ask { body, reply } => {
-                let payload = payload_of(&body).map_or(0, Bytes::len);
-                let id = self.pending.add(Waiter::Ask(reply), payload);
-                self.outbox.push(&Request { id, body });
-            }
-            Command::Appends { appends, sink } => {
-                self.pending.add_run(appends, sink, |request| self.outbox.push(&request));
+            match self.round(task).ok_or(WireEnded)? {
+                AfterRound::Repeat => {}
+                AfterRound::Yield => return Poll::Ready(Ok(())),
+                AfterRound::Sleep => return Poll::Pending,
             }
         }
     }
 
-    fn ping(&mut self) {
-        let id = self.pending.add(Waiter::Ping, 0);
-        self.outbox.push(&Request { id, body: RequestBody::End { linearizable: false } });
-        self.outbox.seal();
-    }
-
-    /// Decodes and delivers all complete frames.
-    fn receive(&mut self) -> Result<(), String> {
-        // The codec would copy each response once more.
-        while let Some(frames) =
-            split_all(&mut self.received, FRAME_BYTES_MAX).map_err(|error| error.to_string())?
-        {
-            for response in Response::decode_all(&frames) {
-                self.pending.deliver(response.map_err(|error| error.to_string())?)?;
+    fn round(&mut self, task: &mut Context<'_>) -> Option<AfterRound> {
+        let Self { shared, checks, commands } = self;
+        shared.with(|wire| {
+            let now = Instant::now();
+            shared.queued.fetch_sub(wire.take_commands(task, now, commands), Relaxed);
+            let has_written = wire.write(task)?;
+            shared.unsent.store(wire.unsent(), Relaxed);
+            shared.busy_us.store(wire.busy().as_micros().try_into().unwrap_or(u64::MAX), Relaxed);
+            if wire.is_finished() {
+                Err(WireEnded)
+            } else if has_written || wire.read(task, now, None)? {
+                Ok(AfterRound::Repeat)
+            } else if checks.poll_tick(task).is_ready() {
+                wire.check_life(now).map(|()| AfterRound::Repeat)
+            } else if wire.is_awake(now) {
+                Ok(AfterRound::Yield)
+            } else {
+                Ok(AfterRound::Sleep)
             }
-        }
-        self.pending.flush();
-        self.received.reserve(RECEIVE_BYTES);
-        Ok(())
+        })
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use loglog_proto::request::Append;
-    use loglog_proto::response::{Appended, ResponseBody};
-    use loglog_proto::{Offset, Sequence, TermTag, WriterId};
-    use tokio::io::{AsyncReadExt as _, DuplexStream, duplex, split};
-    use tokio::time::sleep;
+impl<R, W> Drop for Task<R, W> {
+    fn drop(&mut self) {
+        self.shared.wire.lock().unwrap_or_else(PoisonError::into_inner).take();
+    }
+}
 
-    use super::*;
-    use crate::connection::ReplySink;
-    use crate::pipeline::state::{Attempt, LinkId};
+/// Lets a pipeline's task write and read the socket, while the connection's task sleeps.
+pub(super) struct Shortcut<R = ReceiveHalf, W = SendHalf> {
+    shared: Arc<SharedWire<R, W>>,
+    /// Whether the socket may wake the pipeline's task.
+    reads: bool,
+}
 
-    /// An append of `len` bytes through a tunnel that takes all of it at once. Returns the other
-    /// end of the tunnel, and where the answer comes: none, if the connection is given up.
-    fn append(len: usize) -> (DuplexStream, mpsc::UnboundedReceiver<crate::connection::Replies>) {
-        let (socket, tunnel) = duplex(64 << 20);
-        let (reader, writer) = split(socket);
-        let (commands, receiver) = mpsc::unbounded_channel();
-        let (to, replies) = mpsc::unbounded_channel();
-        let append = Append {
-            writer: WriterId::new(1),
-            previous: None,
-            previous_crc: None,
-            sequence: Sequence::new(1),
-            known_end: None,
-            expect_end: None,
-            is_legacy: false,
-            crc: None,
-            payload: Some(Bytes::from(vec![7; len])),
+impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Shortcut<R, W> {
+    pub(super) const fn new(shared: Arc<SharedWire<R, W>>) -> Self {
+        Self { shared, reads: false }
+    }
+
+    pub(super) fn busy(&self) -> Duration {
+        self.shared.busy()
+    }
+
+    /// Takes all appends or none, and returns whether it took them.
+    pub(super) fn try_send(
+        &mut self,
+        task: &mut Context<'_>,
+        now: Instant,
+        appends: &mut Vec<(Attempt, Append)>,
+        sink: &ReplySink,
+    ) -> bool {
+        let mut payloads = appends.iter().filter_map(|(_, append)| append.payload.as_ref());
+        let is_little =
+            appends.len() <= SHORTCUT_APPENDS_MAX && payloads.all(|it| it.len() < VECTORED_FROM);
+        let send = |wire: &mut Wire<R, W>| {
+            if self.shared.queued.load(Relaxed) > 0 || !wire.is_free_for(sink) {
+                return Ok(false);
+            }
+            wire.append(now, std::mem::take(appends), sink.clone());
+            wire.write(task)?;
+            Ok(wire.unsent() == 0 && !wire.is_awake(now))
         };
-        let attempt = Attempt { generation: 0, sequence: append.sequence };
-        let sink = ReplySink { link: LinkId(1), to };
-        let sent = commands.send(Command::Appends { appends: vec![(attempt, append)], sink });
-        assert!(sent.is_ok());
-        let habits = Habits { quiet: Duration::from_secs(5), busy_poll: Duration::ZERO };
-        let task = Task::new(reader, writer, receiver, BytesMut::new(), habits);
-        tokio::spawn(async move {
-            // Whoever has a connection keeps it open.
-            let _commands = commands;
-            task.run(Arc::default()).await;
-        });
-        (tunnel, replies)
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_large_append_through_a_tunnel_is_waited_for() {
-        let (mut tunnel, mut replies) = append(4 << 20);
-        // At 100 kB/s.
-        sleep(Duration::from_secs(42)).await;
-        let place = Appended { offset: Offset::new(0), end: Offset::new(9), term: TermTag::new(1) };
-        let mut answer = BytesMut::new();
-        let id = loglog_proto::RequestId::new(HELLO_ID + 1);
-        Response { id, body: ResponseBody::Appended(place) }.encode(&mut answer);
-        tunnel.write_all(&answer).await.unwrap();
-        let answered = replies.recv().await.expect("the connection was not given up");
-        assert!(matches!(answered.replies[..], [(_, Ok(found))] if found == place));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_node_that_answers_nothing_is_given_up() {
-        for (len, least, most) in [(1000, 5, 15), (4 << 20, 64, 75)] {
-            let began = Instant::now();
-            let (mut tunnel, mut replies) = append(len);
-            assert!(replies.recv().await.is_none());
-            let took = began.elapsed().as_secs();
-            assert!((least..=most).contains(&took), "{len} bytes: {took} s");
-            let mut sent = Vec::new();
-            tunnel.read_to_end(&mut sent).await.unwrap();
-            assert!(sent.len() > len, "all of it was sent, once");
+        let is_done = is_little && self.shared.try_with(send) == Some(true);
+        let has_taken = appends.is_empty();
+        if is_done {
+            self.reads = true;
+        } else if has_taken || self.reads {
+            self.hand_back();
         }
+        has_taken
+    }
+
+    /// Delivers the answers that have arrived. Those for `sink` wake nobody.
+    pub(super) fn receive(&mut self, task: &mut Context<'_>, now: Instant, sink: &ReplySink) {
+        // The second read normally only registers the task. If it brings more, a long answer to
+        // somebody else may be arriving.
+        let has_more = |wire: &mut Wire<R, W>| {
+            Ok(wire.read(task, now, Some(sink))? && wire.read(task, now, Some(sink))?)
+        };
+        if self.reads && self.shared.try_with(has_more) != Some(false) {
+            self.hand_back();
+        }
+    }
+
+    fn hand_back(&mut self) {
+        self.reads = false;
+        self.shared.task.wake();
+    }
+}
+
+impl<R, W> Drop for Shortcut<R, W> {
+    fn drop(&mut self) {
+        self.shared.task.wake();
     }
 }

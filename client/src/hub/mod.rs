@@ -177,6 +177,11 @@ impl Hub {
         });
     }
 
+    /// Until then [`Hub::refresh`] does nothing.
+    pub(crate) fn next_refresh(&self) -> Instant {
+        *self.refreshed.lock().unwrap_or_else(PoisonError::into_inner) + self.options.refresh
+    }
+
     /// Asks the node for reads now and then whether it lags, and leaves it if so. The bytes that it
     /// sends do not show that.
     pub(crate) fn leave_if_lagging(self: &Arc<Self>) {

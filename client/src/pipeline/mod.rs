@@ -8,6 +8,7 @@
 //! This module has the callers' side. [`state`] makes all decisions.
 
 mod driver;
+pub(crate) mod inbox;
 mod learn;
 mod options;
 mod silence;
@@ -21,7 +22,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use loglog_proto::limits::{PAYLOAD_BYTES_MAX, WRITER_SEQUENCES_MAX};
 use loglog_proto::response::Appended;
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::unconstrained;
 use tokio::time::Instant;
 
@@ -29,6 +30,7 @@ use crate::append_error::AppendError;
 use crate::hub::Hub;
 use crate::runtime::{Home, Runtime};
 use driver::{Command, Completion, Driver};
+use inbox::Inbox;
 pub use options::{AppendOptions, PipelineOptions};
 pub(crate) use state::AfterFailure;
 
@@ -41,7 +43,7 @@ const APPEND_COST: usize = 256;
 /// pipeline does not stop its appends, but the end of the program does: call `flush` before.
 #[derive(Debug)]
 pub struct Pipeline {
-    commands: mpsc::UnboundedSender<Command>,
+    inbox: Arc<Inbox>,
     budget: Arc<Semaphore>,
     options: PipelineOptions,
     was_step: AtomicBool,
@@ -75,17 +77,16 @@ impl Pipeline {
             ..options
         };
         let budget = Arc::new(Semaphore::new(options.bytes_max));
-        // Unbounded, since the budget bounds its content.
-        let (commands, receiver) = mpsc::unbounded_channel();
+        let inbox = Arc::new(Inbox::default());
         let runtime = hub.runtime().clone();
-        let driver = Driver::new(hub, options, after_failure, budget.clone(), receiver);
+        let driver = Driver::new(hub, options, after_failure, budget.clone(), inbox.clone());
         let home = runtime.spawn(driver.run());
-        Self { commands, budget, options, was_step: AtomicBool::new(false), home, runtime }
+        Self { inbox, budget, options, was_step: AtomicBool::new(false), home, runtime }
     }
 
     /// Whether its task has ended with its runtime, or need not run while this caller waits.
     pub(crate) fn is_gone(&self) -> bool {
-        self.commands.is_closed() || !self.runtime.runs(self.home)
+        self.budget.is_closed() || !self.runtime.runs(self.home)
     }
 
     /// Hands over an append. This waits only for space in the budget; the [`Ticket`] waits
@@ -116,7 +117,9 @@ impl Pipeline {
         let completion = Completion { to, cost };
         let wish =
             Command::Append { completion, payload, crc, expect_end: options.expect_end, called };
-        self.commands.send(wish).map_err(|_| AppendError::Closed { may_have_happened: false })?;
+        if !self.inbox.send(wish) {
+            return Err(AppendError::Closed { may_have_happened: false });
+        }
         // Not exact among several threads, which costs less and does no harm.
         let is_step = !self.was_step.load(Ordering::Relaxed);
         self.was_step.store(is_step, Ordering::Relaxed);
@@ -130,11 +133,11 @@ impl Pipeline {
     /// The first error of an append since the last flush, also if its ticket has reported it.
     pub async fn flush(&self) -> Result<(), AppendError> {
         let (to, done) = oneshot::channel();
-        let _ = self.commands.send(Command::Flush(to));
+        self.inbox.send(Command::Flush(to));
         match done.await {
             Ok(None) => Ok(()),
             Ok(Some((number, error))) => {
-                let _ = self.commands.send(Command::Heard(number));
+                self.inbox.send(Command::Heard(number));
                 Err(error)
             }
             Err(_) => Err(AppendError::Closed { may_have_happened: true }),
@@ -145,15 +148,21 @@ impl Pipeline {
     async fn room(&self, payload: usize) -> Result<(u32, Option<Instant>), AppendError> {
         let cost = (payload + APPEND_COST).min(self.options.bytes_max);
         let cost = u32::try_from(cost).expect("the budget is clamped to 32 bits");
-        let closed = AppendError::Closed { may_have_happened: false };
         if let Ok(room) = self.budget.try_acquire_many(cost) {
             room.forget();
             return Ok((cost, None));
         }
         let called = Instant::now();
         // Every append that has space gets an outcome, at least a timeout, and returns it.
-        self.budget.acquire_many(cost).await.map_err(|_| closed)?.forget();
+        let room = self.budget.acquire_many(cost).await;
+        room.map_err(|_| AppendError::Closed { may_have_happened: false })?.forget();
         Ok((cost, Some(called)))
+    }
+}
+
+impl Drop for Pipeline {
+    fn drop(&mut self) {
+        self.inbox.send(Command::Finish);
     }
 }
 

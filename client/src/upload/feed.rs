@@ -25,6 +25,8 @@ pub(crate) struct Feed {
     /// The number of the pipeline's writer.
     generation: u32,
     uploaded: u64,
+    /// Whether any payload was large enough. Until then the lanes are left alone.
+    is_used: bool,
     /// Every append of this writer with a lower sequence has its outcome.
     settled_below: Arc<AtomicU64>,
 }
@@ -46,7 +48,15 @@ impl Feed {
         // All payloads in flight may be waiting for a lane. If a lane has less space, the nodes
         // fetch the rest from each other.
         let limit = budget.min(LANE_BYTES_MAX);
-        Self { lanes, ids, limit, generation: 0, uploaded: 0, settled_below: Arc::default() }
+        Self {
+            lanes,
+            ids,
+            limit,
+            generation: 0,
+            uploaded: 0,
+            is_used: false,
+            settled_below: Arc::default(),
+        }
     }
 
     /// Makes chunks of the payloads that are sent for the first time.
@@ -61,7 +71,8 @@ impl Feed {
         let new = sends.partition_point(|(attempt, _)| attempt.sequence.get() <= self.uploaded);
         let Some((newest, _)) = sends[new..].last() else { return Cut(chunks) };
         self.uploaded = newest.sequence.get();
-        if !self.lanes.borrow().iter().any(|lane| lane.takes()) {
+        self.is_used = self.is_used || sends.iter().any(|(_, append)| is_for_uploads(append));
+        if !self.is_used || !self.lanes.borrow().iter().any(|lane| lane.takes()) {
             return Cut(chunks);
         }
         let most = CHUNK_BYTES.min(self.limit);
@@ -97,7 +108,7 @@ impl Feed {
             Some(oldest) if generation == self.generation => oldest.get(),
             _ => self.uploaded + 1,
         };
-        if self.settled_below.swap(below, Ordering::Relaxed) != below {
+        if self.is_used && self.settled_below.swap(below, Ordering::Relaxed) != below {
             self.lanes.borrow().iter().for_each(|lane| lane.let_go());
         }
     }

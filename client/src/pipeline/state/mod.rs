@@ -125,6 +125,10 @@ impl<T> State<T> {
             self.effects.done.push((wish.token, Err(error)));
             return;
         }
+        if self.queue.is_empty() {
+            // The ring begins anew, so that single appends always use the same memory.
+            self.queue.clear();
+        }
         let sequence = self.identity.number();
         self.queue.push_back(PendingAppend::new(wish, sequence));
     }
