@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::TryStreamExt;
 use futures_util::future::join_all;
@@ -112,6 +112,12 @@ fn appends_survive_what_the_supervisor_restarts() {
             for (payload, ticket) in tickets {
                 said.insert(ticket.await.unwrap().offset, payload);
             }
+            // These appends need no upload buffer, so they may be done before it is back.
+            let began = Instant::now();
+            while log.status().await.unwrap().restarts <= round as u64 {
+                assert!(began.elapsed() < DEADLINE, "no restart in round {round}");
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
         }
         let found: BTreeMap<_, _> = entries(&log)
             .await
@@ -119,7 +125,6 @@ fn appends_survive_what_the_supervisor_restarts() {
             .map(|it| (it.offset, String::from_utf8(it.payload.to_vec()).unwrap()))
             .collect();
         assert_eq!(found, said);
-        assert!(log.status().await.unwrap().restarts >= 6);
         node.shutdown().await.unwrap();
     });
 }
