@@ -500,3 +500,12 @@ async fn pipelines_and_requests_on_several_threads_take_turns_at_one_socket() {
     timeout(LONG, tasks.join_all()).await.unwrap();
     assert_eq!((node.data().len(), node.accepted()), (300 * 7, 1));
 }
+
+#[tokio::test]
+async fn debug_output_has_no_payloads() {
+    let node = node().await;
+    let client = Client::connect(node.address.as_str()).await.unwrap();
+    let pipeline = client.pipeline(PipelineOptions::default());
+    let _ticket = pipeline.append("a salary").await.unwrap();
+    assert!(!format!("{client:?} {pipeline:?}").contains("salary"));
+}

@@ -4,6 +4,7 @@
 //! reading, for all callers, until it wakes the connection's task. That task reads whenever it is
 //! woken. It alone waits for a full socket, for other requests, and for signs of life.
 
+use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -36,7 +37,6 @@ pub(crate) struct Habits {
     pub(crate) busy_poll: Duration,
 }
 
-#[derive(Debug)]
 pub(super) struct SharedWire<R = ReceiveHalf, W = SendHalf> {
     /// `None` once it has ended. Only the connection's task ever waits for this lock.
     wire: Mutex<Option<Wire<R, W>>>,
@@ -45,6 +45,13 @@ pub(super) struct SharedWire<R = ReceiveHalf, W = SendHalf> {
     queued: AtomicUsize,
     unsent: AtomicUsize,
     busy_us: AtomicU64,
+}
+
+/// Shows no payloads: users log their clients.
+impl<R, W> fmt::Debug for SharedWire<R, W> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SharedWire").field("unsent", &self.unsent).finish_non_exhaustive()
+    }
 }
 
 impl<R, W> SharedWire<R, W> {

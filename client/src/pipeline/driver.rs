@@ -163,6 +163,10 @@ impl Driver {
         self.inbox.take(mail, task.waker());
         if !mail.replies.is_empty() {
             self.take_replies(std::mem::take(&mut mail.replies), now);
+            if mail.has_event {
+                // If the connection has closed, a refusal may have named the leader first.
+                self.advance(task, now);
+            }
         }
         if !mail.commands.is_empty() {
             mail.commands.drain(..).for_each(|command| self.take_command(command, now));
@@ -171,14 +175,18 @@ impl Driver {
         if std::mem::take(&mut mail.has_event) {
             self.take_event(timer.as_mut(), now);
         }
+        self.advance(task, now);
+        let ask_at = self.listen();
+        self.set(timer, ask_at);
+    }
+
+    fn advance(&mut self, task: &mut Context<'_>, now: Duration) {
         self.tell_busy(now);
         if self.clock.has_stopped() {
             self.state.resumed(now);
         }
         let effects = self.state.advance(now);
         self.carry_out(task, effects);
-        let ask_at = self.listen();
-        self.set(timer, ask_at);
     }
 
     /// Handles one rare event, if any is ready. The next turn then looks for another.

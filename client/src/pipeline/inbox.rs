@@ -1,5 +1,6 @@
 //! Everything that a pipeline's task waits for, behind one lock.
 
+use std::fmt;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Wake, Waker};
@@ -11,8 +12,15 @@ use crate::connection::Reply;
 ///
 /// It is also the waker of the task's rare events, such as its timer. So the task knows when to
 /// poll them, and need not do so for each append.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Inbox(Mutex<InboxState>);
+
+/// Shows no payloads: users log their pipelines.
+impl fmt::Debug for Inbox {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inbox").finish_non_exhaustive()
+    }
+}
 
 #[derive(Debug, Default)]
 struct InboxState {
