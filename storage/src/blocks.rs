@@ -13,6 +13,8 @@ pub(crate) const ZEROS_MAX: usize = 1 << 20;
 /// not hold its memory for ever.
 const KEPT_FOR: usize = 4;
 const KEPT_BELOW: usize = 128 << 10;
+/// Large buffers come in steps of this size, so that one serves groups of a similar size.
+const STEP: usize = 128 << 10;
 
 #[repr(align(4096))]
 struct Zeros([u8; ZEROS_MAX]);
@@ -54,7 +56,7 @@ pub(crate) struct BlockBuffer {
 impl BlockBuffer {
     /// Empties the buffer and reserves space for `bytes`, rounded up to whole blocks.
     pub(crate) fn empty_for(&mut self, bytes: usize) {
-        let wanted = bytes.next_multiple_of(BLOCK) + BLOCK;
+        let wanted = (bytes + BLOCK).next_multiple_of(if bytes >= STEP / 2 { STEP } else { BLOCK });
         self.memory.clear();
         if self.memory.capacity() < wanted
             || self.memory.capacity() > KEPT_FOR * wanted.max(KEPT_BELOW)
@@ -75,15 +77,17 @@ impl BlockBuffer {
         &self.memory[self.begin..]
     }
 
-    /// Replaces everything from `at` on with `bytes`. Returns false if they do not fit. That does
-    /// not depend on the buffer's address, which differs between two runs of a simulation.
-    pub(crate) fn put_at(&mut self, at: usize, bytes: &[u8]) -> bool {
-        let fits = BLOCK + at + bytes.len() <= self.memory.capacity();
-        if fits {
-            self.memory.truncate(self.begin + at);
-            self.memory.extend_from_slice(bytes);
-        }
-        fits
+    /// Replaces everything from `at` on with as many `bytes` as fit, and returns their number. That
+    /// does not depend on the buffer's address, which differs between two runs of a simulation.
+    pub(crate) fn put_at(&mut self, at: usize, bytes: &[u8]) -> usize {
+        let count = bytes.len().min(self.memory.capacity().saturating_sub(BLOCK + at));
+        self.memory.truncate(self.begin + at);
+        self.memory.extend_from_slice(&bytes[..count]);
+        count
+    }
+
+    pub(crate) fn overwrite_start(&mut self, bytes: &[u8]) {
+        self.memory[self.begin..][..bytes.len()].copy_from_slice(bytes);
     }
 
     /// Fills the last block with zeros.

@@ -61,7 +61,7 @@ pub use repair::{Repair, RepairError};
 pub use restore::{Restore, RestoredSegment};
 pub use verify::{Finding, VerifiedSegment, VerifyReport, verify, verify_on};
 pub use vfs::{OsVfs, Vfs, VfsFile, is_unreadable};
-pub use writer::{Durable, LogWriter, NewBatch, NewEntry, WriteError};
+pub use writer::{Durable, Encoder, Encoding, LogWriter, NewBatch, NewEntry, WriteError};
 
 #[cfg(test)]
 mod tests;

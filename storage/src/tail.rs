@@ -14,17 +14,17 @@ use std::sync::Arc;
 use bytes::Bytes;
 use loglog_proto::{Length, Offset};
 
-use crate::blocks::BlockBuffer;
+use crate::blocks::{BLOCK, BlockBuffer};
 use crate::error::to_usize;
 
 /// A smaller buffer is not kept for another group.
 const WORTH_KEEPING: usize = 128 << 10;
 
-/// A smaller group is copied, so that the writer keeps its buffer. Whole blocks would take many
-/// times the group's bytes, and each append would touch cold memory.
-const COPIED_BELOW: usize = 8 << 10;
-/// Bytes of a piece that gathers such groups.
-const GATHERED_BYTES: usize = 64 << 10;
+/// A smaller group is copied, so that the writer keeps its buffer. Buffers of ever different sizes
+/// cannot be used again, and the kernel takes longer to clear new pages than a copy takes.
+const COPIED_BELOW: usize = 64 << 10;
+/// Bytes of a piece that gathers such groups. With its alignment it takes 64 KiB.
+const GATHERED_BYTES: usize = (64 << 10) - BLOCK;
 
 /// Readers share a buffer if they need at least this part of it. Less is copied.
 const SHARED_FROM: usize = 2;
@@ -63,14 +63,12 @@ impl Piece {
         self.offset + Length::of(self.len)
     }
 
-    /// Appends bytes, if they fit and no reader shares the buffer.
-    fn extend(&mut self, bytes: &[u8]) -> bool {
+    /// Appends as many bytes as fit, unless a reader shares the buffer. Returns the rest.
+    fn extend<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
         let end = self.from + self.len;
-        let fits = Arc::get_mut(&mut self.memory).is_some_and(|it| it.put_at(end, bytes));
-        if fits {
-            self.len += bytes.len();
-        }
-        fits
+        let count = Arc::get_mut(&mut self.memory).map_or(0, |it| it.put_at(end, bytes));
+        self.len += count;
+        &bytes[count..]
     }
 }
 
@@ -96,11 +94,15 @@ impl Tail {
             return self.add(Piece { offset, from, len, memory: Arc::new(memory) });
         }
         let bytes = &memory.bytes()[from..from + len];
-        if !self.pieces.back_mut().is_some_and(|last| last.extend(bytes)) {
+        let rest = self.pieces.back_mut().map_or(bytes, |last| last.extend(bytes));
+        let mut offset = offset + Length::of(len - rest.len());
+        let piece_bytes = (self.capacity_max / 4).clamp(1, GATHERED_BYTES).next_multiple_of(BLOCK);
+        for bytes in rest.chunks(piece_bytes) {
             let mut gathered = BlockBuffer::default();
-            gathered.empty_for(GATHERED_BYTES.min(self.capacity_max / 4).max(len));
+            gathered.empty_for(piece_bytes);
             gathered.memory().extend_from_slice(bytes);
-            self.add(Piece { offset, from: 0, len, memory: Arc::new(gathered) });
+            self.add(Piece { offset, from: 0, len: bytes.len(), memory: Arc::new(gathered) });
+            offset += Length::of(bytes.len());
         }
         Some(memory)
     }
@@ -252,6 +254,17 @@ mod tests {
         group(&mut tail, 10_010, 10, 7);
         assert_eq!((tail.pieces.len(), held.bytes(20)), (2, read(&tail, 9990, 20, 20)));
         assert!(is_here(&tail, 9990, 30));
+    }
+
+    #[test]
+    fn groups_of_any_small_size_fill_pieces_of_one_size() {
+        let (mut tail, mut end) = (Tail::new(MAX), 0);
+        for len in [10, 50_000, 65_001, 11_000, GATHERED_BYTES] {
+            assert!(group(&mut tail, end as u64, len, 7).is_some(), "the writer keeps its buffer");
+            end += len;
+        }
+        assert_eq!(tail.capacity, end.div_ceil(GATHERED_BYTES) * (GATHERED_BYTES + BLOCK));
+        assert!((0..end - 1000).step_by(999).all(|at| is_here(&tail, at as u64, 1000)));
     }
 
     #[test]

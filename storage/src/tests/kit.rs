@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The directory of [`log`], and the G (S3) that it is opened with.
-pub(super) const D: &str = "/d";
+pub(crate) const D: &str = "/d";
 pub(super) const G: Length = Length::new(1000);
 
 /// The first state of a cluster whose segments are full at `limit` bytes.
@@ -75,18 +75,18 @@ pub(super) fn batch(term: u64, index: u64, offset: u64, sizes: &[usize]) -> NewB
 
 /// Builds consecutive batches.
 #[derive(Clone, Debug)]
-pub(super) struct Chain {
+pub(crate) struct Chain {
     pub(super) index: u64,
     pub(super) offset: u64,
 }
 
 impl Chain {
     /// The first batch after genesis.
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { index: 2, offset: 0 }
     }
 
-    pub(super) fn next(&mut self, term: u64, sizes: &[usize]) -> NewBatch {
+    pub(crate) fn next(&mut self, term: u64, sizes: &[usize]) -> NewBatch {
         let batch = batch(term, self.index, self.offset, sizes);
         self.index += 1;
         self.offset += batch_bytes(&batch).get();
@@ -95,7 +95,7 @@ impl Chain {
 }
 
 /// Locks the directory, forms it if needed, and opens it.
-pub(super) fn open(vfs: &Arc<dyn Vfs>, path: &Path, limit: u64) -> (DataDir, Recovered) {
+pub(crate) fn open(vfs: &Arc<dyn Vfs>, path: &Path, limit: u64) -> (DataDir, Recovered) {
     let dir = DataDir::lock(Arc::clone(vfs), path).unwrap();
     if !dir.is_formed().unwrap() {
         dir.form(&genesis(limit)).unwrap();

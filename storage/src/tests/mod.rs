@@ -9,7 +9,7 @@ mod damage;
 mod faults;
 mod headers;
 mod install;
-mod kit;
+pub(crate) mod kit;
 mod legacy;
 mod meta;
 mod new_cluster;

@@ -202,9 +202,9 @@ fn small_groups_find_zeros_where_they_are_written() {
     sim.listen();
     let sync = format!("sync {ZERO}");
     log.writer.write(&[chain.next(1, &[4000])]).unwrap();
-    let zeros = format!("write zeros to {ZERO} at 8192, 262144 bytes");
+    let zeros = format!("write zeros to {ZERO} at 8192, {} bytes", 128 * 4032);
     assert_eq!(sim.listen(), [zeros, format!("write {ZERO} at 0, 8192 bytes"), sync.clone()]);
-    for _ in 0..60 {
+    for _ in 0..128 {
         log.writer.write(&[chain.next(1, &[4000])]).unwrap();
         let said = sim.listen();
         assert!(said.len() == 2 && said[1] == sync, "{said:?}");

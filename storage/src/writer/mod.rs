@@ -11,6 +11,7 @@
 //! exact length when the next one is created. After a failure nothing more is written (S2).
 
 mod active;
+mod ahead;
 pub(crate) mod batch;
 mod cut;
 pub(crate) mod lengths;
@@ -29,6 +30,7 @@ use crate::scan::position;
 use crate::shared::{Segment, Shared};
 
 pub(crate) use self::active::Active;
+pub use self::ahead::{Encoder, Encoding};
 use self::batch::check;
 pub use self::batch::{Durable, NewBatch, NewEntry, WriteError};
 pub(crate) use self::cut::cut_file;
@@ -37,8 +39,10 @@ pub(crate) use self::cut::cut_file;
 const RESERVE_AHEAD: u64 = 8 << 20;
 /// Groups up to this size are written over zeros, which is faster.
 const SMALL_GROUP: u64 = 64 << 10;
-/// Zeros written at once if none are prepared.
+/// If no zeros are prepared, at least so many are written at once.
 const ZEROS_AHEAD: u64 = 256 << 10;
+/// Up to 1 MiB, they last for so many groups. Each new stretch costs a journal commit.
+const GROUPS_AHEAD: u64 = 128;
 
 enum StepError {
     Short(IoFailure),
@@ -68,6 +72,8 @@ pub struct LogWriter {
     /// Nothing before the mark is ever cut.
     floor: Offset,
     buffer: BlockBuffer,
+    /// Of the next write.
+    offered: Option<Arc<Encoding>>,
     /// G, which is smaller in tests.
     group_bytes_max: Length,
     /// The offset up to which the log fits, by the last successful query for free space.
@@ -97,6 +103,7 @@ impl LogWriter {
             end,
             floor: start.floor,
             buffer: BlockBuffer::default(),
+            offered: None,
             group_bytes_max: start.group_bytes_max,
             fits_until: u64::MAX,
             poison: None,
@@ -147,6 +154,16 @@ impl LogWriter {
             self.fits_until = free.saturating_add(reserved).saturating_add(self.end.get());
         }
         self.fits_until.saturating_sub(self.end.get())
+    }
+
+    #[must_use]
+    pub fn encoder(&self) -> Encoder {
+        Encoder::new(Arc::clone(&self.shared))
+    }
+
+    /// The next write uses this encoding, if it is that of its batches.
+    pub fn offer(&mut self, encoding: Arc<Encoding>) {
+        self.offered = Some(encoding);
     }
 
     /// Writes `batches`, which continue the log. On return all are durable. This does
@@ -221,8 +238,11 @@ impl LogWriter {
         }
         let active = self.active.as_mut().expect("a segment is open");
         let (mut buffer, head) = (std::mem::take(&mut self.buffer), active.head.len());
-        let end = frame::fill(&mut buffer, &active.head, run, bytes);
-        assert_eq!(end, self.end + bytes, "the group was framed as it was measured");
+        let end = self.end + bytes;
+        if !self.offered.take().is_some_and(|it| it.finish(&mut buffer, &active.head, run)) {
+            let framed = frame::fill(&mut buffer, &active.head, run, bytes);
+            assert_eq!(framed, end, "the group was framed as it was measured");
+        }
         let at = position(active.header.base_offset, self.end);
         if let Some(mut first) = lengths::to_sync_first(buffer.bytes(), head, run) {
             active.write(&mut first, at)?;
@@ -261,7 +281,8 @@ impl LogWriter {
         // Many small groups will follow. On blocks that were never written, each would cost an
         // extra journal commit.
         if bytes.get() <= SMALL_GROUP {
-            active.write_zeros(needed, ZEROS_AHEAD).map_err(preparing)?
+            let ahead = ZEROS_AHEAD.max(GROUPS_AHEAD * bytes.get());
+            active.write_zeros(needed, ahead).map_err(preparing)?
         }
         Ok(())
     }
