@@ -3,6 +3,7 @@
 //! Never:  does any of it: the node does, and so do simulated ones.
 
 use std::fmt;
+use std::time::Duration;
 
 use loglog_proto::error::Refusal;
 use loglog_proto::manage::Managed;
@@ -82,11 +83,27 @@ pub enum Effect<T> {
     /// Let readers see the log up to here (S16).
     PublishCommitted(Committed),
     AnswerClients(Vec<(T, Answer)>),
+    /// Give this to [`Consensus::remind`](crate::Consensus::remind) after [`Reminder::AFTER`].
+    Remind(Reminder),
     /// Make the mark durable.
     SyncMark,
     /// Write a group without the segment writer's thread, if nobody else writes; then take the next
     /// turn at once. That is faster than two threads that wake each other.
     WriteHere(WriteGroup),
+}
+
+/// What a leader has put off at this commit, since more appends are likely to come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reminder {
+    /// Telling the followers of it.
+    Announce(Index),
+    /// Closing the next write group.
+    CloseGroup(Index),
+}
+
+impl Reminder {
+    /// Time for a client nearby to send its next append. The runtime has no shorter timer.
+    pub const AFTER: Duration = Duration::from_millis(1);
 }
 
 /// Why another is to lead.

@@ -29,5 +29,5 @@ pub use names::{has_several, pass_over};
 #[cfg(not(target_os = "linux"))]
 use other_unix as system;
 pub use socket::{DetachedSocket, ReceiveHalf, SendHalf, Socket, network};
-pub use system::{name_thread, refuse_descriptors, unix_socket};
+pub use system::{blocks_read, name_thread, refuse_descriptors, unix_socket};
 pub use watched::{FileError, LOOK_INTERVAL, Watched, read_private, read_token};

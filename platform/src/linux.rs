@@ -5,6 +5,7 @@ use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, OwnedFd};
 use std::time::Duration;
 
+use nix::sys::resource::{UsageWho, getrusage};
 use nix::{libc, setsockopt_impl, sockopt_impl};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::net::{
@@ -43,6 +44,17 @@ pub(crate) fn give_up_sending_after(socket: impl AsFd, patience: Duration) -> io
 
 pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
     socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
+}
+
+pub(crate) fn delay_acknowledgements(socket: impl AsFd) -> io::Result<()> {
+    Ok(sockopt::set_tcp_quickack(socket, false)?)
+}
+
+/// Blocks that the calling thread has read from a disk, and not found in the page cache.
+#[must_use]
+pub fn blocks_read() -> u64 {
+    let usage = getrusage(UsageWho::RUSAGE_THREAD).ok();
+    usage.and_then(|it| it.block_reads().try_into().ok()).unwrap_or(0)
 }
 
 /// Names the calling thread for tools such as `top`, if the system allows it.

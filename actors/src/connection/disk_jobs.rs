@@ -5,15 +5,22 @@
 //! thread would finish 300 reads a second, and the report of a sync would wait behind them.
 
 use std::sync::OnceLock;
+use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, stream};
 use loglog_ingress::{Owner, Quota};
+use loglog_platform::{blocks_read, machine};
 use loglog_runtime::thread::spawn_here;
 use loglog_runtime::workers::{self, Panicked};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
+
+use crate::view::LogView;
+
+/// A read that took twice as long has waited for its client, or for a disk that hung.
+const REST_MAX: Duration = Duration::from_millis(5);
 
 /// Runs jobs within a quota.
 #[derive(Debug)]
@@ -59,6 +66,17 @@ impl DiskJobs {
         let _ = self.jobs.get_or_init(start_task).send(Box::pin(job));
         async { told.await.unwrap_or_else(|_| Err(Panicked("the node is stopping".to_owned()))) }
     }
+}
+
+/// Does `read`. If that has used the disk while the log grew, it rests half as long. A reader
+/// would otherwise keep the disk's queue full, and every sync would wait in it.
+pub(super) fn share_disk<T>(view: &LogView, read: impl FnOnce() -> T) -> T {
+    let (blocks, end, began) = (blocks_read(), view.committed(), Instant::now());
+    let result = read();
+    if view.committed() > end && blocks_read() > blocks && machine::here().is_none() {
+        std::thread::sleep((began.elapsed() / 2).min(REST_MAX));
+    }
+    result
 }
 
 /// Jobs are taken, and dropped ones end, outside tokio's budget for a task. Otherwise clients that

@@ -66,6 +66,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::awake::Awake;
 use self::batch::{Batch, Greeted};
+use self::disk_jobs::share_disk;
 use self::lane::{Lane, Progress};
 use self::local::LocalReader;
 use self::outbox::{FileSend, Flushed, Outbox};
@@ -388,7 +389,8 @@ impl Connection {
         let offset = send.offset();
         let turns = Arc::clone(&self.services.disk_jobs);
         let work = move || send.run(&reader.ok_or(io::ErrorKind::NotFound)?, || turns.are_free());
-        let sending = self.services.disk_jobs.run(self.owner, work);
+        let view = Arc::clone(&self.services.state.view);
+        let sending = self.services.disk_jobs.run(self.owner, move || share_disk(&view, work));
         ctx.spawn(wrap_future::<_, Self>(sending).map(move |result, connection, ctx| {
             connection.is_flushing = false;
             match result.map_err(io::Error::other).flatten() {

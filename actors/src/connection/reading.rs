@@ -5,6 +5,7 @@
 //!         from its file.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Instant;
 
 use actix::ActorFutureExt;
@@ -20,12 +21,14 @@ use loglog_runtime::context::Ctx;
 use loglog_storage::{Located, LogReader, ReadError, is_unreadable};
 
 use super::Connection;
+use super::disk_jobs::share_disk;
 use super::reads::{Alarm, Step};
 use super::services::unavailable;
 use crate::log::read_waiters::Wait;
 
-/// Bytes of the log's end that are copied on this thread at most.
-const COPIED_BYTES: usize = 64 << 10;
+/// Bytes of the log's end that are copied on this thread at most. A worker costs more than such a
+/// copy, and takes a core from the appends. Readers that lag further get workers, and so catch up.
+const COPIED_BYTES: usize = 256 << 10;
 /// From so many bytes on, what is read from the disk is sent from its file.
 const FILE_BYTES: usize = 64 << 10;
 
@@ -140,6 +143,7 @@ impl Connection {
         self.is_reading = true;
         let (takes_files, room) = (outbox.takes_files(), outbox.room(limit));
         outbox.reserve(room);
+        let view = Arc::clone(&self.services.state.view);
         let read = self.services.disk_jobs.run(self.owner, move || {
             if takes_files {
                 if room >= limit.min(FILE_BYTES)
@@ -156,7 +160,8 @@ impl Connection {
                     return Ok(Found::File(part.len));
                 }
             }
-            reader.read(offset, room.max(OWN_BYTES).min(limit), committed).map(Found::Bytes)
+            let len = room.max(OWN_BYTES).min(limit);
+            share_disk(&view, || reader.read(offset, len, committed)).map(Found::Bytes)
         });
         ctx.spawn(wrap_future::<_, Self>(read).map(move |result, connection, ctx| {
             connection.is_reading = false;

@@ -7,14 +7,14 @@
 //! Owns:   the node's `meta` file and the clock ticks.
 //! Never:  decides, not even an order: [`Effect`] does.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use actix::fut::wrap_future;
 use actix::{Actor, ActorFutureExt, AsyncContext, Handler, Message, SpawnHandle};
-use loglog_core::effects::Fetch;
+use loglog_core::effects::{Fetch, Reminder};
 use loglog_core::payloads::Want;
 use loglog_core::replication::old_batches;
 use loglog_core::{Consensus as Core, Effect, Moment, Role, WriteGroup};
@@ -373,6 +373,13 @@ impl Consensus {
                 parts.waiters.iter().for_each(WaitersHandle::grown);
             }
             Effect::AnswerClients(answers) => answer_all(answers),
+            Effect::Remind(reminder) => {
+                ctx.run_later(Reminder::AFTER, move |consensus, ctx| {
+                    if consensus.core.remind(reminder) {
+                        consensus.turn(ctx);
+                    }
+                });
+            }
             Effect::SyncMark => self.save("the mark", Meta::sync),
             Effect::WriteHere(group) => self.write_here(group, ctx),
         }
@@ -386,8 +393,10 @@ impl Consensus {
     }
 
     fn write(&self, group: WriteGroup) {
+        let ConsensusParts { generation, ref writer, ref shared_writer, .. } = self.parts;
+        let encoding = shared_writer.encode_ahead(&group);
         // A segment writer that is gone takes this actor with it: the group restarts as one.
-        let _ = self.parts.writer.tell(Write { generation: self.parts.generation, group });
+        let _ = writer.tell(Write { generation, group, encoding });
     }
 
     fn write_here(&mut self, group: WriteGroup, ctx: &Ctx<Self>) {
@@ -403,13 +412,11 @@ impl Consensus {
     }
 
     /// Sends messages, those to one peer together.
-    fn say(&self, messages: Vec<RaftMessage>) {
-        let mut by_peer: HashMap<RaftId, Vec<RaftMessage>> = HashMap::new();
-        for message in messages {
-            by_peer.entry(message.to).or_default().push(message);
-        }
+    fn say(&self, mut rest: Vec<RaftMessage>) {
         let life = self.core.storage_epoch();
-        for (peer, messages) in by_peer {
+        while let Some(peer) = rest.first().map(|message| message.to) {
+            let others = rest.extract_if(.., |message| message.to != peer).collect();
+            let messages = std::mem::replace(&mut rest, others);
             self.parts.peers.links.send(peer, Outgoing { life, messages, standing: None });
         }
     }
@@ -487,7 +494,9 @@ impl Handler<Appends> for Consensus {
             let owner = ticket.owner();
             self.core.append(ticket, owner, append);
         }
-        self.turn_soon(ctx);
+        if !self.core.waits_for_disk() {
+            self.turn_soon(ctx);
+        }
     }
 }
 

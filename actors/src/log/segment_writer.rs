@@ -15,6 +15,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use loglog_platform::clock::now_us;
+use loglog_runtime::workers;
 // Not `parking_lot`: poisoning keeps everybody from a writer that has panicked in mid-write.
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::time::{Duration, Instant};
@@ -24,7 +25,7 @@ use loglog_core::{Truncation, WriteGroup};
 use loglog_proto::Offset;
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, Faults, fail_as_told};
-use loglog_storage::{LogReader, LogWriter, WriteError};
+use loglog_storage::{Encoder, Encoding, LogReader, LogWriter, WriteError};
 use serde_json::{Value, json};
 use slog::{Logger, info, warn};
 
@@ -51,7 +52,10 @@ pub struct SegmentWriter(SharedWriter);
 
 /// The writer of the log, for the actor of that name and for consensus: one uses it at a time.
 #[derive(Clone)]
-pub struct SharedWriter(Arc<Mutex<WriterState>>);
+pub struct SharedWriter {
+    state: Arc<Mutex<WriterState>>,
+    encoder: Encoder,
+}
 
 struct WriterState {
     writer: LogWriter,
@@ -99,13 +103,16 @@ pub struct Write {
     /// Of which life of the storage group (S13).
     pub generation: u64,
     pub group: WriteGroup,
+    /// From [`SharedWriter::encode_ahead`].
+    pub encoding: Option<Arc<Encoding>>,
 }
 
 impl SharedWriter {
     /// Lets an actor and consensus take turns with `writer`.
     pub fn new(writer: LogWriter, parts: WriterParts) -> Self {
         let active = parts.reader.segment_base_at_or_before(writer.end());
-        Self(Arc::new(Mutex::new(WriterState {
+        let encoder = writer.encoder();
+        let state = Arc::new(Mutex::new(WriterState {
             writer,
             parts,
             held: VecDeque::new(),
@@ -116,7 +123,17 @@ impl SharedWriter {
             free: 0,
             asked: Instant::now(),
             since: ASKED_AFTER,
-        })))
+        }));
+        Self { state, encoder }
+    }
+
+    /// Has a worker encode a large group, if the writer is busy with another.
+    pub fn encode_ahead(&self, group: &WriteGroup) -> Option<Arc<Encoding>> {
+        let encoding = group.is_second.then(|| self.encoder.begin(&group.batches))??;
+        let work = Arc::downgrade(&encoding);
+        // The writer takes the result, or does the work itself if no worker is free.
+        drop(workers::run(move || work.upgrade().map(|it| it.run())));
+        Some(encoding)
     }
 
     /// Writes a group here and now, unless somebody else is writing or groups are held: then it
@@ -125,7 +142,7 @@ impl SharedWriter {
     /// # Errors
     /// The group, which is to go to the actor.
     pub fn write_now(&self, group: WriteGroup, log: &Logger) -> Result<Option<Synced>, WriteGroup> {
-        let mut state = match self.0.try_lock() {
+        let mut state = match self.state.try_lock() {
             Ok(state) if state.held.is_empty() => state,
             // A panic while writing ends the group of actors, and this group of entries with it.
             Ok(_) | Err(TryLockError::WouldBlock | TryLockError::Poisoned(_)) => return Err(group),
@@ -135,7 +152,7 @@ impl SharedWriter {
     }
 
     fn lock(&self) -> MutexGuard<'_, WriterState> {
-        self.0.lock().expect("a panic while writing ends the actor")
+        self.state.lock().expect("a panic while writing ends the actor")
     }
 }
 
@@ -304,6 +321,9 @@ impl Handler<Write> for SegmentWriter {
         let waits_for_space = !state.held.is_empty();
         state.held.push_back(write.group);
         if !waits_for_space {
+            if let Some(encoding) = write.encoding {
+                state.writer.offer(encoding);
+            }
             state.write_and_tell(ctx.log());
         }
     }

@@ -9,7 +9,7 @@ use crate::settings::NodeSettings;
 
 /// For segments, threads, peers and the admin endpoint.
 const OWN: u64 = 80;
-/// For the runtime of each thread that serves sockets.
+/// For the runtime of each thread that serves sockets, and then of the upload buffer's.
 const PER_THREAD: u64 = 4;
 /// What unidentified connections may hold at the peer port and the admin endpoint.
 const UNIDENTIFIED: u64 = 128;
@@ -27,7 +27,10 @@ pub(super) fn connections_max(settings: &NodeSettings) -> Result<u64, NodeError>
     if sockets == 0 {
         return Ok(wanted);
     }
-    let threads = PER_THREAD * own_threads(settings) as u64;
+    let threads = match own_threads(settings) as u64 {
+        0 => 0,
+        for_sockets => PER_THREAD * (for_sockets + 1),
+    };
     match getrlimit(Resource::Nofile).current {
         None => Ok(wanted),
         Some(found) if found < OWN + threads + sockets => {

@@ -120,7 +120,8 @@ pub struct Node {
     stats: Arc<ActorStats>,
     _watch: Watch,
     address: Option<SocketAddr>,
-    socket_threads: Vec<Thread>,
+    /// Those of sockets and of the upload buffer, unless these run on `net`.
+    client_threads: Vec<Thread>,
     net: Thread,
     /// Ends after `net`, whose actors use it.
     _door: Option<Thread>,
@@ -218,7 +219,7 @@ impl Node {
         self.uploads.stop();
         self.waiters.iter().for_each(|waiters| waiters.actor.stop());
         self.trimmer.iter().for_each(Handle::kill);
-        self.socket_threads.iter().for_each(Thread::stop);
+        self.client_threads.iter().for_each(Thread::stop);
         self.net.stop();
         self.stop_group(true).await;
         error
@@ -468,7 +469,7 @@ impl Node {
         self.waiters.iter().for_each(|waiters| waiters.actor.stop());
         self.trimmer.iter().for_each(Handle::kill);
         self.stop_group(false).await;
-        self.socket_threads.iter().for_each(Thread::stop);
+        self.client_threads.iter().for_each(Thread::stop);
         self.net.stop();
         // A write that failed just now was acknowledged to nobody, but whoever stopped us should
         // know.
@@ -620,6 +621,11 @@ impl Node {
         }
         let fetcher = FetcherSlot::default();
 
+        let (socket_threads, serving) = threads::start(settings, &net, &supervisor, &slot, &state)
+            .map_err(NodeError::Thread)?;
+        // It computes the CRCs and hashes of uploads.
+        let upload_thread = (!socket_threads.is_empty()).then(|| Thread::start("upload-buffer"));
+        let upload_thread = upload_thread.transpose().map_err(NodeError::Thread)?;
         let uploads = {
             let limits = UploadLimits {
                 bytes_max: upload_bytes_max,
@@ -630,7 +636,7 @@ impl Node {
             let (view, fetcher) = (Arc::clone(&view), fetcher.clone());
             supervisor.spawn(
                 permanent(upload_buffer::NAME, "UploadBuffer"),
-                &net.handle(),
+                &upload_thread.as_ref().unwrap_or(&net).handle(),
                 move || {
                     let (view, fetcher) = (Arc::clone(&view), fetcher.clone());
                     UploadBuffer::new(
@@ -644,8 +650,6 @@ impl Node {
                 },
             )
         };
-        let (socket_threads, serving) = threads::start(settings, &net, &supervisor, &slot, &state)
-            .map_err(NodeError::Thread)?;
         let waiters: Vec<_> = serving.iter().map(|thread| thread.waiters.clone()).collect();
         faults.enlist(upload_buffer::NAME, &uploads);
 
@@ -882,7 +886,7 @@ impl Node {
             stats,
             _watch: watch,
             address,
-            socket_threads,
+            client_threads: socket_threads.into_iter().chain(upload_thread).collect(),
             net,
             _door: door,
             log,

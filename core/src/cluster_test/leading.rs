@@ -300,3 +300,69 @@ fn a_leader_tells_no_time_until_it_has_heard_other_clocks() {
     assert!(!alone.is_empty() && alone.iter().all(|it| *it == (false, false)), "{alone:?}");
     assert_eq!(told(false).last(), Some(&(true, true)));
 }
+
+/// Syncs and delivers all that is in flight. Returns the number of messages.
+fn exchange(cluster: &mut Cluster) -> usize {
+    let mut messages = 0;
+    for _ in 0..100 {
+        for at in 0..3 {
+            cluster.turn(at);
+            cluster.sync(at);
+        }
+        messages += usize::from(!cluster.network.is_empty());
+        cluster.deliver();
+    }
+    messages
+}
+
+/// Commits one append. Returns the number of messages.
+fn lone_append(cluster: &mut Cluster, leader: usize) -> usize {
+    while cluster.nodes[leader].consensus.status().queued == 0 {
+        cluster.append(0);
+    }
+    exchange(cluster)
+}
+
+fn all_know_the_commit(cluster: &Cluster) -> bool {
+    cluster.nodes.iter().all(|node| node.committed == node.end())
+}
+
+fn with_busy_leader() -> (Cluster, usize) {
+    let (mut cluster, at) = settled();
+    calm(&mut cluster, 30);
+    exchange(&mut cluster);
+    for _ in 0..16 {
+        lone_append(&mut cluster, at);
+        assert!(all_know_the_commit(&cluster));
+    }
+    cluster.tick(at);
+    exchange(&mut cluster);
+    (cluster, at)
+}
+
+#[test]
+fn a_leader_announces_its_commit_before_it_hands_over() {
+    let (mut cluster, at) = with_busy_leader();
+    lone_append(&mut cluster, at);
+    assert!(!all_know_the_commit(&cluster));
+    cluster.nodes[at].consensus.hand_over();
+    cluster.turn(at);
+    cluster.network.retain(|(_, it)| it.kind != RaftKind::TimeoutNow);
+    exchange(&mut cluster);
+    assert!(all_know_the_commit(&cluster));
+}
+
+#[test]
+fn a_busy_leader_announces_commits_with_its_batches_until_one_has_waited_in_vain() {
+    let (mut cluster, at) = with_busy_leader();
+    assert_eq!([(); 2].map(|()| lone_append(&mut cluster, at)), [4, 4]);
+    // The second batch has carried the first commit, and nothing carries the second.
+    for messages in [0, 2] {
+        assert!(!all_know_the_commit(&cluster));
+        let reminder = cluster.reminders.pop().unwrap();
+        assert!(cluster.nodes[at].consensus.remind(reminder));
+        assert_eq!(exchange(&mut cluster), messages);
+    }
+    assert!(all_know_the_commit(&cluster));
+    assert_eq!(lone_append(&mut cluster, at), 6);
+}

@@ -35,7 +35,7 @@ use self::node::{NODES, Node, member, payload, raft_id, successor};
 use crate::cluster::membership::MemberChange;
 use crate::cluster::peer_auth::PeerAuth;
 use crate::consensus::{AdminRequest, Flow};
-use crate::effects::{Effect, Fetch, Install};
+use crate::effects::{Effect, Fetch, Install, Reminder};
 use crate::log::batch::{Content, Reference};
 use crate::payloads::Want;
 use crate::payloads::inline;
@@ -74,6 +74,7 @@ struct Cluster {
     /// Every committed byte that any node showed, by offset.
     seen: BTreeMap<Offset, (LogId, Vec<(WriterId, Sequence)>)>,
     leaders: HashMap<Term, RaftId>,
+    reminders: Vec<Reminder>,
     now: u64,
 }
 
@@ -96,6 +97,7 @@ impl Cluster {
             hung: None,
             seen: BTreeMap::new(),
             leaders: HashMap::new(),
+            reminders: Vec::new(),
             now: 0,
         }
     }
@@ -186,6 +188,7 @@ impl Cluster {
                     node.consensus.payloads(&want, payloads).unwrap();
                 }
             }
+            Effect::Remind(reminder) => self.reminders.push(reminder),
             Effect::ReadBatches(fetch) => node.read(fetch),
             Effect::PublishCommitted(committed) => self.committed(at, committed),
             Effect::AnswerClients(answers) => {

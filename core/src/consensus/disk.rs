@@ -30,8 +30,9 @@ pub(super) struct Disk {
     /// Ticks in which the disk hung and a majority had synced more than it, minus all other ticks
     /// since. So one that hangs again and again, but never for long, is noticed, too.
     pub(super) hung_ticks: usize,
-    /// How long the last group took.
+    /// How long the last group took, and the one before it.
     took: Duration,
+    took_before: Duration,
     /// Groups that were made until the last tick.
     groups_at_tick: u64,
     /// The mark that was saved last, and the one that was synced last.
@@ -81,8 +82,13 @@ impl Disk {
         self.took >= WRITTEN_HERE_WITHIN
     }
 
+    /// How long a sync takes, if the last two were slow. A fast disk has a slow one now and then.
+    pub(super) fn slow_sync(&self) -> Option<Duration> {
+        Some(self.took.min(self.took_before)).filter(|took| *took >= WRITTEN_HERE_WITHIN)
+    }
+
     pub(super) const fn write_took(&mut self, took: Duration) {
-        self.took = took;
+        self.took_before = std::mem::replace(&mut self.took, took);
     }
 
     /// A segment was sealed.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use loglog_proto::peer::{PeerStanding, SilentVoter};
 use loglog_proto::{Index, Offset, RaftId};
+use smallvec::SmallVec;
 
 use super::clocks::Clocks;
 use super::local::{LocalNode, ids};
@@ -209,8 +210,8 @@ impl Members {
         if local.ticks - local.role_since <= limit {
             return None;
         }
-        let (active, voters) = (self.active(local), &local.meta.membership.voters);
-        let mut silent = voters.iter().filter(|it| !active.contains(&it.id));
+        let (own, voters) = (local.id(), &local.meta.membership.voters);
+        let mut silent = voters.iter().filter(|it| it.id != own && !self.is_active(local, it.id));
         let first = silent.next()?;
         let answering = voters.len() - 1 - silent.count();
         Some(SilentVoter {
@@ -269,7 +270,8 @@ impl Members {
                 || (local.role != Role::Leader && self.has_recent_report(local, *id));
             *id == own || (answers && !is_far_behind)
         };
-        let mut taking: Vec<_> = voters.clone().filter(takes_part).map(space).collect();
+        // Not a `Vec`, since each turn asks several times.
+        let mut taking: SmallVec<[_; 7]> = voters.clone().filter(takes_part).map(space).collect();
         taking.sort_unstable_by(|one, other| other.cmp(one));
         let of_majority = taking.get(voters.len() / 2).copied().flatten();
         // Absent voters block commits anyway. That is no full disk if every voter has space.

@@ -66,7 +66,7 @@ pub use self::status::{ConsensusStatus, MemberRole, PeerProgress};
 use self::turn::Turn;
 use crate::cluster::membership::Reached;
 use crate::cluster::peer_auth::PeerAuth;
-use crate::effects::{Answer, Committed};
+use crate::effects::{Answer, Committed, Reminder};
 use crate::log::append::Append;
 use crate::log::times::Times;
 use crate::log::write_queue::WriteQueue;
@@ -120,6 +120,11 @@ impl<T> Consensus<T> {
             && self.local.raw.raft.raft_log.committed > self.write.durable().last.index.get();
         self.disk.tick(self.write.is_idle(), is_awaited, self.write.groups());
         self.leader.tick(&mut self.local, &mut self.refused);
+    }
+
+    /// Carries out [`Effect::Remind`](crate::Effect::Remind). True if a turn is due.
+    pub fn remind(&mut self, reminder: Reminder) -> bool {
+        self.leader.remind(&mut self.local, reminder)
     }
 
     /// Whether ticks may come seldom, because nothing waits for one: this node is the only member,
@@ -237,6 +242,7 @@ impl<T> Consensus<T> {
     /// answers, and has room, and holds most of the log. Until it has taken over, appends are
     /// refused as [`Code::Unavailable`](loglog_proto::error::Code::Unavailable).
     pub fn hand_over(&mut self) {
+        self.leader.announce_now(&mut self.local);
         hand_over(&mut self.local, &self.members);
     }
 

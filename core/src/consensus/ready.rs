@@ -16,6 +16,7 @@ use super::turn::Turn;
 use super::{Consensus, Role};
 use crate::effects::Committed;
 use crate::log::batch::{Content, Reference};
+use crate::log::write_queue::LARGE_GROUP;
 
 impl<T> Consensus<T> {
     /// Handles every `Ready` of raft-rs.
@@ -66,6 +67,9 @@ impl<T> Consensus<T> {
         if self.local.raw.has_ready() {
             (self.local.raw.raft.msgs, self.local.raw.raft.read_states) = (messages, states);
             return true;
+        }
+        if messages.is_empty() && states.is_empty() {
+            return false;
         }
         match self.local.role {
             Role::Leader => self.give_out(messages, Vec::new(), states, turn),
@@ -158,6 +162,7 @@ impl<T> Consensus<T> {
     fn commit(&mut self, index: Index, turn: &mut Turn<T>) {
         let offset = self.local.raw.store().end_of(index).expect("what is delivered is stored");
         assert!(offset > self.local.committed.offset, "the committed end grows");
+        let bytes = offset - self.local.committed.offset;
         self.local.remember_commit();
         self.local.committed = Committed { index, offset };
         self.local.raw.mut_store().release(index);
@@ -165,7 +170,12 @@ impl<T> Consensus<T> {
         self.writers.commit(offset);
         self.uncommitted.commit(index);
         self.answer_requests(index, turn);
+        let before = turn.answers.len();
         self.leader.answer_appends(&self.local, &self.members, turn);
+        // A large group is slow by its bytes, and gains nothing from more.
+        if let Some(sync) = self.disk.slow_sync().filter(|_| bytes < LARGE_GROUP) {
+            self.leader.gather(index, turn.answers.len() - before, sync, turn);
+        }
     }
 
     /// Tells raft-rs which of its `Ready`s have reached the disk.

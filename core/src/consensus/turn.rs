@@ -9,7 +9,7 @@ use loglog_proto::peer::{PeerStanding, RaftMessage};
 use loglog_storage::{LogStart, Mark, Membership, MetaState};
 
 use super::{Consensus, Moment, Role};
-use crate::effects::{Answer, Effect, Install, Reason};
+use crate::effects::{Answer, Effect, Install, Reason, Reminder};
 use crate::log::batch::Reference;
 use crate::log::write_queue::WriteGroup;
 use crate::payloads::{LoggedPayload, Want};
@@ -35,6 +35,7 @@ pub(super) struct Turn<T> {
     /// Another node is asked to lead, and why.
     pub(super) hands_over: Option<(RaftId, Reason)>,
     pub(super) answers: Vec<(T, Answer)>,
+    pub(super) reminder: Option<Reminder>,
 }
 
 impl<T> Consensus<T> {
@@ -95,39 +96,41 @@ impl<T> Consensus<T> {
             self.disk.mark_saved(mark.offset);
             (Some(self.local.committed), Some(mark))
         };
-        effects.extend(turn.save.map(Effect::SaveState));
-        effects.extend(turn.doubt.map(Effect::SaveDoubt));
+        add(effects, turn.save.map(Effect::SaveState));
+        add(effects, turn.doubt.map(Effect::SaveDoubt));
         let write_here = self.list_groups(effects);
         if let Some(state) = turn.trim {
             let start = state.start;
-            effects.extend(mark.take().map(Effect::SaveMark));
+            add(effects, mark.take().map(Effect::SaveMark));
             effects.extend([Effect::SaveState(state), Effect::Trim(start)]);
         }
-        effects.extend(turn.members.map(Effect::FollowMembers));
-        effects.extend(filled(turn.messages).map(Effect::SendToPeers));
-        effects.extend(turn.report.map(Effect::SendReport));
-        effects.extend(turn.out_of_reach.map(Effect::FreeSpace));
-        effects.extend(turn.install.map(Effect::Install));
-        effects.extend(filled(turn.cut_payloads).map(Effect::KeepAsUploads));
-        effects.extend(filled(turn.wants).map(Effect::GetPayloads));
-        effects.extend(filled(turn.inline).map(Effect::DropUploads));
+        add(effects, turn.members.map(Effect::FollowMembers));
+        add(effects, filled(turn.messages).map(Effect::SendToPeers));
+        add(effects, turn.report.map(Effect::SendReport));
+        add(effects, turn.out_of_reach.map(Effect::FreeSpace));
+        add(effects, turn.install.map(Effect::Install));
+        add(effects, filled(turn.cut_payloads).map(Effect::KeepAsUploads));
+        add(effects, filled(turn.wants).map(Effect::GetPayloads));
+        add(effects, filled(turn.inline).map(Effect::DropUploads));
         self.leader.list_reads(&mut self.local, effects);
         if let Some((successor, reason)) = turn.hands_over {
             effects.push_back(Effect::ReportHandOver { successor, reason });
         }
         effects.push_back(Effect::PublishStatus);
-        effects.extend(committed.map(Effect::PublishCommitted));
-        effects.extend(filled(turn.answers).map(Effect::AnswerClients));
-        effects.extend(mark.map(Effect::SaveMark));
-        effects.extend(self.disk.syncs_mark().then_some(Effect::SyncMark));
-        effects.extend(write_here.map(Effect::WriteHere));
+        add(effects, committed.map(Effect::PublishCommitted));
+        add(effects, filled(turn.answers).map(Effect::AnswerClients));
+        add(effects, mark.map(Effect::SaveMark));
+        add(effects, turn.reminder.map(Effect::Remind));
+        add(effects, self.leader.announce_later(&self.local).map(Effect::Remind));
+        add(effects, self.disk.syncs_mark().then_some(Effect::SyncMark));
+        add(effects, write_here.map(Effect::WriteHere));
     }
 
     /// Lists the groups for the segment writer. Returns the one that is not for it.
     fn list_groups(&mut self, effects: &mut VecDeque<Effect<T>>) -> Option<WriteGroup> {
         let mut last = None;
         while let Some(group) = self.write.next_group() {
-            effects.extend(last.replace(group).map(Effect::Write));
+            add(effects, last.replace(group).map(Effect::Write));
         }
         let last = last?;
         if self.may_write_here(&last) {
@@ -162,7 +165,15 @@ impl<T> Turn<T> {
             inline: Vec::new(),
             hands_over: None,
             answers,
+            reminder: None,
         }
+    }
+}
+
+/// As `extend`, which takes some fifty instructions to add nothing.
+fn add<T>(effects: &mut VecDeque<Effect<T>>, effect: Option<Effect<T>>) {
+    if let Some(effect) = effect {
+        effects.push_back(effect);
     }
 }
 

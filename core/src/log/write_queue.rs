@@ -17,7 +17,7 @@ use loglog_proto::{Index, Length, LogId, Offset};
 use loglog_storage::NewBatch;
 
 /// From this size on, a group's bytes take about as long as its sync.
-const LARGE_GROUP: Length = Length::new(256 << 10);
+pub(crate) const LARGE_GROUP: Length = Length::new(256 << 10);
 
 /// What the segment writer does next: a truncation, if there is one, then one write and one sync
 /// for each segment it touches.
@@ -29,6 +29,8 @@ pub struct WriteGroup {
     pub truncate: Option<Truncation>,
     /// In the log's order. Shared, since peers may ask for them until they are synced.
     pub batches: Arc<[NewBatch]>,
+    /// Whether the writer has an earlier group to finish first.
+    pub is_second: bool,
 }
 
 /// An uncommitted suffix that another leader's log replaces (Raft §5.3; SAFETY S5).
@@ -222,7 +224,7 @@ impl WriteQueue {
             durable,
             done: self.taken,
         });
-        Some(WriteGroup { number, truncate, batches })
+        Some(WriteGroup { number, truncate, batches, is_second: self.writing.len() > 1 })
     }
 
     /// The writer has synced the group with this number.

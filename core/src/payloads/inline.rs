@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use bytes::{Bytes, BytesMut};
 use loglog_proto::entry::Kind;
 use loglog_proto::limits::INLINE_BYTES_MAX;
-use loglog_proto::{LogId, crc32c};
+use loglog_proto::{Index, LogId, crc32c};
 use loglog_storage::NewEntry;
 
 use crate::log::batch::Reference;
@@ -45,6 +45,14 @@ impl Recent {
         while self.bytes > self.bytes_max
             && let Some((_, oldest)) = self.batches.pop_front()
         {
+            self.bytes -= oldest.len() + RECENT_OVERHEAD;
+        }
+    }
+
+    /// Drops the batches before `held`, which every peer has. Their memory is still in the
+    /// processor's cache when the next batch takes it.
+    pub(crate) fn release(&mut self, held: Index) {
+        while let Some((_, oldest)) = self.batches.pop_front_if(|(it, _)| it.index < held) {
             self.bytes -= oldest.len() + RECENT_OVERHEAD;
         }
     }

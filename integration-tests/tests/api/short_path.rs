@@ -47,7 +47,9 @@ fn each_thread_has_a_name_and_a_dispatcher_that_answers_its_clients() {
     let tasks = std::fs::read_dir(format!("/proc/{}/task", node.id())).unwrap();
     let names: String =
         tasks.flat_map(|it| std::fs::read_to_string(it?.path().join("comm"))).collect();
-    for name in ["consensus", "segment-writer", "segment-keeper", "sockets-1", "sockets-3"] {
+    for name in
+        ["consensus", "segment-writer", "segment-keeper", "upload-buffer", "sockets-1", "sockets-3"]
+    {
         assert!(names.lines().any(|it| it == name), "{names}");
     }
 }

@@ -4,7 +4,9 @@
 //! or that needs the log's tables, is a method of [`Consensus`](super::Consensus) in this folder.
 
 mod admin;
+mod announce;
 mod catch_up;
+mod gather;
 mod hand_over;
 mod links;
 mod names;
@@ -26,7 +28,9 @@ use loglog_proto::{Index, LogId, Offset, RaftId, Term};
 use loglog_storage::NewEntry;
 use raft::GetEntriesContext;
 
+use self::announce::Announcements;
 use self::catch_up::SentRead;
+use self::gather::Gathering;
 pub(super) use self::hand_over::hand_over;
 pub use self::links::Flow;
 use self::links::Links;
@@ -39,7 +43,7 @@ use super::local::LocalNode;
 use super::turn::Turn;
 use super::{AdminRequest, Role, Settings};
 use crate::cluster::membership::Reached;
-use crate::effects::Answer;
+use crate::effects::{Answer, Reminder};
 use crate::log::append::Append;
 use crate::log::control::Control;
 use crate::payloads::inline;
@@ -48,6 +52,8 @@ use crate::payloads::inline;
 pub(super) struct Leader<T> {
     queue: AppendQueue<T>,
     window: Window,
+    announcements: Announcements,
+    gathering: Gathering,
     proposed: VecDeque<Proposed<T>>,
     read_index: ReadIndexQueue<T>,
     /// Answers to repeated appends, by the end that must be committed first.
@@ -110,6 +116,8 @@ impl<T> Leader<T> {
         Self {
             queue: AppendQueue::new(),
             window: Window::new(),
+            announcements: Announcements::default(),
+            gathering: Gathering::default(),
             proposed: VecDeque::new(),
             read_index: ReadIndexQueue::new(),
             repeats: BTreeMap::new(),
@@ -141,9 +149,29 @@ impl<T> Leader<T> {
 
     /// A tick has passed. Answers that no majority has confirmed in time go to `refused`.
     pub(super) fn tick(&mut self, local: &mut LocalNode, refused: &mut Vec<(T, Answer)>) {
+        self.announcements.tick(local);
+        self.gathering.tick();
         self.watch_links(local);
         self.probe_deferred(local);
         self.read_index.tick(refused);
+    }
+
+    /// See [`Consensus::remind`](crate::Consensus::remind).
+    pub(super) fn remind(&mut self, local: &mut LocalNode, reminder: Reminder) -> bool {
+        match reminder {
+            Reminder::Announce(commit) => self.announcements.time_out(local, commit),
+            Reminder::CloseGroup(commit) => self.gathering.time_out(commit, self.queue.len()),
+        }
+    }
+
+    /// Tells the followers of every commit at once, until this node is busy again.
+    pub(super) fn announce_now(&mut self, local: &mut LocalNode) {
+        self.announcements.finish(local);
+    }
+
+    /// The reminder for a commit that followers have not been told.
+    pub(super) fn announce_later(&mut self, local: &LocalNode) -> Option<Reminder> {
+        self.announcements.begin_reminder(local).map(Reminder::Announce)
     }
 
     /// Whether an append, an admin request or a linearizable read waits.

@@ -5,6 +5,8 @@
 //!         undone with a dropped proposal (S21).
 //! Never:  steps a message between proposing a batch and taking its entries into the log.
 
+use std::time::Duration;
+
 use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{BATCH_BYTES, INLINE_BYTES_MAX};
@@ -21,10 +23,11 @@ use crate::consensus::log_store::log_id;
 use crate::consensus::members::Members;
 use crate::consensus::turn::Turn;
 use crate::consensus::{Consensus, Role};
-use crate::effects::{Answer, Committed};
+use crate::effects::{Answer, Committed, Reminder};
 use crate::log::append::{Append, Digest};
 use crate::log::batch::{Content, Reference};
 use crate::log::control::Control;
+use crate::log::write_queue::LARGE_GROUP;
 use crate::log::writers::{Decision, Writers};
 use crate::payloads::fingerprint::{Fingerprint, Key};
 
@@ -151,6 +154,7 @@ impl<T> Leader<T> {
         members.use_space((end - begin).get());
         self.proposed.push_back(Proposed { log_id, entries, waiting });
         self.note_append(members, log_id);
+        self.announcements.note_batch(local);
         if is_paced {
             self.window.proposed(begin, end, members.clocks().now.steady_ms);
         }
@@ -205,9 +209,27 @@ impl<T> Leader<T> {
         }
         let entries = std::mem::take(&mut ours.entries);
         if local.has_others() {
+            let held = local.raw.raft.prs().iter().map(|(_, peer)| peer.matched).min();
+            self.recent.release(Index::new(held.unwrap_or(0)));
             self.recent.push(id, &entries);
         }
         Some(entries)
+    }
+
+    /// Lets the next batch wait for the clients that `commit` has answered, if that pays.
+    pub(in crate::consensus) fn gather(
+        &mut self,
+        commit: Index,
+        answered: usize,
+        sync: Duration,
+        turn: &mut Turn<T>,
+    ) {
+        if self.proposed.is_empty()
+            && self.queue.bytes() < LARGE_GROUP
+            && self.gathering.begin(commit, answered, self.queue.len(), sync)
+        {
+            turn.reminder = Some(Reminder::CloseGroup(commit));
+        }
     }
 
     /// The committed end has grown: opens the window, and answers the appends before that end.
@@ -237,10 +259,16 @@ impl<T> Consensus<T> {
     /// Decides and proposes what waits, as long as the writer and the majority keep up.
     pub(in crate::consensus) fn propose(&mut self, turn: &mut Turn<T>) {
         if self.local.role != Role::Leader {
+            if self.leader.queue.len() == 0 {
+                return;
+            }
             let refusal = self.local.not_leader();
             let waiting = std::iter::from_fn(|| self.leader.queue.pop());
             turn.answers
                 .extend(waiting.map(|(token, _)| (token, Answer::Refused(refusal.clone()))));
+            return;
+        }
+        if self.leader.gathering.holds(self.leader.queue.len()) {
             return;
         }
         let mut room = self.local.settings.group_bytes.get();
@@ -264,6 +292,12 @@ impl<T> Consensus<T> {
                 self.tell_time(turn);
             }
         }
+    }
+
+    /// Whether queued appends wait for a sync, so that a turn would do nothing for them.
+    #[must_use]
+    pub fn waits_for_disk(&self) -> bool {
+        self.local.role == Role::Leader && !self.write.is_idle() && !self.may_propose()
     }
 
     fn may_propose(&self) -> bool {
@@ -306,8 +340,9 @@ impl<T> Consensus<T> {
     /// Begins a ReadIndex round for answers that need one.
     pub(in crate::consensus) fn begin_round(&mut self, turn: &mut Turn<T>) {
         if self.local.role != Role::Leader {
-            let refusal = self.local.not_leader();
-            self.leader.read_index.abandon(&refusal, &mut turn.answers);
+            if !self.leader.read_index.is_empty() {
+                self.leader.read_index.abandon(&self.local.not_leader(), &mut turn.answers);
+            }
             return;
         }
         // Before its term's first commit raft-rs drops the request silently (S20): the next turn

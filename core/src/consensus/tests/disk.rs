@@ -69,6 +69,32 @@ fn on_a_slow_disk_an_append_waits_for_two_syncs_at_most() {
 }
 
 #[test]
+fn on_a_slow_disk_the_next_group_waits_for_the_answered_client_or_for_its_reminder() {
+    for comes_back in [true, false] {
+        let mut shell = Shell::new();
+        shell.settle();
+        for writer in 1..=2 {
+            shell.consensus.write_took(std::time::Duration::from_millis(2));
+            shell.append(writer, writer, None, 1);
+            shell.turn();
+        }
+        shell.consensus.synced(shell.unsynced.pop_front().unwrap().number);
+        let mut reminders = shell.consensus.effects();
+        reminders.retain(|effect| matches!(effect, Effect::Remind(_) | Effect::Write(_)));
+        let [Effect::Remind(reminder)] = *reminders.make_contiguous() else {
+            panic!("{reminders:?}")
+        };
+        if comes_back {
+            shell.append(3, 3, None, 1);
+        } else {
+            assert!(shell.consensus.remind(reminder));
+        }
+        shell.turn();
+        assert_eq!(shell.unsynced[0].batches[0].entries.len(), 1 + usize::from(comes_back));
+    }
+}
+
+#[test]
 fn s16_readers_see_what_was_delivered_and_no_more() {
     let mut shell = Shell::new();
     shell.settle();
