@@ -38,6 +38,11 @@ pub(crate) trait Session {
     /// Takes the answer to the oldest request from `input`. False if it is not whole yet, and an
     /// error unless it says that the request succeeded. `out` is for replies to pings.
     fn answer(&mut self, input: &mut BytesMut, out: &mut BytesMut) -> Result<bool>;
+
+    /// Adds to `input` what it needs of the `received` bytes.
+    fn keep(&mut self, received: &[u8], input: &mut BytesMut) {
+        input.extend_from_slice(received);
+    }
 }
 
 /// A blocking socket, for the handshake.
@@ -83,7 +88,7 @@ impl<S: Session> Connection<S> {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => 0,
                 length => length?,
             };
-            self.input.extend_from_slice(&scratch[..length]);
+            self.session.keep(&scratch[..length], &mut self.input);
             // A short read has emptied the socket, and epoll reports whatever arrives later.
             if length < scratch.len() {
                 break;
@@ -182,7 +187,7 @@ impl<S: Session> Client<S> {
 pub(crate) fn answered_after(session: &mut impl Session, bytes: &[u8]) -> Result<Vec<usize>> {
     let (mut input, mut out, mut ends) = (BytesMut::new(), BytesMut::new(), Vec::new());
     for (count, byte) in (1..).zip(bytes) {
-        input.extend_from_slice(&[*byte]);
+        session.keep(&[*byte], &mut input);
         if session.answer(&mut input, &mut out)? {
             ends.push(count);
         }

@@ -108,11 +108,18 @@ impl Session for Writer {
 /// Reads the log in order, and waits at its end. It must have only one request in flight.
 pub(crate) struct Reader {
     position: Arc<AtomicU64>,
+    /// Bytes of the present answer that were received and not kept.
+    skipped: usize,
 }
+
+/// What a reader keeps of an answer. A refusal fits.
+const HEAD_BYTES: usize = 512;
 
 impl Reader {
     pub(crate) fn connect(address: SocketAddr, count: usize, from: u64) -> Result<Client<Self>> {
-        Client::connect(count, || Ok((hello(address)?.0, Self { position: Arc::new(from.into()) })))
+        Client::connect(count, || {
+            Ok((hello(address)?.0, Self { position: Arc::new(from.into()), skipped: 0 }))
+        })
     }
 
     /// How far it has read. Other threads may watch it.
@@ -128,8 +135,34 @@ impl Session for Reader {
         Request { id: RequestId::new(1), body: RequestBody::Read(read) }.encode(out);
     }
 
+    /// Copying all for a thousand readers would cost the client more than the node.
+    fn keep(&mut self, received: &[u8], input: &mut BytesMut) {
+        let kept = received.len().min(HEAD_BYTES - input.len());
+        input.extend_from_slice(&received[..kept]);
+        self.skipped += received.len() - kept;
+    }
+
     fn answer(&mut self, input: &mut BytesMut, _: &mut BytesMut) -> Result<bool> {
         let position = self.position.load(Relaxed);
+        if let Some((length, mut head)) = input.split_first_chunk().filter(|_| self.skipped > 0) {
+            let missing =
+                (u32::from_be_bytes(*length) as usize).checked_sub(head.len() + self.skipped);
+            if missing.ok_or("an answer to no request")? > 0 {
+                return Ok(false);
+            }
+            rmp::decode::read_array_len(&mut head)?;
+            let [_kind, _id, offset, _end] =
+                [(); 4].map(|()| rmp::decode::read_int(&mut head).ok());
+            let Some(count) =
+                rmp::decode::read_bin_len(&mut head).ok().filter(|_| offset == Some(position))
+            else {
+                return Err(format!("LogLog did not answer with the bytes at {position}").into());
+            };
+            self.position.store(position + u64::from(count), Relaxed);
+            self.skipped = 0;
+            input.clear();
+            return Ok(true);
+        }
         match response(input, 1)? {
             None => Ok(false),
             Some(ResponseBody::Data(data)) if data.offset.get() == position => {
@@ -173,11 +206,17 @@ mod tests {
 
     #[test]
     fn a_reader_takes_only_the_next_bytes() {
-        let data = Data { offset: Offset::new(7), end: Offset::new(99), bytes: "abc".into() };
-        let data = encoded(1, ResponseBody::Data(data));
-        let mut reader = Reader { position: Arc::new(7.into()) };
-        assert_eq!(answered_after(&mut reader, &data).unwrap(), [data.len()]);
-        assert_eq!(reader.position().load(Relaxed), 10);
-        assert!(answered_after(&mut reader, &data).is_err());
+        for count in [3, 2 * HEAD_BYTES] {
+            let data = Data {
+                offset: Offset::new(7),
+                end: Offset::new(9999),
+                bytes: vec![1; count].into(),
+            };
+            let data = encoded(1, ResponseBody::Data(data));
+            let mut reader = Reader { position: Arc::new(7.into()), skipped: 0 };
+            assert_eq!(answered_after(&mut reader, &data).unwrap(), [data.len()]);
+            assert_eq!(reader.position().load(Relaxed), 7 + count as u64);
+            assert!(answered_after(&mut reader, &data).is_err());
+        }
     }
 }

@@ -87,13 +87,16 @@ fn compare(part: Part, peer: Kind, args: &Args, round: usize, table: &mut Table)
         Part::Three => System::start(args, kind, 3),
         _ => System::start(args, kind, 1),
     };
-    let (our_system, their_system) = (start(Kind::LogLog)?, start(peer)?);
-    our_system.settle()?;
-    their_system.settle()?;
     let usual: &[usize] = if part == Part::Slow { &[16, 64] } else { &[1, 64, 256, 1000] };
-    for (count, bytes) in args.loads(usual, &[100, 1024]) {
-        let append = |system: &System| system.append(args, count, bytes);
-        let (ours, theirs) = in_turns(round, || append(&our_system), || append(&their_system))?;
+    let loads = args.loads(usual, &[100, 1024]);
+    // Only one system runs at a time: an idle node prepares its next segment on the shared disk.
+    let measure = |kind| -> Result<Vec<_>> {
+        let system = start(kind)?;
+        system.break_in(args)?;
+        loads.iter().map(|(count, bytes)| system.append(args, *count, *bytes)).collect()
+    };
+    let (ours, theirs) = in_turns(round, || measure(Kind::LogLog), || measure(peer))?;
+    for ((&(count, bytes), ours), theirs) in loads.iter().zip(ours).zip(theirs) {
         let row = table.row(&load_name(count, bytes));
         row.add_with_range("Ratio", ours.rate / theirs.rate);
         for (name, figures) in [("LogLog", ours), (peer.name(), theirs)] {
@@ -113,6 +116,7 @@ fn threads(args: &Args, table: &mut Table) -> Result<()> {
     let mut args = args.clone();
     args.set.push("network.threads=4".to_owned());
     let node = System::start(&args, Kind::LogLog, 1)?;
+    node.break_in(&args)?;
     for (count, bytes) in args.loads(&[256], &[100]) {
         let figures = node.append(&args, count, bytes)?;
         let load = load_name(count, bytes);

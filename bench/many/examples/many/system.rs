@@ -77,6 +77,12 @@ impl System {
         self.leader
     }
 
+    /// Fills the buffers and caches of a fresh server, for whose memory it pays only once.
+    pub(crate) fn break_in(&self, args: &Args) -> Result<()> {
+        let args = Args { depth: 32, duration: Duration::from_millis(400), ..args.clone() };
+        self.append(&args, 8, 1024).map(drop)
+    }
+
     /// Measures appends on new connections.
     pub(crate) fn append(&self, args: &Args, count: usize, bytes: usize) -> Result<Figures> {
         let to = self.leader;
