@@ -30,15 +30,37 @@ const INTERVAL: Duration = Duration::from_millis(25);
 const PAUSE: Duration = Duration::from_secs(1);
 /// Log bytes written between two looks that count as busy.
 const BUSY_BYTES: u64 = 256 << 10;
+/// While appends go on, a step follows after so many of their bytes: as many as it writes.
+const STEP_AFTER_BYTES: u64 = 1 << 20;
 
 pub struct SegmentKeeper {
     keeper: Keeper,
     written: Arc<AtomicU64>,
-    written_before: u64,
+    pace: Pace,
     /// Only if segments are sealed by age.
     thrift: Option<Thrift>,
     fatal: Fatal,
     faults: Faults,
+}
+
+/// Spreads the zeros of a segment over the time in which appends fill the one before. Each step
+/// delays a sync, so all of them in a row would slow appends down for seconds.
+#[derive(Default)]
+struct Pace {
+    written_at_look: u64,
+    written_at_step: u64,
+}
+
+impl Pace {
+    const fn may_step(&mut self, written: u64) -> bool {
+        let lately = written - std::mem::replace(&mut self.written_at_look, written);
+        let is_due = written - self.written_at_step >= STEP_AFTER_BYTES;
+        let may_step = lately == 0 || (is_due && lately <= BUSY_BYTES);
+        if may_step {
+            self.written_at_step = written;
+        }
+        may_step
+    }
 }
 
 /// Prepares only twice as much as the active segment holds. A quiet log is sealed long before a
@@ -70,7 +92,7 @@ impl SegmentKeeper {
         Self {
             keeper,
             written,
-            written_before: 0,
+            pace: Pace::default(),
             thrift: seals_by_age.then(Thrift::default),
             fatal,
             faults,
@@ -79,16 +101,15 @@ impl SegmentKeeper {
 
     fn look(&mut self, ctx: &mut Ctx<Self>) {
         let written = self.written.load(Ordering::Relaxed);
-        let is_busy = written - self.written_before > BUSY_BYTES;
-        self.written_before = written;
+        let may_step = self.pace.may_step(written);
         let spare_bytes = self.keeper.spare_bytes();
         let is_enough = self.thrift.as_mut().is_some_and(|it| it.is_enough(spare_bytes, written));
         let step = if is_enough {
             Ok(Prepared::Done)
-        } else if is_busy {
-            Ok(Prepared::More)
-        } else {
+        } else if may_step {
             self.keeper.prepare_step()
+        } else {
+            Ok(Prepared::More)
         };
         let wait = match step {
             Ok(Prepared::More) => INTERVAL,
@@ -168,6 +189,15 @@ impl Handler<Fault> for SegmentKeeper {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn zeros_are_written_at_once_beside_nothing_and_no_faster_than_appends() {
+        let steps = |bytes_per_look: u64| {
+            let mut pace = Pace::default();
+            (1..=64).filter(|look| pace.may_step(look * bytes_per_look)).count()
+        };
+        assert_eq!([0, 32 << 10, BUSY_BYTES, BUSY_BYTES + 1].map(steps), [64, 2, 16, 0]);
+    }
 
     #[test]
     fn zeros_are_written_in_proportion_to_the_active_segment() {
