@@ -54,7 +54,7 @@ pub struct SegmentWriter(SharedWriter);
 #[derive(Clone)]
 pub struct SharedWriter {
     state: Arc<Mutex<WriterState>>,
-    encoder: Encoder,
+    encoder: Option<Encoder>,
 }
 
 struct WriterState {
@@ -81,6 +81,8 @@ struct WriterState {
 pub struct WriterParts {
     /// This life of the storage group (S13).
     pub generation: u64,
+    /// Whether a worker encodes large groups. Without a spare core that only costs memory.
+    pub encodes_ahead: bool,
     /// Whom to tell what is durable.
     pub consensus: ConsensusSlot,
     /// Shows when a segment was sealed.
@@ -111,7 +113,7 @@ impl SharedWriter {
     /// Lets an actor and consensus take turns with `writer`.
     pub fn new(writer: LogWriter, parts: WriterParts) -> Self {
         let active = parts.reader.segment_base_at_or_before(writer.end());
-        let encoder = writer.encoder();
+        let encoder = parts.encodes_ahead.then(|| writer.encoder());
         let state = Arc::new(Mutex::new(WriterState {
             writer,
             parts,
@@ -129,7 +131,7 @@ impl SharedWriter {
 
     /// Has a worker encode a large group, if the writer is busy with another.
     pub fn encode_ahead(&self, group: &WriteGroup) -> Option<Arc<Encoding>> {
-        let encoding = group.is_second.then(|| self.encoder.begin(&group.batches))??;
+        let encoding = self.encoder.as_ref().filter(|_| group.is_second)?.begin(&group.batches)?;
         let work = Arc::downgrade(&encoding);
         // The writer takes the result, or does the work itself if no worker is free.
         drop(workers::run(move || work.upgrade().map(|it| it.run())));

@@ -62,6 +62,8 @@ pub(crate) struct GroupParts {
     pub(crate) has_peer_port: bool,
     /// Memory for the log's end, bytes.
     pub(crate) tail_bytes: usize,
+    /// See [`WriterParts::encodes_ahead`].
+    pub(crate) encodes_ahead: bool,
     pub(crate) settings: Settings,
     pub(crate) tick: Duration,
     pub(crate) seed: u64,
@@ -326,6 +328,7 @@ impl StorageGroup {
         });
 
         let writer_parts = WriterParts {
+            encodes_ahead: self.parts.encodes_ahead,
             generation,
             consensus: slot.clone(),
             reader: reader.clone(),

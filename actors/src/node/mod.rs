@@ -658,6 +658,7 @@ impl Node {
             cluster: settings.cluster.id,
             has_peer_port: settings.listen.peer.is_some(),
             tail_bytes: settings.data.tail_bytes_max.as_usize(),
+            encodes_ahead: !socket_threads.is_empty(),
             settings: consensus,
             tick: settings.raft.tick,
             seed: rng.random(),
