@@ -2,12 +2,12 @@
 //!
 //! Keeps:  outcomes depend on the log alone. No entry makes it fail, whoever has written it.
 
+use loglog_gateway::rows::{Rows, Schema, Writable};
 use redb::WriteTransaction;
 
 use crate::command::{Action, Append, Command, Create, Progress, RequestKey};
 use crate::error::StoreError;
 use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
-use crate::rows::{Rows, Schema, Writable};
 use crate::rules::{Outcome, Rejection, Stream};
 
 /// A request, and the offset of one of its pieces.

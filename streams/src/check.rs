@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use loglog_gateway::contained;
 use redb::{Database, ReadableDatabase as _};
 
 use crate::error::{GatewayError, StoreError};
 use crate::pages::View;
-use crate::store::{FILE, Layout, TABLES, contained, open_verified};
+use crate::store::{FILE, Layout, TABLES, open_verified};
 
 /// The most streams that a report names.
 const NAMED_MAX: usize = 100;

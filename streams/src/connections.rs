@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
-use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST, connections_max};
-use loglog_ingress::{ConnectionTable, Permit, Quota, Scheduler, Slot};
+use loglog_gateway::Port;
+use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST};
+use loglog_ingress::{Permit, Quota, Slot};
 use loglog_platform::clock::now_us;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::timeout;
 
 use crate::reply::Failure;
 
-pub(crate) struct Port {
-    pub(crate) table: ConnectionTable,
-    pub(crate) scheduler: Arc<Scheduler>,
+pub(crate) struct Connections {
+    pub(crate) port: Port,
     quotas: [Quota; 2],
 }
 
@@ -25,36 +24,25 @@ pub(crate) enum Direction {
 
 /// One connection. Its owner is its address, since each request may show another token.
 pub(crate) struct Connection {
-    port: Arc<Port>,
+    among: Arc<Connections>,
     slot: Slot,
 }
 
-impl Port {
-    /// No connections yet. It raises the process's limit of open files.
-    pub(crate) fn new() -> Arc<Self> {
-        let maximum = getrlimit(Resource::Nofile).maximum;
-        // Otherwise the old limit counts.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-        let max = connections_max(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
-        // After a restart all readers are unidentified at once, so these have no lower cap.
-        let table = ConnectionTable::new(max, max);
+impl Connections {
+    pub(crate) fn new(port: Port) -> Arc<Self> {
         let quotas = [(); 2].map(|()| Quota::new(IN_FLIGHT_QUOTA));
-        Arc::new(Self { table, scheduler: Arc::default(), quotas })
+        Arc::new(Self { port, quotas })
     }
 
     pub(crate) fn connection(self: &Arc<Self>, slot: Slot) -> Arc<Connection> {
-        Arc::new(Connection { port: Arc::clone(self), slot })
+        Arc::new(Connection { among: Arc::clone(self), slot })
     }
 }
 
 impl Connection {
     /// Does `work` in the turns of its owner.
     pub(crate) async fn in_turns<T>(&self, work: impl Future<Output = T>) -> T {
-        self.port.scheduler.in_turns(self.slot.owner(), work).await
-    }
-
-    pub(crate) async fn shake_hands<T>(&self, handshake: impl Future<Output = T>) -> T {
-        self.port.scheduler.in_turns(self.slot.owner().handshakes(), handshake).await
+        self.among.port.scheduler.in_turns(self.slot.owner(), work).await
     }
 
     /// A caller with rights uses the connection.
@@ -68,7 +56,7 @@ impl Connection {
     pub(crate) async fn credit(&self, direction: Direction, bytes: u64) -> Result<Permit, Failure> {
         let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
         let bytes = bytes.clamp(REQUEST_COST, IN_FLIGHT_QUOTA / 3);
-        let taking = self.port.quotas[direction as usize].take(self.slot.owner(), bytes);
+        let taking = self.among.quotas[direction as usize].take(self.slot.owner(), bytes);
         let late = |_| Failure::unavailable("earlier requests still wait: try again");
         timeout(QUOTA_WAIT, taking).await.map_err(late)
     }
@@ -83,10 +71,11 @@ mod tests {
 
     #[tokio::test]
     async fn credit_outlasts_its_connection_and_holds_up_only_its_address_and_direction() {
-        let port = Port::new();
+        let gate = loglog_gateway::Gate::open(None, None).unwrap();
+        let all = Connections::new(Port::new(Arc::new(gate)));
         let take = |address: u8, direction| {
-            let slot = port.table.admit(Owner::address([127, 0, 0, address].into())).unwrap();
-            port.connection(slot).credit(direction, u64::MAX).now_or_never()
+            let slot = all.port.table.admit(Owner::address([127, 0, 0, address].into())).unwrap();
+            all.connection(slot).credit(direction, u64::MAX).now_or_never()
         };
         let _share = [take(1, Direction::ToLog), take(1, Direction::ToLog)];
         assert!(take(1, Direction::ToLog).is_none());

@@ -1,11 +1,11 @@
 //! Reads version 1 of the store, whose rows have no CRC.
 
+use loglog_gateway::rows::{Field, Schema};
 use redb::{Key, ReadTransaction, ReadableTable as _, TableDefinition, Value, WriteTransaction};
 
 use crate::apply::{DEADLINES, GARBAGE, PIECES, PRODUCERS};
 use crate::error::StoreError;
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
-use crate::rows::{Field, Schema};
 use crate::store::State;
 
 const LAST_ENTRY: TableDefinition<(), (u64, u64, u32)> = TableDefinition::new("last entry");

@@ -29,7 +29,6 @@ mod pages;
 mod paths;
 mod read;
 mod reply;
-mod rows;
 mod rules;
 mod server;
 mod store;

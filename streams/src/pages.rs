@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
+use loglog_gateway::rows::{Checked, Field, Readable, Rows, Schema};
 use redb::{ReadTransaction, ReadableTable};
 
 use crate::command::Format;
 use crate::error::{Damage, StoreError};
-use crate::rows::{Checked, Field, Readable, Rows, Schema};
 use crate::rules::Stream;
 
 /// A stream's id, and the position at which a chunk of it ends.
@@ -19,7 +19,7 @@ pub(crate) const PATHS: Schema<String, u64> = Schema::new("paths");
 pub(crate) const STREAMS: Schema<u64, Stream> = Schema::new("streams");
 pub(crate) const CHUNKS: Schema<ChunkKey, ChunkValue> = Schema::new("chunks");
 /// The data of an entry, by its offset in the log.
-pub(crate) const DATA: Schema<u64, Vec<u8>> = Schema::new("data");
+pub(crate) const DATA: Schema<u64, Vec<u8>> = Schema::by_entry("data");
 
 /// A page ends with the chunk that reaches this size. It is what a slow reader holds in memory.
 pub(crate) const PAGE_BYTES: u64 = 64 << 10;

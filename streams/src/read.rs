@@ -165,7 +165,7 @@ impl Reader {
                 _ => LIVE_WAIT,
             };
         loop {
-            let changed = self.gateway.readers(self.stream.id).notified();
+            let changed = self.gateway.readers.of(self.stream.id).notified();
             self.stream = alive(self.gateway.store.read(|view| view.stream(self.stream.id))?)?;
             if self.at + self.held < self.stream.tail || self.stream.config.is_closed {
                 return Ok(());

@@ -1,7 +1,7 @@
 //! Accepts connections, and routes their requests.
 
 use std::convert::Infallible;
-use std::io;
+use std::io::{self, Write as _, stderr};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +15,12 @@ use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_client::Client;
+use loglog_gateway::{Port, metrics};
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
-use loglog_ingress::limits::{
-    ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, unsent_bytes_max,
-};
 use loglog_ingress::rights::Right;
-use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections};
-use loglog_platform::tls::{Certificate, ClientAuth};
-use loglog_platform::{Listener, Socket};
-use loglog_proto::certificates::HTTP_PROTOCOL;
+use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections, Slot};
+use loglog_platform::Socket;
+use loglog_platform::tls::Certificate;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -31,11 +28,11 @@ use tokio::time::{Instant, timeout};
 
 use crate::access::Access;
 use crate::command::TEXT_BYTES_MAX;
-use crate::connections::{Connection, Port};
+use crate::connections::{Connection, Connections};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::headers;
-use crate::metrics::{self, Metrics};
+use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
 use crate::{read, upkeep, write};
@@ -67,7 +64,7 @@ pub struct Server {
 }
 
 struct Routes {
-    port: Arc<Port>,
+    connections: Arc<Connections>,
     gateway: Arc<Gateway>,
     access: Arc<Access>,
     metrics: Metrics,
@@ -86,16 +83,16 @@ impl Server {
     async fn open(log: Client, options: Options) -> Result<Self, GatewayError> {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
-        let listener = Listener::bind(options.listen, BACKLOG).map_err(refused)?;
+        let port = Port::new(Arc::clone(&access.gate));
+        let (incoming, address) = port.listen(options.listen).map_err(refused)?;
         let gateway = Gateway::open(log, &options).await?;
-        let per_turn = if access.tls.is_some() { SLOW_ACCEPTS_PER_TURN } else { ACCEPTS_PER_TURN };
         let is_stopping = watch::Sender::new(false);
         Ok(Self {
-            incoming: IncomingConnections::new(&listener, per_turn).map_err(refused)?,
-            address: listener.local_addr().unwrap_or(options.listen),
+            incoming,
+            address,
             cursor: options.cursor,
             routes: Arc::new(Routes {
-                port: Port::new(),
+                connections: Connections::new(port),
                 gateway,
                 access,
                 metrics: Metrics::new(),
@@ -123,7 +120,7 @@ impl Server {
     }
 
     async fn serve_until(mut self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let Routes { gateway, port, .. } = &*self.routes;
+        let (gateway, port) = (&self.routes.gateway, &self.routes.connections.port);
         let serving = async {
             let mut connections = ConnectionTasks::new(port.table.clone());
             tokio::select! {
@@ -134,9 +131,9 @@ impl Server {
         };
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&port.scheduler).run());
-        helpers.spawn(Arc::clone(&self.routes.access).watch());
-        helpers.spawn(Arc::clone(gateway).ask_for_ends());
-        helpers.spawn(Arc::clone(gateway).skip_own_entries());
+        let tell = |why: &str| drop(writeln!(stderr(), "loglog-streams: {why}"));
+        helpers.spawn(Arc::clone(&port.gate).watch(tell));
+        helpers.spawn(Arc::clone(&gateway.progress).run());
         helpers.spawn(upkeep::run(Arc::clone(gateway)));
         // In a task of its own, so that no flood of connections delays it.
         let (mut following, follower) = (JoinSet::new(), Arc::clone(gateway));
@@ -164,19 +161,14 @@ impl Routes {
             let routes = Arc::clone(self);
             connections.spawn(socket, |socket, slot| async move {
                 // Errors concern this client alone, and it notices.
-                let _ = routes.serve(socket, routes.port.connection(slot)).await;
+                let _ = routes.serve(socket, slot).await;
             });
         }
     }
 
-    async fn serve(&self, mut socket: Socket, connection: Arc<Connection>) -> io::Result<()> {
-        socket.give_up_after(IDLE_MAX)?;
-        socket.limit_unsent(unsent_bytes_max(self.port.table.count() as u64))?;
-        if let Some(tls) = self.access.tls.as_ref().map(|tls| tls.current()) {
-            let accepting = tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional);
-            socket =
-                timeout(HANDSHAKE_TIMEOUT, connection.shake_hands(Box::pin(accepting))).await??;
-        }
+    async fn serve(&self, socket: Socket, slot: Slot) -> io::Result<()> {
+        let mut socket = self.connections.port.prepare(socket, slot.owner()).await?;
+        let connection = self.connections.connection(slot);
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {
             let answering = self.answer(request, certificate.clone(), &connection);
@@ -269,7 +261,7 @@ impl Routes {
                 ))
             }
             ("GET" | "HEAD", "/health/ready") => match timeout(GRACE, gateway.catch_up()).await {
-                Ok(Ok(())) => Ok(match self.access.trouble() {
+                Ok(Ok(())) => Ok(match self.access.gate.trouble() {
                     Some(why) => ok.text(format!("ready, but {why}")),
                     None => ok.text("ready"),
                 }),
@@ -284,12 +276,8 @@ impl Routes {
                     self.metrics.streams.set(count);
                 }
                 self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
-                self.metrics
-                    .connections
-                    .set(self.port.table.count().try_into().unwrap_or_default());
-                self.metrics.applied_offset.set(gateway.applied().get());
-                self.metrics.note_files(&self.access);
-                Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics.text()))
+                let text = self.metrics.text(&self.connections.port, gateway.progress.applied());
+                Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(text))
             }
             _ if !path.starts_with("/v1/stream/") || path.len() > TEXT_BYTES_MAX => {
                 let message =

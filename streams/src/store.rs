@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use loglog_client::{Entry, Offset, TermTag};
+use loglog_gateway::rows::{Field, Schema};
+use loglog_gateway::{LastEntry, contained};
 use parking_lot::Mutex;
 use redb::{
     Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _,
@@ -24,7 +26,6 @@ use crate::command::{Action, Command, Progress, RequestKey};
 use crate::error::{Damage, StoreError};
 use crate::legacy;
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS, View};
-use crate::rows::{Field, Schema};
 use crate::rules::{Outcome, Rejection};
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
@@ -78,14 +79,6 @@ pub(crate) struct State {
     pub(crate) bytes: u64,
     /// The most that this file has held. It uses free space again, but does not give it back.
     pub(crate) bytes_peak: u64,
-}
-
-/// The newest entry that the store has applied.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LastEntry {
-    pub(crate) offset: Offset,
-    pub(crate) end: Offset,
-    pub(crate) term: TermTag,
 }
 
 /// What one transaction has done.
@@ -448,11 +441,6 @@ pub(crate) fn open_verified(file: &Path) -> Result<ReadOnlyDatabase, StoreError>
         .open_read_only(file)?)
 }
 
-/// The database trusts its pages, and may panic if one is damaged.
-pub(crate) fn contained<T>(work: impl FnOnce() -> Result<T, StoreError>) -> Result<T, StoreError> {
-    catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Damage::Index.into()))
-}
-
 #[cfg(test)]
 mod tests {
     use loglog_client::{Sequence, WriterId};
@@ -558,7 +546,8 @@ mod tests {
         let expected = answers(&store).unwrap();
         let transaction = store.database().begin_read().unwrap();
         let rows = TABLES.map(|table| {
-            let table = redb::TableDefinition::<&[u8], crate::rows::Checked>::new(table.name);
+            let table =
+                redb::TableDefinition::<&[u8], loglog_gateway::rows::Checked>::new(table.name);
             let table = transaction.open_table(table).unwrap();
             let rows = redb::ReadableTable::iter(&table).unwrap().map(Result::unwrap);
             let (keys, values): (Vec<_>, Vec<_>) =
@@ -613,7 +602,7 @@ mod tests {
         let store = Store::open(dir.path()).unwrap();
         create(&store, 7, b"x");
         let transaction = store.database().begin_read().unwrap();
-        let table = redb::TableDefinition::<&[u8], crate::rows::Checked>::new("paths");
+        let table = redb::TableDefinition::<&[u8], loglog_gateway::rows::Checked>::new("paths");
         let row = transaction.open_table(table).unwrap().get_owned(&b"7"[..]).unwrap().unwrap();
         let crc = loglog_proto::crc32c(b"paths7\0\0\0\0\0\0\0\0");
         assert_eq!(row.value(), [&[0; 8][..], &crc.to_le_bytes()].concat());

@@ -8,6 +8,7 @@ pub mod admin;
 pub mod arguments;
 pub mod connect;
 pub mod exit;
+pub mod gateway;
 pub mod output;
 pub mod signals;
 pub mod statuses;

@@ -14,14 +14,13 @@ use redb::{
 };
 
 use crate::error::{Damage, StoreError};
-use crate::pages::DATA;
 
 /// What the database needs for a row beside its key and value.
 const ROW_OVERHEAD_BYTES: usize = 8;
 
 /// A key, a value, or a part of one. Keys sort as their bytes do. A type without a fixed length
 /// takes all bytes that are left, so it must be the last part.
-pub(crate) trait Field: Sized {
+pub trait Field: Sized {
     fn put(&self, bytes: &mut Vec<u8>);
     fn take(bytes: &mut &[u8]) -> Option<Self>;
 
@@ -57,6 +56,16 @@ impl Field for u64 {
     }
 }
 
+/// As a key, a negative number sorts after all others.
+impl Field for i64 {
+    fn put(&self, bytes: &mut Vec<u8>) {
+        self.cast_unsigned().put(bytes);
+    }
+    fn take(bytes: &mut &[u8]) -> Option<Self> {
+        <u64 as Field>::take(bytes).map(u64::cast_signed)
+    }
+}
+
 impl Field for Vec<u8> {
     fn put(&self, bytes: &mut Vec<u8>) {
         bytes.extend_from_slice(self);
@@ -87,7 +96,7 @@ impl<A: Field, B: Field> Field for (A, B) {
 
 /// A value as it is stored: its bytes, and the CRC-32C of the table's name, the key and these.
 #[derive(Debug)]
-pub(crate) struct Checked;
+pub struct Checked;
 
 impl redb::Value for Checked {
     type SelfType<'a> = &'a [u8];
@@ -117,45 +126,48 @@ impl redb::Value for Checked {
     }
 }
 
-pub(crate) type Readable = ReadOnlyTable<&'static [u8], Checked>;
-pub(crate) type Writable<'a> = Table<'a, &'static [u8], Checked>;
+pub type Readable = ReadOnlyTable<&'static [u8], Checked>;
+pub type Writable<'a> = Table<'a, &'static [u8], Checked>;
 
 /// The name of a table, and the types of its rows.
-pub(crate) struct Schema<K, V> {
-    pub(crate) name: &'static str,
+pub struct Schema<K, V> {
+    pub name: &'static str,
+    is_by_entry: bool,
     types: PhantomData<(K, V)>,
 }
 
 impl<K, V> Schema<K, V> {
-    pub(crate) const fn new(name: &'static str) -> Self {
-        Self { name, types: PhantomData }
+    pub const fn new(name: &'static str) -> Self {
+        Self { name, is_by_entry: false, types: PhantomData }
     }
 
-    pub(crate) fn read(self, from: &ReadTransaction) -> Result<Rows<Readable, K, V>, StoreError> {
+    /// A table whose keys are offsets of entries, each of which can restore its row.
+    pub const fn by_entry(name: &'static str) -> Self {
+        Self { name, is_by_entry: true, types: PhantomData }
+    }
+
+    pub fn read(self, from: &ReadTransaction) -> Result<Rows<Readable, K, V>, StoreError> {
         Ok(Rows { table: from.open_table(TableDefinition::new(self.name))?, of: self, growth: 0 })
     }
 
-    pub(crate) fn write(
-        self,
-        to: &WriteTransaction,
-    ) -> Result<Rows<Writable<'_>, K, V>, StoreError> {
+    pub fn write(self, to: &WriteTransaction) -> Result<Rows<Writable<'_>, K, V>, StoreError> {
         Ok(Rows { table: to.open_table(TableDefinition::new(self.name))?, of: self, growth: 0 })
     }
 }
 
 /// A table in a transaction.
-pub(crate) struct Rows<T, K, V> {
+pub struct Rows<T, K, V> {
     table: T,
     of: Schema<K, V>,
     growth: i64,
 }
 
 impl<T: ReadableTable<&'static [u8], Checked>, K: Field, V: Field> Rows<T, K, V> {
-    pub(crate) fn count(&self) -> Result<u64, StoreError> {
+    pub fn count(&self) -> Result<u64, StoreError> {
         Ok(self.table.len()?)
     }
 
-    pub(crate) fn get(&self, key: &K) -> Result<Option<V>, StoreError> {
+    pub fn get(&self, key: &K) -> Result<Option<V>, StoreError> {
         let bytes = key.encode();
         if let Some(row) = self.table.get(&*bytes)? {
             return self.check(&bytes, row.value()).map(|(_, value)| Some(value));
@@ -168,7 +180,7 @@ impl<T: ReadableTable<&'static [u8], Checked>, K: Field, V: Field> Rows<T, K, V>
     }
 
     /// The rows from `key` on, in order.
-    pub(crate) fn starting_at(
+    pub fn starting_at(
         &self,
         key: &K,
     ) -> Result<impl Iterator<Item = Result<(K, V), StoreError>> + use<'_, T, K, V>, StoreError>
@@ -188,7 +200,9 @@ impl<T: ReadableTable<&'static [u8], Checked>, K: Field, V: Field> Rows<T, K, V>
                 return Err(Damage::Index.into());
             }
             // The first key after it.
-            least = [key.value(), &[0]].concat();
+            least.clear();
+            least.extend_from_slice(key.value());
+            least.push(0);
             Ok(Some(row))
         };
         Ok(std::iter::from_fn(move || next().transpose()))
@@ -206,18 +220,18 @@ impl<T: ReadableTable<&'static [u8], Checked>, K: Field, V: Field> Rows<T, K, V>
     }
 
     fn damaged(&self, mut key: &[u8]) -> StoreError {
-        let offset = <u64 as Field>::take(&mut key).filter(|_| self.of.name == DATA.name);
+        let offset = <u64 as Field>::take(&mut key).filter(|_| self.of.is_by_entry);
         offset.map_or(Damage::Index, Damage::Data).into()
     }
 }
 
 impl<K: Field, V: Field> Rows<Writable<'_>, K, V> {
     /// The bytes that the table has gained in this transaction.
-    pub(crate) const fn growth(&self) -> i64 {
+    pub const fn growth(&self) -> i64 {
         self.growth
     }
 
-    pub(crate) fn insert(&mut self, key: &K, value: &V) -> Result<(), StoreError> {
+    pub fn insert(&mut self, key: &K, value: &V) -> Result<(), StoreError> {
         let (key, mut stored) = (key.encode(), value.encode());
         stored.extend(self.crc(&key, &stored));
         let old = self.table.insert(&*key, &*stored)?.map_or(0, |it| size(&key, it.value()));
@@ -226,7 +240,7 @@ impl<K: Field, V: Field> Rows<Writable<'_>, K, V> {
     }
 
     /// It also removes a row whose value is damaged.
-    pub(crate) fn remove(&mut self, key: &K) -> Result<(), StoreError> {
+    pub fn remove(&mut self, key: &K) -> Result<(), StoreError> {
         let key = key.encode();
         self.growth -= self.table.remove(&*key)?.map_or(0, |it| size(&key, it.value()));
         Ok(())
@@ -234,7 +248,7 @@ impl<K: Field, V: Field> Rows<Writable<'_>, K, V> {
 
     /// Removes and returns the rows from `first` on for as long as their keys are `wanted`, but at
     /// most `count_max`.
-    pub(crate) fn extract(
+    pub fn extract(
         &mut self,
         first: &K,
         wanted: impl Fn(&K) -> bool,

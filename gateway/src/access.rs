@@ -1,0 +1,103 @@
+//! Who a caller is and what it may do, by the files of `--serve-tls` and `--access`.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use loglog_ingress::rights::{AccessFile, Rights};
+use loglog_platform::tls::{Certificate, Credentials, CredentialsDir};
+use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
+use loglog_proto::certificates::owner;
+use parking_lot::Mutex;
+use tokio::time::sleep;
+
+pub struct Gate {
+    tls: Option<CredentialsDir>,
+    rights: Option<Watched<AccessFile>>,
+    /// Why newer files are not used.
+    file_error: Mutex<Option<FileError>>,
+}
+
+/// The token in the value of HTTP's header `Authorization`.
+pub fn bearer_token(header: &str) -> Option<&str> {
+    let (scheme, token) = header.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}
+
+impl Gate {
+    pub fn open(tls_dir: Option<&Path>, access_file: Option<&Path>) -> Result<Self, FileError> {
+        let gate = Self {
+            tls: tls_dir.map(CredentialsDir::open_to_serve).transpose()?,
+            rights: access_file.map(|it| Watched::open(it, &[], AccessFile::read)).transpose()?,
+            file_error: Mutex::default(),
+        };
+        if let Some((tls, dir)) = gate.tls().zip(tls_dir) {
+            gate.check(&tls).map_err(|why| FileError::new(dir, why))?;
+        }
+        Ok(gate)
+    }
+
+    pub fn tls(&self) -> Option<Arc<Credentials>> {
+        self.tls.as_ref().map(|tls| tls.current())
+    }
+
+    /// Whether callers need not say who they are.
+    pub const fn admits_all(&self) -> bool {
+        self.tls.is_none() && self.rights.is_none()
+    }
+
+    /// A caller's name and permissions, or `None` if it is not known. A token counts before a
+    /// certificate. The name is empty if the gate [admits all](Self::admits_all).
+    pub fn identify(
+        &self,
+        certificate: Option<&Certificate>,
+        token: Option<&str>,
+    ) -> Option<(String, Rights)> {
+        if self.admits_all() {
+            return Some((String::new(), Rights::ALL));
+        }
+        let certificate = certificate.filter(|it| SystemTime::now() < it.not_after);
+        let certified = certificate.map(|certificate| owner(&certificate.names));
+        let Some(rights) = self.rights.as_ref().map(Watched::current) else {
+            return Some((certified?.to_owned(), Rights::ALL));
+        };
+        let name = token.map_or(certified, |token| rights.holder_of(token))?;
+        Some((name.to_owned(), rights.of(name)?))
+    }
+
+    /// Checks that callers have a way to say who they are.
+    fn check(&self, credentials: &Credentials) -> Result<(), String> {
+        if credentials.has_authorities() || self.rights.is_some() {
+            return Ok(());
+        }
+        Err("without ca.crt, callers are known by tokens alone: name an access file with --access. \
+             Do not copy a public issuer to ca.crt, which would let all its customers in"
+            .to_owned())
+    }
+
+    /// Reads files that have changed, and tells each new trouble, for ever.
+    pub async fn watch(self: Arc<Self>, tell: impl Fn(&str)) {
+        let mut told = None;
+        loop {
+            let trouble = self.trouble();
+            if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
+                tell(why);
+            }
+            told = trouble;
+            sleep(LOOK_INTERVAL).await;
+            let tls = self.tls.as_ref().filter(|it| it.has_changed());
+            let rights = self.rights.as_ref().filter(|it| it.has_changed());
+            let tls = tls.and_then(|it| it.reload(|new| self.check(new)).err());
+            let rights = rights.and_then(|it| it.reload(|_| Ok(())).err());
+            *self.file_error.lock() = tls.or(rights);
+        }
+    }
+
+    /// Why the files need attention, if they do.
+    pub fn trouble(&self) -> Option<String> {
+        if let Some(error) = &*self.file_error.lock() {
+            return Some(format!("new files cannot be used, old ones stay: {error}"));
+        }
+        Some(self.tls.as_ref()?.current().ends().ending("gateway", SystemTime::now())?.why)
+    }
+}

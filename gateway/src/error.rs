@@ -1,0 +1,57 @@
+//! The errors of a gateway's store.
+
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// Why the store cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    #[error(
+        "{0}. Copy the folder of another gateway. Or start with an empty folder, and with the \
+         log's archive in --endpoints if the log is trimmed"
+    )]
+    Damaged(Damage),
+    #[error("it has version {0}, which a later release has written: use that release")]
+    Later(u64),
+    #[error("another process has it open: stop that gateway, or choose another folder")]
+    InUse,
+    #[error(transparent)]
+    Database(redb::Error),
+}
+
+/// What is damaged in a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum Damage {
+    /// The data of the entry at this offset of the log, which that entry restores.
+    #[error("the data of the entry at offset {0} is damaged")]
+    Data(u64),
+    /// Anything else. It follows from many entries, so only the whole log restores it.
+    #[error("it is damaged")]
+    Index,
+}
+
+impl From<Damage> for StoreError {
+    fn from(damage: Damage) -> Self {
+        Self::Damaged(damage)
+    }
+}
+
+impl<E: Into<redb::Error>> From<E> for StoreError {
+    fn from(error: E) -> Self {
+        use redb::Error::{Corrupted, DatabaseAlreadyOpen, TableDoesNotExist, TableTypeMismatch};
+        match error.into() {
+            Corrupted(_) | TableDoesNotExist(_) | TableTypeMismatch { .. } => Damage::Index.into(),
+            // The file does not begin as a database does.
+            redb::Error::Io(error) if error.kind() == io::ErrorKind::InvalidData => {
+                Damage::Index.into()
+            }
+            DatabaseAlreadyOpen => Self::InUse,
+            error => Self::Database(error),
+        }
+    }
+}
+
+/// The database trusts its pages, and may panic if one is damaged.
+pub fn contained<T>(work: impl FnOnce() -> Result<T, StoreError>) -> Result<T, StoreError> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Damage::Index.into()))
+}

@@ -1,0 +1,20 @@
+//! What `loglog-streams` and `loglog-kafka` share. Each is a client that appends commands to the
+//! log, applies all commands to a store of its own, and serves callers from that store.
+//!
+//! This crate is internal and makes no promise: any version may change it.
+
+mod access;
+mod error;
+mod follow;
+pub mod metrics;
+mod port;
+mod progress;
+pub mod rows;
+mod waiters;
+
+pub use access::{Gate, bearer_token};
+pub use error::{Damage, StoreError, contained};
+pub use follow::{LastEntry, ready_entries};
+pub use port::Port;
+pub use progress::{APPLY_TIMEOUT, Behind, Progress};
+pub use waiters::{Awaited, Outcomes, WaitLists};

@@ -1,0 +1,29 @@
+//! The metrics that every gateway has.
+
+use std::time::UNIX_EPOCH;
+
+use loglog_client::Offset;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
+
+use crate::Port;
+
+pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// Adds them to a gateway's own, and returns `all` as Prometheus reads them.
+pub fn text(mut all: Registry, port: &Port, applied: Offset) -> String {
+    let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
+    gauge("connections", "Open connections of clients", port.table.count() as u64);
+    let help = "Log offset that the store has reached. Compare with loglog_committed_offset";
+    gauge("applied_offset", help, applied.get());
+    let help = "1 if certificates or the access file need attention. /health/ready says why";
+    gauge("files_trouble", help, port.gate.trouble().is_some().into());
+    let ends = port.gate.tls().and_then(|tls| tls.ends().earliest());
+    if let Some(since) = ends.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
+        let help = "When the first certificate in tls.crt and ca.crt expires, in Unix time";
+        gauge("certificate_expires_unix_seconds", help, since.as_secs());
+    }
+    let mut text = String::new();
+    prometheus_client::encoding::text::encode(&mut text, &all).expect("a string takes all");
+    text
+}

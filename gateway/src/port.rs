@@ -1,0 +1,56 @@
+//! A gateway's port, up to the first byte of its protocol.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use loglog_ingress::limits::gateway::{IDLE_MAX, connections_max};
+use loglog_ingress::limits::{
+    ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, unsent_bytes_max,
+};
+use loglog_ingress::{ConnectionTable, Incoming, Owner, Scheduler};
+use loglog_platform::tls::ClientAuth;
+use loglog_platform::{Listener, Socket};
+use loglog_proto::certificates::HTTP_PROTOCOL;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::time::timeout;
+
+use crate::Gate;
+
+/// What the connections of a port share: slots, the thread, and who may call.
+pub struct Port {
+    pub table: ConnectionTable,
+    pub scheduler: Arc<Scheduler>,
+    pub gate: Arc<Gate>,
+}
+
+impl Port {
+    /// No connections yet. It raises the process's limit of open files.
+    pub fn new(gate: Arc<Gate>) -> Self {
+        let maximum = getrlimit(Resource::Nofile).maximum;
+        // Otherwise the old limit counts.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+        let max = connections_max(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
+        // After a restart all readers are unidentified at once, so these have no lower cap.
+        let table = ConnectionTable::new(max, max);
+        Self { table, scheduler: Arc::default(), gate }
+    }
+
+    /// Also returns the address, with the port that the system has chosen for 0.
+    pub fn listen(&self, address: SocketAddr) -> io::Result<(Incoming, SocketAddr)> {
+        let listener = Listener::bind(address, BACKLOG)?;
+        let per_turn =
+            if self.gate.tls().is_some() { SLOW_ACCEPTS_PER_TURN } else { ACCEPTS_PER_TURN };
+        Ok((Incoming::new(&listener, per_turn)?, listener.local_addr().unwrap_or(address)))
+    }
+
+    /// Sets the limits of a new connection, and runs the handshake if the port has TLS.
+    pub async fn prepare(&self, socket: Socket, owner: Owner) -> io::Result<Socket> {
+        socket.give_up_after(IDLE_MAX)?;
+        socket.limit_unsent(unsent_bytes_max(self.table.count() as u64))?;
+        let Some(tls) = self.gate.tls() else { return Ok(socket) };
+        // This also admits clients that name no protocol, as Kafka's do.
+        let accepting = Box::pin(tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional));
+        timeout(HANDSHAKE_TIMEOUT, self.scheduler.in_turns(owner.handshakes(), accepting)).await?
+    }
+}

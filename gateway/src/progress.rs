@@ -1,0 +1,105 @@
+//! How far a gateway has applied the log, and how a request waits until that is the log's end.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use loglog_client::{Client, Offset};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::{sleep, timeout};
+
+/// How long a request waits for the store, as long as the client tries an append.
+pub const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longer than an entry usually takes from the log into the store.
+const APPLY_DELAY: Duration = Duration::from_millis(5);
+/// That wait doubles up to this while the store makes no progress.
+const APPLY_DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// Why a gateway has not reached the end of the log.
+#[derive(Debug, thiserror::Error)]
+pub enum Behind {
+    #[error("{0}")]
+    NoEnd(String),
+    #[error("this gateway lags: try again")]
+    Lags,
+}
+
+pub struct Progress {
+    log: Client,
+    /// The store has all commands before this offset.
+    applied: watch::Sender<Offset>,
+    /// Requests that wait for the end of the log.
+    askers: Mutex<Vec<oneshot::Sender<Result<Offset, Behind>>>>,
+    is_asked: Notify,
+    /// The furthest end for which a request has waited.
+    wanted: watch::Sender<Offset>,
+}
+
+impl Progress {
+    /// [`Self::run`] must run beside its users.
+    pub fn new(log: Client, applied: Offset) -> Arc<Self> {
+        Arc::new(Self {
+            log,
+            applied: watch::Sender::new(applied),
+            askers: Mutex::default(),
+            is_asked: Notify::new(),
+            wanted: watch::Sender::new(applied),
+        })
+    }
+
+    pub fn applied(&self) -> Offset {
+        *self.applied.borrow()
+    }
+
+    pub fn advance(&self, to: Offset) {
+        self.applied.send_modify(|applied| *applied = to.max(*applied));
+    }
+
+    /// Serves [`Self::catch_up`], for ever.
+    pub async fn run(self: Arc<Self>) {
+        tokio::join!(self.ask_for_ends(), self.skip_own_entries());
+    }
+
+    /// Asks the log for its end, for ever. One question serves all requests that came before it, so
+    /// that no request waits behind the questions of a crowd.
+    async fn ask_for_ends(&self) {
+        loop {
+            self.is_asked.notified().await;
+            let askers = std::mem::take(&mut *self.askers.lock());
+            let end = self.log.end().await;
+            if let Ok(end) = end {
+                self.wanted.send_modify(|wanted| *wanted = end.max(*wanted));
+            }
+            for asker in askers {
+                // Its client may have gone.
+                drop(asker.send(end.as_ref().copied().map_err(|it| Behind::NoEnd(it.to_string()))));
+            }
+        }
+    }
+
+    /// Waits until the store has everything that any gateway has acknowledged before this call.
+    pub async fn catch_up(&self) -> Result<(), Behind> {
+        let (asker, end) = oneshot::channel();
+        self.askers.lock().push(asker);
+        self.is_asked.notify_one();
+        let end = end.await.map_err(|_| Behind::Lags)??;
+        let mut applied = self.applied.subscribe();
+        let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end)).await;
+        reached.map(drop).map_err(|_| Behind::Lags)
+    }
+
+    /// Passes entries of the cluster itself at the end of the log, for ever, since `follow` does
+    /// not return these. It looks once for all requests: each look may read a large entry.
+    async fn skip_own_entries(&self) {
+        let (mut wanted, mut delay) = (self.wanted.subscribe(), APPLY_DELAY);
+        while let Ok(end) = wanted.wait_for(|end| *end > self.applied()).await.map(|end| *end) {
+            let from = self.applied();
+            sleep(delay).await;
+            if from == self.applied() && self.log.entries(from..end).next().await.is_none() {
+                self.advance(end);
+            }
+            let is_stuck = from == self.applied();
+            delay = if is_stuck { (delay * 2).min(APPLY_DELAY_MAX) } else { APPLY_DELAY };
+        }
+    }
+}
