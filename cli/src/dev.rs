@@ -58,6 +58,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ORIGIN", requires = "streams")]
     allow_origin: Vec<String>,
 
+    /// Also serve Kafka's clients at 127.0.0.1:9092 (docs/kafka.md)
+    #[arg(long)]
+    kafka: bool,
+
     /// Encrypt all connections, and make certificates for three clients with different permissions
     // It takes the place of the global --tls DIR, so clap needs the same type.
     #[arg(long, num_args = 0, default_missing_value = "on")]
@@ -103,6 +107,12 @@ fn secure(dir: &Path, nodes: u16) -> Outcome {
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {
+    if args.kafka && !cfg!(feature = "kafka") {
+        return Err(Stop::failed(
+            "this build has no gateway for Kafka's clients: add `--features kafka` to your \
+             `cargo build` or `cargo install`",
+        ));
+    }
     if let Some(dir) = args.certs() {
         secure(&dir, args.nodes)?;
     }
@@ -123,6 +133,10 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
         started.push(node.map_err(|error| Stop::failed(error.to_string()))?);
     }
     let streams = if args.streams { Some(streams(args).await?) } else { None };
+    #[cfg(feature = "kafka")]
+    if args.kafka {
+        start_kafka(args, logging).await?;
+    }
     tell(&started, streams.as_ref(), args);
     if let Some(streams) = streams {
         actix_rt::spawn(async {
@@ -152,11 +166,44 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
         .map_or(Ok(()), |error| Err(Stop::failed(error.to_string())))
 }
 
-async fn streams(args: &Args) -> Outcome<Server> {
+async fn connect(args: &Args) -> Outcome<Client> {
     let builder = Client::builder().endpoints(address(0, 0).to_string());
     let builder = args.certs().iter().try_fold(builder, |it, dir| it.tls(dir.join("admin")));
-    let log = async { builder?.connect().await }.await.map_err(|error| stop(&error))?;
-    Server::start(log, args.streams_options())
+    async { builder?.connect().await }.await.map_err(|error| stop(&error))
+}
+
+/// Returns once the gateway serves.
+#[cfg(feature = "kafka")]
+async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
+    use loglog_kafka::{GatewayError, Options, Server};
+
+    let loglog_streams::Options { serve_tls, access, .. } = args.streams_options();
+    let options =
+        Options { data: args.data.join("kafka"), serve_tls, access, ..Options::default() };
+    let failed = |error| match error {
+        GatewayError::Listen { address, source } => Stop::failed(format!(
+            "cannot listen at {address} ({source}): stop the program there, or leave out --kafka \
+             and run `loglog-kafka --listen IP:PORT`"
+        )),
+        error => Stop::failed(error.to_string()),
+    };
+    let server =
+        Server::new(connect(args).await?, options, logging.logger().clone()).map_err(failed)?;
+    let (ready, mut serving) = (server.ready(), server.serve(Box::pin(std::future::pending())));
+    tokio::select! {
+        ended = &mut serving => return ended.map_err(failed),
+        () = ready => {}
+    }
+    actix_rt::spawn(async {
+        if let Err(error) = serving.await {
+            tell!("loglog: the gateway for Kafka's clients has ended: {error}");
+        }
+    });
+    Ok(())
+}
+
+async fn streams(args: &Args) -> Outcome<Server> {
+    Server::start(connect(args).await?, args.streams_options())
         .await
         .map_err(|error| Stop::failed(error.to_string()))
 }
@@ -178,6 +225,9 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     }
     if let Some(streams) = streams {
         tell!("\n  streams, and an example for two windows: {}/", streams.url());
+    }
+    if args.kafka {
+        tell!("\n  for Kafka's clients: bootstrap.servers=127.0.0.1:9092");
     }
     tell!("\ntry, in another terminal:\n");
     tell!("  export LOGLOG_ENDPOINTS={list}");

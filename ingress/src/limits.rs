@@ -180,3 +180,38 @@ pub mod gateway {
     /// How long a request waits for it: as long as the gateway tries an append.
     pub const QUOTA_WAIT: Duration = Duration::from_secs(30);
 }
+
+/// The port of `loglog-kafka`, beside the limits of every [`gateway`].
+pub mod kafka {
+    use std::time::Duration;
+
+    /// A request must fit into one entry, together with its command.
+    pub const REQUEST_BYTES_MAX: usize = 15 << 20;
+    /// A request or an answer of this size needs no quota. It is enough for a heartbeat or a login.
+    pub const OWN_BYTES: usize = 4 << 10;
+    /// Bytes of larger requests, until they are answered.
+    pub const FRAMES_QUOTA: usize = 64 << 20;
+    /// Requests of one connection that wait for their answers.
+    pub const IN_FLIGHT_MAX: usize = 64;
+
+    /// The numbers and lengths in one request: enough to fetch from 10,000 topics. A field of one
+    /// byte can take a hundred in memory, so the limit on bytes is not enough.
+    pub const FIELDS_MAX: usize = 1 << 17;
+    /// A request with so few needs no quota for them.
+    pub const OWN_FIELDS: usize = 64;
+    /// The fields of all other requests: some 100 MB.
+    pub const FIELDS_QUOTA: usize = 1 << 20;
+
+    /// The batches in the answer to a Fetch, unless its first is larger.
+    pub const FETCH_BYTES_MAX: usize = 4 << 20;
+    /// How long a Fetch waits for records. It holds its quota meanwhile.
+    pub const FETCH_WAIT_MAX: Duration = Duration::from_secs(30);
+    /// Bytes of batches that consumers have not taken yet.
+    pub const RECORDS_QUOTA: usize = 256 << 20;
+    /// The same for all other answers.
+    pub const ANSWERS_QUOTA: usize = 64 << 20;
+    /// Reads from the nodes at a time, each of about 1 MiB.
+    pub const READS_QUOTA: usize = 32;
+    /// Batches that are unpacked at a time, each to at most 64 MiB.
+    pub const UNPACKING_QUOTA: usize = 4;
+}

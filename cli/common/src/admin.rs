@@ -138,27 +138,35 @@ fn ask(admin: &str, path: &str) -> Outcome<Answer> {
         .map_err(|error| unavailable(host, &format!("no admin endpoint: {error}")))?;
     let is_private = is_encrypted()
         || socket.peer_addr().is_ok_and(|address| address.ip().to_canonical().is_loopback());
-    let request = Request::get(path)
-        .header(header::HOST, host)
-        .header(header::ACCEPT, "application/json, */*")
-        .header(header::CONNECTION, "close");
-    let request = match token()? {
-        Some(token) if is_private => {
-            request.header(header::AUTHORIZATION, format!("Bearer {}", token.reveal()))
-        }
-        Some(_) => {
-            let message = format!("a token is sent to {host} only with --tls");
-            return Err(Stop::new(Exit::Usage, message));
-        }
-        None => request,
-    };
-    let request = request
-        .body(String::new())
+    let token = token()?;
+    if token.is_some() && !is_private {
+        return Err(Stop::new(Exit::Usage, format!("a token is sent to {host} only with --tls")));
+    }
+    let request = request("GET", host, path, token.as_ref().map(|token| token.reveal()))
         .map_err(|error| Stop::new(Exit::Usage, format!("cannot ask {host}: {error}")))?;
     let answer = exchange_blocking(socket, request).map_err(|error| {
         unavailable(host, &format!("no answer from the admin endpoint: {error}"))
     })?;
     answer.ok_or_else(|| no_endpoint(admin))
+}
+
+/// A request without a body, for [`exchange`].
+pub fn request(
+    method: &str,
+    host: &str,
+    path: &str,
+    token: Option<&str>,
+) -> io::Result<Request<String>> {
+    let mut request = Request::builder()
+        .method(method)
+        .uri(path)
+        .header(header::HOST, host)
+        .header(header::ACCEPT, "application/json, */*")
+        .header(header::CONNECTION, "close");
+    if let Some(token) = token {
+        request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+    }
+    request.body(String::new()).map_err(io::Error::other)
 }
 
 /// Encodes `text` as one part of a path.
@@ -190,7 +198,7 @@ fn connect(addresses: impl Iterator<Item = SocketAddr>) -> io::Result<TcpStream>
 fn exchange_blocking(tcp: TcpStream, request: Request<String>) -> io::Result<Option<Answer>> {
     let thread = std::thread::Builder::new().spawn(|| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(async { exchange(protect(tcp).await?, request).await })
+        runtime.block_on(async { exchange(protect(tcp).await?, request, READ_TIMEOUT).await })
     })?;
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
@@ -203,13 +211,17 @@ async fn protect(tcp: TcpStream) -> io::Result<Socket> {
     timeout(READ_TIMEOUT, credentials.connect(socket, HTTP_PROTOCOL, NODE_NAME)).await?
 }
 
-/// `None` if what comes back is not a whole answer of an admin endpoint.
-async fn exchange(socket: Socket, request: Request<String>) -> io::Result<Option<Answer>> {
+/// The answer must begin within `wait`. `None` if it is not whole, or does not tell its length.
+pub async fn exchange(
+    socket: Socket,
+    request: Request<String>,
+    wait: Duration,
+) -> io::Result<Option<Answer>> {
     let (mut sender, connection) =
         http1::handshake(TokioIo::new(socket)).await.map_err(io::Error::other)?;
     // Its errors reach the request or the body.
     tokio::spawn(connection);
-    let (head, mut body) = match timeout(READ_TIMEOUT, sender.send_request(request)).await? {
+    let (head, mut body) = match timeout(wait, sender.send_request(request)).await? {
         Ok(response) => response.into_parts(),
         Err(error) => return socket_error(&error).map_or(Ok(None), Err),
     };

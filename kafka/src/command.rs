@@ -1,0 +1,247 @@
+//! What gateways write into the log: magic, a version, a MessagePack value, and data.
+//!
+//! These bytes are a format, and so is what apply makes of them: all gateways must decide alike.
+//! A command may reach the log long after it was sent. So those that could do harm later name the
+//! state that they mean, by the offset of an entry.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+
+use crate::options::Address;
+use crate::settings::Settings;
+
+/// Long enough that no foreign entry begins with it by chance.
+const MAGIC: &[u8] = b"\xffLLkafka";
+const VERSION: u8 = 1;
+
+/// Something for each of several partitions, under the names of their topics.
+pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Command {
+    /// `time` is the newest time mark that the sender has read.
+    Alive {
+        id: i32,
+        address: Address,
+        time: Option<TimeMark>,
+    },
+    /// Without `alive_at` the gateway says so itself.
+    Gone {
+        id: i32,
+        alive_at: Option<u64>,
+    },
+
+    CreateTopic {
+        name: String,
+        partitions: i32,
+        settings: Settings,
+    },
+    DeleteTopic {
+        name: String,
+        id: u64,
+    },
+    AddPartitions {
+        name: String,
+        total: i32,
+    },
+    SetConfig {
+        name: String,
+        configured_at: u64,
+        settings: Settings,
+    },
+    DeleteRecords {
+        name: String,
+        configured_at: u64,
+        before: Vec<(i32, i64)>,
+    },
+
+    /// The data is these batches, one after the other. With `adds`, a transactional batch adds its
+    /// partition to the transaction, as in version 2 of transactions.
+    Produce {
+        batches: Vec<Produced>,
+        adds: bool,
+    },
+
+    InitProducer {
+        name: Option<String>,
+        timeout_ms: i32,
+        current: Option<ProducerEpoch>,
+    },
+    AddToTransaction {
+        who: Transactional,
+        partitions: ByTopic<()>,
+    },
+    /// Void for a transaction that began at `began_before` or later. Without that it is of version
+    /// 2, where each end raises the epoch.
+    EndTransaction {
+        who: Transactional,
+        commits: bool,
+        began_before: Option<u64>,
+    },
+    TimeOut {
+        producer: i64,
+        began_at: u64,
+    },
+
+    /// A member that `is_new` has just got its id.
+    Join {
+        group: String,
+        member: String,
+        is_new: bool,
+        protocol_type: String,
+        offer: Offer,
+    },
+    CloseRound {
+        group: String,
+        timer: Timer,
+    },
+    Sync {
+        who: Membership,
+        assignments: Vec<(String, ByteBuf)>,
+    },
+    Leave {
+        who: Membership,
+        timer: Option<Timer>,
+    },
+    /// The transaction comes with its `began_before`, as in `EndTransaction`.
+    Commit {
+        who: Membership,
+        within: Option<(Transactional, Option<u64>)>,
+        offsets: ByTopic<Position>,
+    },
+    DeleteGroup {
+        group: String,
+    },
+    DeleteOffsets {
+        group: String,
+        partitions: ByTopic<()>,
+    },
+
+    /// Removes what was last used before these offsets of the log.
+    Forget {
+        producers_before: u64,
+        groups_before: u64,
+    },
+
+    Mark,
+    /// The data is the next part of the checkpoint at `mark`. Only the last one has a `total`.
+    Piece {
+        mark: u64,
+        total: Option<Total>,
+    },
+}
+
+/// The entry at `offset` was appended within a minute after `unix_ms`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TimeMark {
+    pub(crate) offset: u64,
+    pub(crate) unix_ms: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Produced {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) batch: Summary,
+}
+
+/// What apply needs to know of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Summary {
+    pub(crate) length: usize,
+    pub(crate) count: i32,
+    pub(crate) timestamp_max: i64,
+    pub(crate) producer: Option<ProducerEpoch>,
+    pub(crate) sequence: i32,
+    pub(crate) is_transactional: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ProducerEpoch {
+    pub(crate) id: i64,
+    pub(crate) epoch: i16,
+}
+
+/// A producer with its `transactional.id`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Transactional {
+    pub(crate) name: String,
+    pub(crate) producer: ProducerEpoch,
+}
+
+/// Who a consumer claims to be.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Membership {
+    pub(crate) group: String,
+    pub(crate) member: String,
+    pub(crate) instance: Option<String>,
+    pub(crate) generation: i32,
+}
+
+/// What a member says of itself when it joins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Offer {
+    /// The `group.instance.id` of a static member.
+    pub(crate) instance: Option<String>,
+    pub(crate) client: String,
+    pub(crate) host: String,
+    pub(crate) session_ms: i32,
+    pub(crate) rebalance_ms: i32,
+    /// Names and subscriptions, the preferred one first.
+    pub(crate) protocols: Vec<(String, ByteBuf)>,
+}
+
+/// A timer of the gateway `sender` has run out, for the round or the join at offset `since`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Timer {
+    pub(crate) sender: i32,
+    pub(crate) since: u64,
+}
+
+/// Where a group continues in a partition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Position {
+    pub(crate) offset: i64,
+    pub(crate) metadata: String,
+}
+
+/// The length and the CRC-32C of a checkpoint.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Total {
+    pub(crate) bytes: u64,
+    pub(crate) crc: u32,
+}
+
+/// An entry of a gateway.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Decoded<'a> {
+    /// A random number, by which the sender knows its command.
+    pub(crate) request: u64,
+    pub(crate) command: Command,
+    pub(crate) data: &'a [u8],
+}
+
+impl Command {
+    pub(crate) fn encode(&self, request: u64, data: &[Bytes]) -> Bytes {
+        let mut bytes = Vec::with_capacity(256);
+        bytes.extend_from_slice(MAGIC);
+        bytes.push(VERSION);
+        rmp_serde::encode::write(&mut bytes, &(request, self)).expect("a vector takes all");
+        bytes.reserve_exact(data.iter().map(Bytes::len).sum());
+        data.iter().for_each(|part| bytes.extend_from_slice(part));
+        bytes.into()
+    }
+
+    /// `None` for a foreign entry. The error is the version of a later release.
+    pub(crate) fn decode(payload: &[u8]) -> Result<Option<Decoded<'_>>, u8> {
+        match payload.strip_prefix(MAGIC).and_then(<[u8]>::split_first) {
+            Some((&VERSION, mut data)) => {
+                let head = rmp_serde::from_read(&mut data).ok();
+                Ok(head.map(|(request, command)| Decoded { request, command, data }))
+            }
+            Some((&version, _)) if version > VERSION => Err(version),
+            _ => Ok(None),
+        }
+    }
+}

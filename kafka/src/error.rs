@@ -1,0 +1,112 @@
+//! Errors that end a gateway, and refusals of single requests.
+
+use std::fmt::Display;
+use std::io;
+use std::net::SocketAddr;
+
+pub(crate) use kafka_protocol::ResponseError as Code;
+use loglog_client::{AppendError, Offset};
+use loglog_gateway::StoreError;
+
+/// Why a gateway does not start, or cannot continue. The log loses nothing by it.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages explain the variants")]
+pub enum GatewayError {
+    #[error("cannot listen at {address} ({source}): choose another address with --listen")]
+    Listen { address: SocketAddr, source: io::Error },
+    #[error(
+        "other machines could reach {address} without encryption: use --serve-tls, or --open in \
+         a network of your own"
+    )]
+    Unprotected { address: SocketAddr },
+    #[error("clients cannot connect to {address}: name this machine with --advertise HOST:PORT")]
+    NotAdvertised { address: SocketAddr },
+    #[error("the gateway at {address} has the id {id}, too: give each gateway its own --id")]
+    IdInUse { id: i32, address: String },
+    #[error(transparent)]
+    File(#[from] loglog_platform::FileError),
+    #[error("the store in --data cannot be used: {0}")]
+    Store(#[from] StoreError),
+    #[error(
+        "the store in --data was made from another log, or the log was put back from a copy: \
+         check --endpoints, or start with an empty folder"
+    )]
+    OtherLog,
+    #[error(
+        "the log is trimmed up to offset {start}, and has no checkpoint behind that. If another \
+         gateway runs, it writes one: start again in a moment. Otherwise name the log's archive in \
+         --endpoints. If the trimmed part had no topics, use --no-topics-trimmed"
+    )]
+    NoCheckpoint { start: Offset },
+    #[error(
+        "the command at offset {offset} has version {version}, which a later release has written: \
+         upgrade this gateway"
+    )]
+    LaterCommand { offset: Offset, version: u8 },
+    #[error("the log takes no command of this gateway: {0}")]
+    Append(#[from] AppendError),
+    #[error(transparent)]
+    Log(loglog_client::Error),
+}
+
+impl GatewayError {
+    /// Whether a new store, built from the log, would cure it.
+    pub(crate) const fn needs_new_store(&self) -> bool {
+        use loglog_client::Error::Trimmed;
+        matches!(self, Self::Store(StoreError::Damaged(_)) | Self::Log(Trimmed { .. }))
+    }
+}
+
+impl From<loglog_client::Error> for GatewayError {
+    fn from(error: loglog_client::Error) -> Self {
+        use loglog_client::Error::{BeyondEnd, OtherHistory};
+        match error {
+            BeyondEnd { .. } | OtherHistory { .. } => Self::OtherLog,
+            error => Self::Log(error),
+        }
+    }
+}
+
+/// One of Kafka's errors, and its cause where the code does not tell it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Refusal {
+    pub(crate) code: Code,
+    pub(crate) why: Option<String>,
+}
+
+pub(crate) type Verdict<T = ()> = Result<T, Refusal>;
+
+impl Refusal {
+    pub(crate) fn new(code: Code, why: impl Display) -> Self {
+        Self { code, why: Some(why.to_string()) }
+    }
+}
+
+impl Display for Refusal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.why {
+            Some(why) => why.fmt(f),
+            None => self.code.fmt(f),
+        }
+    }
+}
+
+impl From<Code> for Refusal {
+    fn from(code: Code) -> Self {
+        Self { code, why: None }
+    }
+}
+
+/// Returns a [`Refusal`] with this code and cause, unless the condition holds.
+macro_rules! require {
+    ($holds:expr, $code:ident $(, $($why:tt)+)?) => {
+        match $holds {
+            true => {}
+            false => {
+                let why = None$(.or(Some(format!($($why)+))))?;
+                return Err($crate::error::Refusal { code: $crate::error::Code::$code, why });
+            }
+        }
+    };
+}
+pub(crate) use require;

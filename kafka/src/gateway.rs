@@ -1,0 +1,343 @@
+//! Appends commands, applies the log, and saves the result.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::{Duration, UNIX_EPOCH};
+
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use loglog_client::{AppendError, Appended, Client, Entry, Pipeline, PipelineOptions, Ticket};
+use loglog_gateway::{
+    Awaited, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained, ready_entries,
+};
+use loglog_proto::marks::millis;
+use parking_lot::{Mutex, MutexGuard};
+use redb::Durability;
+use slog::Logger;
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::command::{Command, TimeMark};
+use crate::error::{Code, GatewayError, Refusal, Verdict, require};
+use crate::presence::Presence;
+use crate::replica::Replica;
+use crate::state::Outcome;
+use crate::state::topics::PartitionId;
+use crate::store::{Store, StoreResult, View};
+use crate::timers::Timers;
+
+/// How long a request waits for the log, unless it is a Produce. It is enough for an election.
+pub(crate) const LOG_WAIT: Duration = Duration::from_secs(10);
+/// A gateway that was killed applies the entries of this time again.
+const SYNC_INTERVAL: Duration = Duration::from_secs(1);
+/// So many unsaved rows, by their memory, are saved at once.
+const UNSAVED_BYTES: usize = 2 << 20;
+/// With so many, apply waits for the store.
+const UNSAVED_BYTES_MAX: usize = 16 << 20;
+
+pub(crate) struct Gateway {
+    pub(crate) log: Client,
+    pub(crate) logger: Logger,
+    pub(crate) store: Store,
+    pub(crate) progress: Arc<Progress>,
+    pub(crate) presence: Presence,
+    pub(crate) timers: Timers,
+    /// By [`crate::replica::Watched`].
+    pub(crate) watchers: WaitLists,
+    /// What kept topics take in this store. It depends on compaction, so apply cannot limit it.
+    pub(crate) kept_bytes: AtomicU64,
+    /// Why checkpoints need attention, if they do.
+    pub(crate) trouble: Mutex<Option<String>>,
+    replica: Mutex<Replica>,
+    /// No other task applies an entry while this is locked.
+    applying: tokio::sync::Mutex<()>,
+    /// Locked during a save. False after one has failed, since a later one would lack its changes.
+    can_save: Mutex<bool>,
+    save_is_due: Notify,
+    pipeline: Pipeline,
+    in_flight: mpsc::UnboundedSender<InFlight>,
+    outcomes: Outcomes<u64, Verdict<Outcome>>,
+    /// The requests of this gateway's `Mark` commands, and who waits for their snapshots.
+    marks: Mutex<Vec<(u64, oneshot::Sender<Snapshot>)>>,
+    failures: mpsc::Sender<StoreError>,
+}
+
+/// What [`Gateway::run`] takes its work from.
+pub(crate) struct Inboxes {
+    /// The pipeline's budget limits it.
+    in_flight: mpsc::UnboundedReceiver<InFlight>,
+    failures: mpsc::Receiver<StoreError>,
+}
+
+struct InFlight {
+    request: u64,
+    payload: Bytes,
+    ticket: Ticket,
+}
+
+/// A command that has its place in the order of this gateway's commands.
+pub(crate) struct Submitted<'a>(Awaited<'a, u64, Verdict<Outcome>>);
+
+/// A view of the store, and the state that belongs to it.
+pub(crate) struct Snapshot {
+    pub(crate) view: View,
+    /// The offset of the last entry that it has.
+    pub(crate) at: u64,
+    /// The partitions of kept topics, and their starts.
+    pub(crate) kept: Vec<(PartitionId, i64)>,
+}
+
+pub(crate) fn timed_out() -> Refusal {
+    let why = "the log does not answer in time: see `loglog status`. A change may still be made";
+    Refusal::new(Code::RequestTimedOut, why)
+}
+
+/// Runs `work` on a thread that may wait for the disk.
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> StoreResult<T> + Send + 'static,
+) -> StoreResult<T> {
+    tokio::task::spawn_blocking(|| contained(work)).await.map_err(std::io::Error::other)?
+}
+
+impl Submitted<'_> {
+    pub(crate) async fn outcome(self) -> Verdict<Outcome> {
+        self.0.get().await.ok_or_else(timed_out)?
+    }
+}
+
+impl Gateway {
+    pub(crate) fn new(
+        log: Client,
+        logger: Logger,
+        presence: Presence,
+        store: Store,
+        replica: Replica,
+    ) -> (Arc<Self>, Inboxes) {
+        let (in_flight, failures) = (mpsc::unbounded_channel(), mpsc::channel(1));
+        let gateway = Self {
+            progress: Progress::new(log.clone(), replica.end()),
+            pipeline: log.pipeline(PipelineOptions::default().timeout(None)),
+            log,
+            logger,
+            store,
+            presence,
+            timers: Timers::default(),
+            watchers: WaitLists::default(),
+            kept_bytes: AtomicU64::new(0),
+            trouble: Mutex::default(),
+            replica: Mutex::new(replica),
+            applying: ().into(),
+            can_save: Mutex::new(true),
+            save_is_due: Notify::new(),
+            in_flight: in_flight.0,
+            outcomes: Outcomes::default(),
+            marks: Mutex::default(),
+            failures: failures.0,
+        };
+        (Arc::new(gateway), Inboxes { in_flight: in_flight.1, failures: failures.1 })
+    }
+
+    /// Applies and saves until that fails.
+    pub(crate) async fn run(self: Arc<Self>, mut inboxes: Inboxes) -> GatewayError {
+        tokio::select! {
+            biased;
+            Some(error) = inboxes.failures.recv() => error.into(),
+            Err(error) = self.settle(inboxes.in_flight) => error,
+            Err(error) = self.follow() => error,
+            never = self.keep_saving() => match never {},
+        }
+    }
+
+    pub(crate) fn replica(&self) -> MutexGuard<'_, Replica> {
+        self.replica.lock()
+    }
+
+    /// Waits until this gateway has all that any gateway has acknowledged before this call.
+    pub(crate) async fn catch_up(&self) -> Verdict {
+        timeout(LOG_WAIT, self.progress.catch_up())
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .ok_or_else(timed_out)
+    }
+
+    /// Never says no from an old state: after a refusal it catches up, and looks again.
+    pub(crate) async fn look<T>(&self, look: impl Fn(&Replica) -> Verdict<T>) -> Verdict<T> {
+        if let Ok(found) = look(&self.replica()) {
+            return Ok(found);
+        }
+        self.catch_up().await?;
+        look(&self.replica())
+    }
+
+    /// Waits only for space in the pipeline.
+    pub(crate) async fn begin(&self, command: &Command, data: &[Bytes]) -> Verdict<Submitted<'_>> {
+        let request = rand::random();
+        let (payload, outcome) = (command.encode(request, data), self.outcomes.expect(request));
+        let ticket = self.pipeline.append(payload.clone()).await;
+        let ticket = ticket.map_err(|error| Refusal::new(Code::MessageTooLarge, error))?;
+        self.in_flight.send(InFlight { request, payload, ticket }).map_err(|_| timed_out())?;
+        Ok(Submitted(outcome))
+    }
+
+    /// Appends a command, and waits until it is applied.
+    pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
+        let submitting = async { self.begin(&command, &[]).await?.outcome().await };
+        timeout(LOG_WAIT, submitting).await.map_err(|_| timed_out())?
+    }
+
+    /// The same for a command that must not wait behind those of clients.
+    pub(crate) async fn submit_apart(
+        &self,
+        command: Command,
+        data: &[Bytes],
+    ) -> Result<Verdict<Outcome>, AppendError> {
+        let request = rand::random();
+        let submitted = Submitted(self.outcomes.expect(request));
+        self.log.append(command.encode(request, data)).await?;
+        Ok(submitted.outcome().await)
+    }
+
+    /// Appends a `Mark`, and returns the store as it is at that entry.
+    pub(crate) async fn mark(&self) -> Verdict<Snapshot> {
+        let (request, (waiter, snapshot)) = (rand::random(), oneshot::channel());
+        self.marks.lock().retain(|(_, waiter)| !waiter.is_closed());
+        self.marks.lock().push((request, waiter));
+        let appended = self.log.append(Command::Mark.encode(request, &[])).await;
+        appended.map_err(|error| Refusal::new(Code::RequestTimedOut, error))?;
+        snapshot.await.map_err(|_| timed_out())
+    }
+
+    /// Takes the log's answers. An entry that directly follows the last applied one is applied at
+    /// once, which saves its client the wait for a read.
+    async fn settle(
+        &self,
+        mut in_flight: mpsc::UnboundedReceiver<InFlight>,
+    ) -> Result<(), GatewayError> {
+        while let Some(InFlight { request, payload, ticket }) = in_flight.recv().await {
+            match ticket.await {
+                Ok(Appended { offset, end, term }) => {
+                    if let Ok(_applying) = self.applying.try_lock()
+                        && offset == self.progress.applied()
+                        && self.replica().unsaved_bytes() < UNSAVED_BYTES_MAX
+                        && self.replica().last_entry().is_some_and(|last| last.term == term)
+                    {
+                        self.apply(LastEntry { offset, end, term }, &payload)?;
+                    }
+                }
+                Err(AppendError::OtherHistory { .. }) => return Err(GatewayError::OtherLog),
+                Err(error) => {
+                    self.outcomes
+                        .deliver(request, Err(Refusal::new(Code::RequestTimedOut, &error)));
+                    if !matches!(error, AppendError::Skipped { .. }) {
+                        // It returns the same error, and lets the pipeline take appends again.
+                        let _ = self.pipeline.flush().await;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
+        let mut follow = self.log.follow(self.progress.applied()).fuse();
+        loop {
+            let entries = ready_entries(&mut follow).await?;
+            let applying = self.applying.lock().await;
+            for Entry { offset, end, term, time, payload, .. } in entries {
+                if let Some(time) = time.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
+                    self.presence
+                        .note_time(TimeMark { offset: offset.get(), unix_ms: millis(time) });
+                }
+                if offset < self.progress.applied() {
+                    continue;
+                }
+                let request = self.apply(LastEntry { offset, end, term }, &payload)?;
+                let mark = self.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
+                if let Some((_, waiter)) = mark
+                    && let Ok(snapshot) = self.snapshot_while(&applying).await
+                {
+                    drop(waiter.send(snapshot));
+                }
+            }
+            if self.replica().unsaved_bytes() >= UNSAVED_BYTES_MAX {
+                // Its failure ends the gateway.
+                let _ = self.save(Durability::None).await;
+            }
+        }
+    }
+
+    /// Returns the entry's request, unless it is foreign.
+    fn apply(&self, entry: LastEntry, payload: &[u8]) -> Result<Option<u64>, GatewayError> {
+        let mut replica = self.replica();
+        let applied = replica.apply(entry, payload, |it| self.watchers.of(it).notify_waiters())?;
+        self.progress.advance(entry.end);
+        if replica.unsaved_bytes() >= UNSAVED_BYTES {
+            self.save_is_due.notify_one();
+        }
+        let Some((request, outcome)) = applied else { return Ok(None) };
+        self.outcomes.deliver(request, outcome);
+        Ok(Some(request))
+    }
+
+    /// Runs `work` on a thread that may wait for the disk. Its error ends [`Self::run`].
+    pub(crate) async fn with_store<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> StoreResult<T> + Send + 'static,
+    ) -> Verdict<T> {
+        let gateway = Arc::clone(self);
+        // The thread reports the error, since the caller may be gone by then.
+        let work =
+            move || contained(|| work(&gateway)).map_err(|it| drop(gateway.failures.try_send(it)));
+        let done = tokio::task::spawn_blocking(work).await.ok().and_then(Result::ok);
+        Ok(done.ok_or(Code::KafkaStorageError)?)
+    }
+
+    /// Afterwards the store has all that was applied before this call.
+    pub(crate) async fn save(self: &Arc<Self>, durability: Durability) -> Verdict {
+        let is_saved = self.with_store(move |gateway| {
+            let mut can_save = gateway.can_save.lock();
+            if std::mem::take(&mut *can_save) {
+                let changes = gateway.replica().take_changes();
+                if !changes.state.is_empty() || matches!(durability, Durability::Immediate) {
+                    gateway.store.write(&changes, durability)?;
+                    gateway.replica().note_saved(&changes);
+                }
+                *can_save = true;
+            }
+            Ok(*can_save)
+        });
+        require!(is_saved.await?, KafkaStorageError);
+        Ok(())
+    }
+
+    async fn keep_saving(self: &Arc<Self>) -> Infallible {
+        // A failure ends the gateway.
+        loop {
+            let sync_at = Instant::now() + SYNC_INTERVAL;
+            while Instant::now() < sync_at
+                && timeout_at(sync_at, self.save_is_due.notified()).await.is_ok()
+            {
+                let _ = self.save(Durability::None).await;
+            }
+            let _ = self.save(Durability::Immediate).await;
+        }
+    }
+
+    pub(crate) async fn snapshot(self: &Arc<Self>) -> Verdict<Snapshot> {
+        self.snapshot_while(&self.applying.lock().await).await
+    }
+
+    async fn snapshot_while(
+        self: &Arc<Self>,
+        _applying: &tokio::sync::MutexGuard<'_, ()>,
+    ) -> Verdict<Snapshot> {
+        self.save(Durability::None).await?;
+        let view = self.with_store(|gateway| gateway.store.view()).await?;
+        let replica = self.replica();
+        let kept = replica.state.topics.partitions().iter().filter(|(_, it)| it.is_kept);
+        let at = replica.last_entry().map_or(0, |last| last.offset.get());
+        Ok(Snapshot { view, at, kept: kept.map(|(id, it)| (*id, it.start)).collect() })
+    }
+}

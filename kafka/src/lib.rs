@@ -1,0 +1,45 @@
+//! A gateway that serves Kafka's clients from one log.
+//!
+//! This crate is internal and makes no promise: any version may change it. Run the program
+//! `loglog-kafka`, or use `loglog-client`.
+//!
+//! ```text
+//!     connection ─► requests ─► command ─► log ─► every gateway applies it to its state ─► answer
+//!                      └─► Fetch ─► rows in memory or in the store ─► large batches from a node
+//! ```
+//!
+//! Nothing is decided before the log has ordered it, so any gateway can serve any partition.
+
+#![warn(missing_docs)]
+
+mod checkpoint;
+mod command;
+mod compaction;
+mod connection;
+mod error;
+mod folder;
+mod gateway;
+mod http;
+mod limits;
+mod log_reads;
+mod metrics;
+mod options;
+mod presence;
+mod records;
+mod replica;
+mod reports;
+mod requests;
+mod retention;
+mod rows;
+mod server;
+mod service;
+mod session;
+mod settings;
+mod state;
+mod store;
+mod timers;
+
+pub use error::GatewayError;
+pub use options::{Address, Options};
+pub use reports::{GroupReport, TopicReport};
+pub use server::Server;

@@ -1,0 +1,41 @@
+//! The limits of the state. Those of the port are in `ingress/src/limits.rs`.
+//!
+//! Apply enforces the first group, so a change there needs a new version of the commands.
+
+/// Of all topics together. A Metadata answer for all of them has about 300 KB.
+pub(crate) const PARTITIONS_MAX: usize = 10_000;
+pub(crate) const GROUPS_MAX: usize = 10_000;
+/// Of one group. Each join looks at all of them.
+pub(crate) const MEMBERS_MAX: usize = 1000;
+/// One group's subscriptions and assignments, which one answer must hold.
+pub(crate) const GROUP_BYTES_MAX: usize = 16 << 20;
+/// The memory for all groups' members. Their offsets get as much.
+pub(crate) const GROUPS_BYTES_MAX: usize = 128 << 20;
+/// The text beside a committed offset, as in Kafka.
+pub(crate) const METADATA_BYTES_MAX: usize = 4096;
+pub(crate) const PRODUCERS_MAX: usize = 100_000;
+/// Pairs of a producer and a partition to which it has written: some 200 MB. Open transactions
+/// may name as many partitions.
+pub(crate) const SEQUENCES_MAX: usize = 1_000_000;
+/// As many batches as a producer may have in flight.
+pub(crate) const BATCHES_REMEMBERED: usize = 5;
+/// A topic's name, as in Kafka.
+pub(crate) const TOPIC_NAME_BYTES_MAX: usize = 249;
+/// The name of a group, a member or a transactional producer. Many rows repeat it.
+pub(crate) const NAME_BYTES_MAX: usize = 512;
+/// The ways of assigning that a member offers. Clients offer up to three.
+pub(crate) const PROTOCOLS_MAX: usize = 16;
+
+// Each gateway enforces the rest by itself.
+
+/// A batch up to this size lies in the store: a small read from a node's disk costs nearly half as
+/// much as one of 1 MiB.
+pub(crate) const INLINE_BYTES_MAX: usize = 4 << 10;
+/// The batches of all kept topics, which every checkpoint repeats.
+pub(crate) const KEPT_BYTES_MAX: u64 = 1 << 30;
+/// The records of one batch without compression.
+pub(crate) const UNPACKED_BYTES_MAX: usize = 64 << 20;
+/// A transaction delays `read_committed` while it is open. Flink asks for an hour.
+pub(crate) const TRANSACTION_MS_MAX: i32 = 3_600_000;
+/// A member's `session.timeout.ms`. Timers are looked at several times within the shortest.
+pub(crate) const SESSION_MS: std::ops::RangeInclusive<i32> = 1000..=1_800_000;

@@ -1,0 +1,90 @@
+//! What a gateway counts, as Prometheus reads it.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use loglog_client::Offset;
+use loglog_gateway::Port;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::registry::Registry;
+
+use crate::gateway::Gateway;
+use crate::reports;
+
+type Gauges<const N: usize> = Family<[(&'static str, String); N], Gauge<u64, AtomicU64>>;
+
+pub(crate) struct Metrics {
+    pub(crate) requests: Family<[(&'static str, &'static str); 1], Counter>,
+    pub(crate) errors: Family<[(&'static str, String); 1], Counter>,
+    pub(crate) produce_seconds: Histogram,
+    pub(crate) produced_bytes: Counter,
+    pub(crate) fetched_bytes: Counter,
+}
+
+impl Metrics {
+    pub(crate) fn new() -> Self {
+        Self {
+            requests: Family::default(),
+            errors: Family::default(),
+            produce_seconds: Histogram::new(exponential_buckets(0.000_25, 2.0, 16)),
+            produced_bytes: Counter::default(),
+            fetched_bytes: Counter::default(),
+        }
+    }
+
+    pub(crate) fn text(&self, port: &Port, gateway: Option<&Gateway>) -> String {
+        let mut all = Registry::with_prefix("loglog_kafka");
+        all.register("requests", "Requests by their kind", self.requests.clone());
+        all.register("errors", "Kafka's error codes in answers", self.errors.clone());
+        all.register(
+            "produce_seconds",
+            "Time from a Produce to its answer",
+            self.produce_seconds.clone(),
+        );
+        all.register(
+            "produced_bytes",
+            "Bytes of batches sent to the log",
+            self.produced_bytes.clone(),
+        );
+        all.register(
+            "fetched_bytes",
+            "Bytes of batches sent to consumers",
+            self.fetched_bytes.clone(),
+        );
+        if let Some(gateway) = gateway {
+            add_state(&mut all, gateway);
+        }
+        loglog_gateway::metrics::text(
+            all,
+            port,
+            gateway.map_or(Offset::ZERO, |it| it.progress.applied()),
+        )
+    }
+}
+
+fn add_state(all: &mut Registry, gateway: &Gateway) {
+    let replica = gateway.replica();
+    let state = &replica.state;
+    let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
+    gauge("gateways", "Living gateways", state.brokers.all().len() as u64);
+    gauge("partitions", "Partitions of all topics", state.topics.partitions().len() as u64);
+    gauge("groups", "Consumer groups", state.groups.all().len() as u64);
+    gauge("producers", "Idempotent and transactional producers", state.producers.count() as u64);
+    gauge("open_transactions", "Open transactions", state.transactions.all_open().count() as u64);
+    gauge("kept_bytes", "Size of the kept topics in this store", gateway.kept_bytes.load(Relaxed));
+    let mark = replica.checkpoints().keys().next_back().copied().unwrap_or_default();
+    gauge("checkpoint_offset", "Log offset of the newest checkpoint", mark);
+    let help = "1 if checkpoints or their cursor cannot be written. /health/ready says why";
+    gauge("checkpoint_trouble", help, gateway.trouble.lock().is_some().into());
+    let (members, lags) = (Gauges::<1>::default(), Gauges::<2>::default());
+    for group in reports::groups(&replica) {
+        members.get_or_create(&[("group", group.name.clone())]).set(group.members as u64);
+        for (topic, lag) in group.lag {
+            lags.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lag);
+        }
+    }
+    all.register("group_members", "Members of each group", members);
+    all.register("group_lag", "Offsets of a topic behind those that a group has committed", lags);
+}

@@ -1,0 +1,97 @@
+//! What an operator can set of a gateway.
+
+use std::fmt;
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::{Parser, value_parser};
+use serde::{Deserialize, Serialize};
+
+/// The settings of a gateway.
+#[derive(Clone, Debug, Parser)]
+pub struct Options {
+    /// Where to answer Kafka's clients, and HTTP for health and metrics. With port 0 the system
+    /// chooses one
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:9092")]
+    pub listen: SocketAddr,
+
+    /// Where clients reach this gateway, if that is not the address of --listen
+    #[arg(long, value_name = "HOST:PORT")]
+    pub advertise: Option<Address>,
+
+    /// The broker id that clients see. Each gateway needs its own
+    #[arg(long, value_name = "NUMBER", default_value_t = 1)]
+    #[arg(value_parser = value_parser!(i32).range(0..))]
+    pub id: i32,
+
+    /// The folder for this gateway's store. If it is lost, the gateway builds it again from the log
+    #[arg(long, value_name = "DIR", default_value = "./loglog-kafka-data")]
+    pub data: PathBuf,
+
+    /// The partitions of a new topic, unless the client asks for a number
+    #[arg(long, value_name = "NUMBER", default_value_t = 1)]
+    #[arg(value_parser = value_parser!(i32).range(1..=crate::limits::PARTITIONS_MAX as i64))]
+    pub partitions: i32,
+
+    /// Speak TLS, with tls.crt and tls.key of this folder. Callers then need a token (--access), or
+    /// a certificate of an authority in its ca.crt
+    #[arg(long, value_name = "DIR")]
+    pub serve_tls: Option<PathBuf>,
+
+    /// The permissions of callers, in the format of a node's access file. A token is the password
+    /// of SASL/PLAIN
+    #[arg(long, value_name = "FILE")]
+    pub access: Option<PathBuf>,
+
+    /// Allow other machines without TLS, in a network of your own
+    #[arg(long, conflicts_with = "serve_tls")]
+    pub open: bool,
+
+    /// Confirm that the trimmed part of the log had no topics, so that the first gateway can start
+    /// without a checkpoint. If it had topics, this gateway will disagree with the others
+    #[arg(long)]
+    pub no_topics_trimmed: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self::parse_from([""])
+    }
+}
+
+/// Where clients reach a gateway.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Address {
+    /// A name or an IP address, without brackets.
+    pub host: String,
+    /// Its TCP port.
+    pub port: u16,
+}
+
+impl FromStr for Address {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let wrong = "write one HOST:PORT without a scheme, such as 10.0.0.1:9092 or [::1]:9092";
+        let (host, port) = text.trim().rsplit_once(':').ok_or(wrong)?;
+        let port = port.parse().ok().filter(|port| *port != 0).ok_or(wrong)?;
+        let is_of_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+        let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+            Some(host) if host.parse::<Ipv6Addr>().is_ok() => host,
+            None if (1..=253).contains(&host.len()) && host.bytes().all(is_of_name) => host,
+            _ => return Err(wrong),
+        };
+        if host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
+            return Err("clients cannot connect to this address: name the machine");
+        }
+        Ok(Self { host: host.to_owned(), port })
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { host, port } = self;
+        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+    }
+}

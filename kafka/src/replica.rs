@@ -1,0 +1,201 @@
+//! What a gateway holds in memory: the state, and the rows that its store does not have yet.
+//!
+//! The log makes commands durable, so no answer waits for the store.
+
+use std::collections::BTreeMap;
+
+use loglog_client::{Offset, TermTag};
+use loglog_gateway::{Damage, LastEntry};
+use loglog_proto::entry::PREFIX;
+use serde::{Deserialize, Serialize};
+
+use crate::command::{Command, Decoded};
+use crate::error::{GatewayError, Verdict};
+use crate::rows::Row;
+use crate::state::table::{Stored, Table};
+use crate::state::topics::{Partition, PartitionId};
+use crate::state::{Data, Effects, Outcome, State};
+use crate::store::{Changes, RowChanges, StoreResult, View};
+
+/// Its own tables have tags in lower case. They differ between gateways, and no checkpoint has them.
+pub(crate) struct Replica {
+    pub(crate) state: State,
+    position: Table<(), LogPosition>,
+    /// The offset before which a partition's records were trimmed with the log.
+    floors: Table<PartitionId, i64>,
+    /// The sizes of the whole checkpoints, by their marks.
+    checkpoints: Table<u64, u64>,
+    unsaved: BTreeMap<PartitionId, RowChanges>,
+    unsaved_bytes: usize,
+}
+
+/// Which log was applied, and how far.
+#[derive(Serialize, Deserialize)]
+struct LogPosition {
+    cluster: String,
+    end: u64,
+    /// The offset and the term of the entry before `end`.
+    last: Option<(u64, u32)>,
+}
+
+/// The offsets that consumers can read in a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Bounds {
+    pub(crate) start: i64,
+    pub(crate) stable_end: i64,
+    pub(crate) end: i64,
+}
+
+/// What requests may wait for.
+#[derive(Hash)]
+pub(crate) enum Watched<'a> {
+    Partition(PartitionId),
+    Group(&'a str),
+}
+
+/// Whether the row with this stored key is the same on all gateways.
+pub(crate) fn is_shared(key: &[u8]) -> bool {
+    key.first().is_some_and(u8::is_ascii_uppercase)
+}
+
+impl Bounds {
+    pub(crate) const fn end_for(self, reads_committed: bool) -> i64 {
+        if reads_committed { self.stable_end } else { self.end }
+    }
+}
+
+impl Replica {
+    pub(crate) fn load(view: &View) -> StoreResult<Self> {
+        let mut replica = Self {
+            state: State::default(),
+            position: Table::new(b'p'),
+            floors: Table::new(b'f'),
+            checkpoints: Table::new(b'c'),
+            unsaved: BTreeMap::new(),
+            unsaved_bytes: 0,
+        };
+        let mut tables = replica.tables();
+        view.each_state_row(|key, value| {
+            let table = tables.iter_mut().find(|table| key.first() == Some(&table.tag()));
+            Ok(table.and_then(|table| table.load(key, value)).ok_or(Damage::Index)?)
+        })?;
+        Ok(replica)
+    }
+
+    fn tables(&mut self) -> Vec<&mut dyn Stored> {
+        let mut tables = self.state.tables();
+        tables.extend([
+            &mut self.position as &mut dyn Stored,
+            &mut self.floors,
+            &mut self.checkpoints,
+        ]);
+        tables
+    }
+
+    /// Declares that a new store has the state at `offset`, and the records of kept topics only.
+    pub(crate) fn begin_at(&mut self, cluster: String, offset: Offset) {
+        self.position.insert((), LogPosition { cluster, end: offset.get(), last: None });
+        for (id, partition) in self.state.topics.partitions().iter().filter(|(_, it)| !it.is_kept) {
+            self.floors.insert(*id, partition.end);
+        }
+    }
+
+    pub(crate) fn cluster(&self) -> &str {
+        self.position.get(&()).map_or("", |it| &it.cluster)
+    }
+
+    pub(crate) fn end(&self) -> Offset {
+        Offset::new(self.position.get(&()).map_or(0, |it| it.end))
+    }
+
+    pub(crate) fn last_entry(&self) -> Option<LastEntry> {
+        let (offset, term) = self.position.get(&())?.last?;
+        Some(LastEntry { offset: Offset::new(offset), end: self.end(), term: TermTag::new(term) })
+    }
+
+    pub(crate) fn checkpoints(&self) -> &BTreeMap<u64, u64> {
+        &self.checkpoints
+    }
+
+    pub(crate) fn bounds(&self, id: PartitionId, partition: &Partition) -> Bounds {
+        let start = partition.start.max(self.floors.get(&id).copied().unwrap_or_default());
+        Bounds { start, stable_end: partition.stable_end().max(start), end: partition.end }
+    }
+
+    pub(crate) fn bounds_of(&self, id: PartitionId) -> Option<Bounds> {
+        Some(self.bounds(id, self.state.topics.partitions().get(&id)?))
+    }
+
+    pub(crate) fn find(&self, topic: &str, index: i32) -> Verdict<(PartitionId, Bounds)> {
+        let (id, partition) = self.state.topics.find(topic, index)?;
+        Ok((id, self.bounds(id, partition)))
+    }
+
+    /// The log now begins at `log_start`, and these partitions at these offsets.
+    pub(crate) fn note_trim(&mut self, log_start: u64, floors: Vec<(PartitionId, i64)>) {
+        floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
+        self.floors.remove_where(|id, _| !self.state.topics.partitions().contains_key(id));
+        self.checkpoints.remove_where(|mark, _| *mark < log_start);
+    }
+
+    /// Applies the log's next entry. Returns its request and outcome, unless it is foreign.
+    pub(crate) fn apply(
+        &mut self,
+        entry: LastEntry,
+        payload: &[u8],
+        wake: impl Fn(Watched<'_>),
+    ) -> Result<Option<(u64, Verdict<Outcome>)>, GatewayError> {
+        let later = |version| GatewayError::LaterCommand { offset: entry.offset, version };
+        let (decoded, at) = (Command::decode(payload).map_err(later)?, entry.offset.get());
+        self.position
+            .update(&(), |it| (it.end, it.last) = (entry.end.get(), Some((at, entry.term.get()))));
+        let Some(Decoded { request, command, data }) = decoded else { return Ok(None) };
+        // A new gateway takes the first checkpoint that ends, so it would pass an overtaken one.
+        if let Command::Piece { mark, total: Some(total) } = command
+            && mark < at
+            && self.checkpoints.range(mark..).next().is_none()
+        {
+            self.checkpoints.insert(mark, total.bytes);
+        }
+        let data = Data { offset: at + (PREFIX + payload.len() - data.len()) as u64, bytes: data };
+        let mut effects = Effects::default();
+        let outcome = self.state.apply(at, command, data, &mut effects);
+        for (id, abort) in effects.aborts {
+            self.unsaved.entry(id).or_default().aborts.push(abort);
+        }
+        for (id, row) in effects.rows {
+            self.unsaved_bytes += row.memory();
+            self.unsaved.entry(id).or_default().rows.push(row);
+            wake(Watched::Partition(id));
+        }
+        effects.groups.iter().for_each(|group| wake(Watched::Group(group)));
+        Ok(Some((request, outcome)))
+    }
+
+    /// A partition's newest rows. A view that begins now has all rows before them.
+    pub(crate) fn unsaved(&self, id: PartitionId) -> Option<&RowChanges> {
+        self.unsaved.get(&id)
+    }
+
+    pub(crate) const fn unsaved_bytes(&self) -> usize {
+        self.unsaved_bytes
+    }
+
+    /// What the store lacks. The rows stay here for readers until [`Self::note_saved`].
+    pub(crate) fn take_changes(&mut self) -> Changes {
+        let mut state = Vec::new();
+        self.tables().into_iter().for_each(|table| table.take_changes(&mut state));
+        Changes { state, partitions: self.unsaved.clone() }
+    }
+
+    pub(crate) fn note_saved(&mut self, saved: &Changes) {
+        self.unsaved.retain(|id, unsaved| {
+            if let Some(saved) = saved.partitions.get(id) {
+                self.unsaved_bytes -= saved.rows.iter().map(Row::memory).sum::<usize>();
+                unsaved.rows = unsaved.rows.split_off(saved.rows.len());
+                unsaved.aborts = unsaved.aborts.split_off(saved.aborts.len());
+            }
+            !unsaved.rows.is_empty()
+        });
+    }
+}

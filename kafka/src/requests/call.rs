@@ -1,0 +1,179 @@
+//! One request: who sends it in which version, and how its errors and its answer are written.
+
+use std::fmt::{self, Display};
+
+use bytes::{BufMut as _, Bytes, BytesMut};
+use kafka_protocol::messages::ApiKey;
+use kafka_protocol::protocol::{Decodable, Encodable};
+use loglog_ingress::Permit;
+use loglog_ingress::limits::kafka::{OWN_BYTES, OWN_FIELDS};
+use loglog_ingress::rights::{Right, Rights};
+
+use super::decode::decode;
+use crate::command::Command;
+use crate::error::{Code, Refusal, Verdict};
+use crate::session::{Close, Session};
+use crate::state::Outcome;
+
+pub(super) struct Call<'a> {
+    pub(super) session: &'a Session,
+    pub(super) key: ApiKey,
+    pub(super) version: i16,
+    pub(super) correlation: i32,
+    /// The start of its `client.id`.
+    pub(super) client: String,
+    /// Its name in the access file.
+    pub(super) name: String,
+    pub(super) rights: Rights,
+}
+
+/// The bytes of an answer, with its length.
+#[derive(Default)]
+pub(crate) struct Answer {
+    pub(crate) pieces: Vec<Bytes>,
+    /// Whether the connection is closed behind it.
+    pub(crate) is_last: bool,
+    pub(super) _permit: Option<Permit>,
+}
+
+/// What a request is about. Clients expect other error codes for each.
+enum Subject {
+    Topic,
+    Group,
+    Transaction,
+}
+
+impl Display for Call<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} version {} of client '{}'", self.key, self.version, self.client)
+    }
+}
+
+impl Call<'_> {
+    const fn subject(&self) -> Subject {
+        use ApiKey::*;
+        match self.key {
+            JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
+            | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Subject::Group,
+            InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn => {
+                Subject::Transaction
+            }
+            _ => Subject::Topic,
+        }
+    }
+
+    pub(super) fn may(&self, right: Right) -> Verdict {
+        let code = match self.subject() {
+            Subject::Topic => Code::TopicAuthorizationFailed,
+            Subject::Group => Code::GroupAuthorizationFailed,
+            Subject::Transaction => Code::TransactionalIdAuthorizationFailed,
+        };
+        self.rights.check_right(&self.name, right).map_err(|it| Refusal::new(code, it.message))
+    }
+
+    /// Checks the permission, and catches up with the log.
+    pub(super) async fn prepare(&self, right: Right) -> Verdict {
+        self.may(right)?;
+        self.session.gateway.catch_up().await
+    }
+
+    pub(super) async fn submit(&self, right: Right, command: Command) -> Verdict<Outcome> {
+        self.may(right)?;
+        self.session.gateway.submit(command).await
+    }
+
+    /// The error code for the answer. It counts a refusal, and logs its cause.
+    pub(super) fn code<T>(&self, verdict: &Verdict<T>) -> i16 {
+        verdict.as_ref().err().map_or(0, |refusal| self.refuse(refusal))
+    }
+
+    fn refuse(&self, refusal: &Refusal) -> i16 {
+        let Session { service, host, .. } = self.session;
+        if let Some(why) = &refusal.why {
+            service.tell("refused a request", host, format_args!("{self}: {why}"));
+        }
+        let code = self.as_understood(refusal.code);
+        service.metrics.errors.get_or_create(&[("code", code.to_string())]).inc();
+        code.code()
+    }
+
+    /// Clients give up on a code that they do not expect for a request, or in its version.
+    const fn as_understood(&self, code: Code) -> Code {
+        match code {
+            Code::RequestTimedOut | Code::KafkaStorageError => match (self.key, self.subject()) {
+                (ApiKey::Fetch | ApiKey::ListOffsets, _) => Code::NotLeaderOrFollower,
+                (ApiKey::Metadata, _) => Code::LeaderNotAvailable,
+                (ApiKey::OffsetFetch, _) => Code::NotCoordinator,
+                (_, Subject::Group | Subject::Transaction) => Code::CoordinatorNotAvailable,
+                (_, Subject::Topic) => code,
+            },
+            Code::ProducerFenced => match (self.key, self.version) {
+                (ApiKey::TxnOffsetCommit, _) | (ApiKey::InitProducerId, ..4) | (_, ..2) => {
+                    Code::InvalidProducerEpoch
+                }
+                _ => code,
+            },
+            _ => code,
+        }
+    }
+
+    pub(super) fn close(&self, why: impl Display) -> Close {
+        Close::because(format_args!("{self}: {why}"))
+    }
+
+    /// The permit pays for the decoded request.
+    pub(super) async fn decode<R: Decodable>(
+        &self,
+        body: &Bytes,
+    ) -> Result<(R, Option<Permit>), Close> {
+        let decode = || decode(&mut body.clone(), self.version).map_err(|why| self.close(why));
+        let (quota, owner) = (&self.session.service.quotas.fields, self.session.owner());
+        let (request, fields) = decode()?;
+        if fields <= OWN_FIELDS {
+            return Ok((request, None));
+        }
+        if let Some(permit) = quota.try_take(owner, fields) {
+            return Ok((request, Some(permit)));
+        }
+        // A request that waits must not hold the memory for which it waits.
+        drop(request);
+        let permit = quota.take(owner, fields).await;
+        Ok((decode()?.0, Some(permit)))
+    }
+
+    /// Runs `work`, which may unpack one batch, off the network's thread.
+    pub(super) async fn unpacking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Verdict<T> + Send + 'static,
+    ) -> Verdict<T> {
+        let permit = self.session.service.quotas.unpacking.take(self.session.owner(), 1).await;
+        let done = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            work()
+        });
+        done.await.map_err(|error| Refusal::new(Code::InvalidRecord, error))?
+    }
+
+    /// What stands before a response of so many bytes.
+    pub(super) fn header(&self, length: usize) -> BytesMut {
+        // Its later version has a count of tagged fields.
+        let tags = usize::from(self.key.response_header_version(self.version) > 0);
+        let mut header = BytesMut::new();
+        header.put_uint((size_of::<i32>() + tags + length) as u64, 4);
+        header.put_i32(self.correlation);
+        header.put_bytes(0, tags);
+        header
+    }
+
+    pub(super) fn answer(&self, response: &impl Encodable) -> Result<Answer, Close> {
+        let failed = |error| self.close(format_args!("its answer cannot be encoded: {error}"));
+        let length = response.compute_size(self.version).map_err(failed)?;
+        let quota = &self.session.service.quotas.answers;
+        let permit = quota.try_take(self.session.owner(), length.saturating_sub(OWN_BYTES));
+        let permit = permit.ok_or_else(|| self.close("too many large answers are not read yet"))?;
+        let mut bytes = self.header(length);
+        bytes.reserve(length);
+        response.encode(&mut bytes, self.version).map_err(failed)?;
+        Ok(Answer { pieces: vec![bytes.freeze()], is_last: false, _permit: Some(permit) })
+    }
+}

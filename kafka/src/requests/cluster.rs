@@ -1,0 +1,185 @@
+//! Tells clients which gateways and topics there are, and whom to ask for what.
+
+use std::time::Duration;
+
+use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::metadata_response::*;
+use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+use tokio::time::{Instant, timeout_at};
+use uuid::Uuid;
+
+use super::{Call, distinct, text, why};
+use crate::command::Command;
+use crate::error::{Code, Refusal, Verdict};
+use crate::gateway::Gateway;
+use crate::presence::Directory;
+use crate::settings::Settings;
+use crate::state::topics::{Topic, check_name};
+
+/// After this time without the log, the gateway tells what it knows.
+const WAIT: Duration = Duration::from_secs(1);
+/// The upper half of a topic's UUID. Kafka reserves some in which it is 0.
+const UUID_PREFIX: u64 = u64::from_be_bytes(*b"LogLog\0\0");
+/// The highest `key_type` of FindCoordinator: 0 is a group, and 1 a transactional producer.
+const KEY_TYPE_MAX: i8 = 1;
+/// The `endpoint_type` of DescribeCluster that asks for brokers.
+const BROKERS: i8 = 1;
+
+pub(super) const fn uuid(topic: u64) -> Uuid {
+    Uuid::from_u64_pair(UUID_PREFIX, topic)
+}
+
+async fn catch_up(gateway: &Gateway, until: Instant) -> Verdict {
+    timeout_at(until, gateway.catch_up()).await.map_err(|_| Code::LeaderNotAvailable)?
+}
+
+async fn directory(gateway: &Gateway) -> Directory {
+    let _ = catch_up(gateway, Instant::now() + WAIT).await;
+    gateway.presence.directory(&gateway.replica().state.brokers)
+}
+
+pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> MetadataResponse {
+    let (gateway, until) = (&call.session.gateway, Instant::now() + WAIT);
+    let fresh = catch_up(gateway, until).await;
+    // Version 0 asks for all topics with an empty list.
+    let wanted = request.topics.filter(|topics| call.version > 0 || !topics.is_empty());
+    let wants_all = wanted.is_none();
+    let creates = request.allow_auto_topic_creation && call.rights.has(Right::Append);
+    let mut asked = Vec::new();
+    for topic in distinct(wanted.unwrap_or_default(), |it| name_of(it).cloned().ok_or(it.topic_id))
+    {
+        let verdict = match name_of(&topic) {
+            Some(name) if creates && fresh.is_ok() => create(call, name, until).await,
+            Some(name) => check_name(name).and(fresh.clone()),
+            None => fresh.clone(),
+        };
+        asked.push((topic, verdict));
+    }
+    let replica = gateway.replica();
+    let (all, directory) =
+        (&replica.state.topics, gateway.presence.directory(&replica.state.brokers));
+    let names = std::cell::LazyCell::new(|| all.names_by_id());
+    let answer = |(asked, verdict): (MetadataRequestTopic, Verdict)| {
+        let (name, unknown) = match (name_of(&asked), asked.topic_id.as_u64_pair()) {
+            (Some(name), _) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
+            (None, (UUID_PREFIX, id)) => (names.get(&id).copied(), Code::UnknownTopicId),
+            (None, _) => (None, Code::UnknownTopicId),
+        };
+        match name.and_then(|name| all.all().get_key_value(name)) {
+            Some((name, topic)) => describe_topic(&directory, name, topic),
+            None => message!(MetadataResponseTopic {
+                error_code: call.code::<()>(&verdict.and(Err(unknown.into()))),
+                topic_id: asked.topic_id,
+                name: asked.name,
+            }),
+        }
+    };
+    let topics = match wants_all {
+        true => all.all().iter().map(|(name, it)| describe_topic(&directory, name, it)).collect(),
+        false => asked.into_iter().map(answer).collect(),
+    };
+    let brokers = directory.all().iter().map(|(id, address)| {
+        message!(MetadataResponseBroker {
+            node_id: BrokerId(*id),
+            host: text(&address.host),
+            port: address.port.into()
+        })
+    });
+    message!(MetadataResponse {
+        brokers: brokers.collect(),
+        cluster_id: Some(text(replica.cluster())),
+        controller_id: BrokerId(directory.controller()),
+        topics: topics,
+    })
+}
+
+/// `None` if the topic is asked for by its id. Java then sends an empty name.
+fn name_of(topic: &MetadataRequestTopic) -> Option<&TopicName> {
+    topic.name.as_ref().filter(|name| !name.is_empty() || topic.topic_id.is_nil())
+}
+
+/// Its refusal counts only if the topic does not exist afterwards.
+async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
+    let (gateway, partitions) = (&call.session.gateway, call.session.service.default_partitions);
+    gateway.replica().state.topics.check_new(name, partitions)?;
+    let command =
+        Command::CreateTopic { name: name.to_owned(), partitions, settings: Settings::default() };
+    timeout_at(until, gateway.submit(command))
+        .await
+        .map_err(|_| Code::LeaderNotAvailable)?
+        .map(drop)
+}
+
+fn describe_topic(directory: &Directory, name: &str, topic: &Topic) -> MetadataResponseTopic {
+    let partitions = (0..topic.partitions).map(|index| {
+        let leader = BrokerId(directory.leader(name, index));
+        message!(MetadataResponsePartition {
+            partition_index: index,
+            leader_id: leader,
+            replica_nodes: vec![leader],
+            isr_nodes: vec![leader]
+        })
+    });
+    message!(MetadataResponseTopic {
+        name: Some(text(name).into()),
+        topic_id: uuid(topic.id),
+        partitions: partitions.collect()
+    })
+}
+
+pub(super) async fn find_coordinator(
+    call: &Call<'_>,
+    request: FindCoordinatorRequest,
+) -> FindCoordinatorResponse {
+    if !(0..=KEY_TYPE_MAX).contains(&request.key_type) {
+        let verdict: Verdict = Err(Refusal::new(
+            Code::InvalidRequest,
+            "only groups and transactions have coordinators",
+        ));
+        return message!(FindCoordinatorResponse {
+            error_code: call.code(&verdict),
+            error_message: why(&verdict),
+            node_id: BrokerId(-1)
+        });
+    }
+    let directory = directory(&call.session.gateway).await;
+    let id = directory.coordinator(&request.key);
+    let address = &directory.all()[&id];
+    message!(FindCoordinatorResponse {
+        error_message: None,
+        node_id: BrokerId(id),
+        host: text(&address.host),
+        port: address.port.into()
+    })
+}
+
+pub(super) async fn describe(
+    call: &Call<'_>,
+    request: DescribeClusterRequest,
+) -> DescribeClusterResponse {
+    if request.endpoint_type != BROKERS {
+        let verdict: Verdict = Err(Refusal::new(
+            Code::MismatchedEndpointType,
+            "there are no controllers: use bootstrap.servers",
+        ));
+        return message!(DescribeClusterResponse {
+            error_code: call.code(&verdict),
+            error_message: why(&verdict)
+        });
+    }
+    let directory = directory(&call.session.gateway).await;
+    let brokers = directory.all().iter().map(|(id, address)| {
+        message!(DescribeClusterBroker {
+            broker_id: BrokerId(*id),
+            host: text(&address.host),
+            port: address.port.into()
+        })
+    });
+    message!(DescribeClusterResponse {
+        cluster_id: text(call.session.gateway.replica().cluster()),
+        controller_id: BrokerId(directory.controller()),
+        brokers: brokers.collect(),
+    })
+}

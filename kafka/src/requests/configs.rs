@@ -1,0 +1,199 @@
+//! The requests that describe and change settings.
+
+use std::collections::HashSet;
+
+use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use kafka_protocol::messages::describe_configs_response::*;
+use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+
+use super::{Call, distinct, text, why};
+use crate::command::Command;
+use crate::error::{Code, Refusal, Verdict, require};
+use crate::limits::{SESSION_MS, TRANSACTION_MS_MAX};
+use crate::settings::Settings;
+
+// Kinds of resources.
+const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
+// Where a value comes from.
+const SET_FOR_TOPIC: i8 = 1;
+const DEFAULT: i8 = 5;
+// What IncrementalAlterConfigs does to a setting.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+const APPEND: i8 = 2;
+const SUBTRACT: i8 = 3;
+
+pub(super) const fn source(is_set: bool) -> i8 {
+    if is_set { SET_FOR_TOPIC } else { DEFAULT }
+}
+
+pub(super) async fn describe(
+    call: &Call<'_>,
+    request: DescribeConfigsRequest,
+) -> DescribeConfigsResponse {
+    let fresh = call.session.gateway.catch_up().await;
+    let resources = distinct(request.resources, |it| (it.resource_type, it.resource_name.clone()));
+    let results = resources.into_iter().map(|resource| {
+        let configs = fresh.clone().and_then(|()| describe_one(call, &resource));
+        message!(DescribeConfigsResult {
+            error_code: call.code(&configs),
+            error_message: why(&configs),
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name,
+            configs: configs.unwrap_or_default(),
+        })
+    });
+    message!(DescribeConfigsResponse { results: results.collect() })
+}
+
+fn describe_one(
+    call: &Call<'_>,
+    resource: &DescribeConfigsResource,
+) -> Verdict<Vec<DescribeConfigsResourceResult>> {
+    let describe = |(name, value, is_set): (&'static str, &str, bool)| {
+        message!(DescribeConfigsResourceResult {
+            name: name.into(),
+            value: Some(text(value)),
+            read_only: resource.resource_type == BROKER,
+            config_source: source(is_set),
+            documentation: None,
+        })
+    };
+    let (state, name) = (&call.session.gateway.replica().state, resource.resource_name.as_str());
+    let mut all: Vec<_> = match resource.resource_type {
+        TOPIC => state.topics.get(name)?.settings.all().map(describe).collect(),
+        BROKER
+            if name.is_empty() || state.brokers.all().keys().any(|id| id.to_string() == name) =>
+        {
+            of_gateway(call).iter().map(|(name, value)| describe((name, value, false))).collect()
+        }
+        _ => {
+            return Err(Refusal::new(
+                Code::InvalidRequest,
+                "only topics and living brokers have settings",
+            ));
+        }
+    };
+    let keys: HashSet<_> = resource.configuration_keys.iter().flatten().collect();
+    all.retain(|it| keys.is_empty() || keys.contains(&it.name));
+    Ok(all)
+}
+
+/// What tools ask a broker before they create topics or begin transactions.
+fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 9] {
+    [
+        ("auto.create.topics.enable", true.to_string()),
+        ("default.replication.factor", 1.to_string()),
+        ("delete.topic.enable", true.to_string()),
+        ("group.max.session.timeout.ms", SESSION_MS.end().to_string()),
+        ("group.min.session.timeout.ms", SESSION_MS.start().to_string()),
+        ("log.cleanup.policy", "delete".to_owned()),
+        ("message.max.bytes", Settings::default().batch_bytes_max().to_string()),
+        ("num.partitions", call.session.service.default_partitions.to_string()),
+        ("transaction.max.timeout.ms", TRANSACTION_MS_MAX.to_string()),
+    ]
+}
+
+pub(super) async fn replace(call: &Call<'_>, request: AlterConfigsRequest) -> AlterConfigsResponse {
+    let mut responses = Vec::new();
+    for resource in request.resources {
+        let replace = |settings: &mut Settings| {
+            *settings = Settings::default();
+            resource.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))
+        };
+        let changed = change(
+            call,
+            resource.resource_type,
+            &resource.resource_name,
+            request.validate_only,
+            replace,
+        )
+        .await;
+        responses.push(message!(alter_configs_response::AlterConfigsResourceResponse {
+            error_code: call.code(&changed),
+            error_message: why(&changed),
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name,
+        }));
+    }
+    message!(AlterConfigsResponse { responses: responses })
+}
+
+pub(super) async fn edit(
+    call: &Call<'_>,
+    request: IncrementalAlterConfigsRequest,
+) -> IncrementalAlterConfigsResponse {
+    let mut responses = Vec::new();
+    for resource in request.resources {
+        let edit = |settings: &mut Settings| {
+            resource.configs.iter().try_for_each(|it| {
+                match (it.config_operation, it.value.as_deref()) {
+                    (SET, value @ Some(_)) => settings.set(&it.name, value),
+                    (DELETE, _) => settings.set(&it.name, None),
+                    (how @ (APPEND | SUBTRACT), Some(items)) => {
+                        settings.edit_list(&it.name, items, how == APPEND)
+                    }
+                    _ => Err(Refusal::new(
+                        Code::InvalidRequest,
+                        "a change lacks its operation or its value",
+                    )),
+                }
+            })
+        };
+        let changed = change(
+            call,
+            resource.resource_type,
+            &resource.resource_name,
+            request.validate_only,
+            edit,
+        )
+        .await;
+        responses.push(message!(
+            incremental_alter_configs_response::AlterConfigsResourceResponse {
+                error_code: call.code(&changed),
+                error_message: why(&changed),
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name,
+            }
+        ));
+    }
+    message!(IncrementalAlterConfigsResponse { responses: responses })
+}
+
+async fn change(
+    call: &Call<'_>,
+    kind: i8,
+    name: &str,
+    only_validates: bool,
+    edit: impl Fn(&mut Settings) -> Verdict,
+) -> Verdict {
+    require!(kind == TOPIC, InvalidConfig, "only topics can be changed: a gateway has flags");
+    let gateway = &call.session.gateway;
+    gateway.catch_up().await?;
+    loop {
+        let topic = gateway.replica().state.topics.get(name)?.clone();
+        let mut settings = topic.settings.clone();
+        edit(&mut settings)?;
+        if settings.shortens(&topic.settings) {
+            call.may(Right::Trim)?;
+        }
+        if !settings.only_shortens(&topic.settings) {
+            call.may(Right::Manage)?;
+        }
+        if only_validates {
+            return gateway.replica().state.topics.check_settings(name, &settings);
+        }
+        let command = Command::SetConfig {
+            name: name.to_owned(),
+            configured_at: topic.configured_at,
+            settings,
+        };
+        match gateway.submit(command).await {
+            // Another change came first.
+            Err(refusal) if refusal.code == Code::NotLeaderOrFollower => {}
+            outcome => return outcome.map(drop),
+        }
+    }
+}

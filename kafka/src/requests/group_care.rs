@@ -1,0 +1,92 @@
+//! The requests by which operators list, describe and delete groups.
+
+use bytes::Bytes;
+use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
+use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
+use kafka_protocol::messages::list_groups_response::ListedGroup;
+use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+
+use super::{Call, distinct, text};
+use crate::command::Command;
+use crate::error::require;
+use crate::state::group::{Group, Phase};
+
+pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGroupsResponse {
+    let (gateway, prepared) = (&call.session.gateway, call.prepare(Right::Read).await);
+    let (state, filter) = (&gateway.replica().state, &request.states_filter);
+    let mut phases = vec![Phase::Empty, Phase::Joining, Phase::Syncing, Phase::Stable];
+    phases.retain(|it| {
+        filter.is_empty() || filter.iter().any(|name| name.eq_ignore_ascii_case(it.kafka_name()))
+    });
+    // Clients ask every gateway, and join the lists.
+    let own = state.groups.all().iter().filter(|(name, group)| {
+        prepared.is_ok()
+            && phases.contains(&group.phase())
+            && state.brokers.coordinates(gateway.presence.id, name)
+    });
+    let groups = own.map(|(name, group)| {
+        message!(ListedGroup {
+            group_id: text(name).into(),
+            protocol_type: text(group.protocol_type()),
+            group_state: group.phase().kafka_name().into()
+        })
+    });
+    message!(ListGroupsResponse { error_code: call.code(&prepared), groups: groups.collect() })
+}
+
+pub(super) async fn describe(
+    call: &Call<'_>,
+    request: DescribeGroupsRequest,
+) -> DescribeGroupsResponse {
+    let prepared = call.prepare(Right::Read).await;
+    let groups = distinct(request.groups, GroupId::clone).into_iter().map(|name| {
+        let described = match call.session.gateway.replica().state.groups.get(&name) {
+            _ if prepared.is_err() => message!(DescribedGroup { error_code: call.code(&prepared) }),
+            Some(group) => describe_group(group),
+            None => message!(DescribedGroup { group_state: "Dead".into() }),
+        };
+        described.with_group_id(name)
+    });
+    message!(DescribeGroupsResponse { groups: groups.collect() })
+}
+
+fn describe_group(group: &Group) -> DescribedGroup {
+    let is_stable = group.phase() == Phase::Stable;
+    let if_stable =
+        |bytes: &[u8]| if is_stable { Bytes::copy_from_slice(bytes) } else { Bytes::new() };
+    let members = group.members().iter().map(|(id, member)| {
+        message!(DescribedGroupMember {
+            member_id: text(id),
+            group_instance_id: member.offer.instance.as_deref().map(text),
+            client_id: text(&member.offer.client),
+            client_host: text(&member.offer.host),
+            member_metadata: if_stable(member.subscription(group.protocol()).unwrap_or_default()),
+            member_assignment: if_stable(&member.assignment),
+        })
+    });
+    message!(DescribedGroup {
+        group_state: group.phase().kafka_name().into(),
+        protocol_type: text(group.protocol_type()),
+        protocol_data: text(if is_stable { group.protocol() } else { "" }),
+        members: members.collect(),
+    })
+}
+
+pub(super) async fn delete(call: &Call<'_>, request: DeleteGroupsRequest) -> DeleteGroupsResponse {
+    let (gateway, prepared, mut results) =
+        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    for name in distinct(request.groups_names, GroupId::clone) {
+        let deleting = async {
+            prepared.clone()?;
+            require!(gateway.replica().state.groups.get(&name).is_some(), GroupIdNotFound);
+            gateway.submit(Command::DeleteGroup { group: name.to_string() }).await
+        };
+        let deleted = deleting.await;
+        results.push(message!(DeletableGroupResult {
+            group_id: name,
+            error_code: call.code(&deleted)
+        }));
+    }
+    message!(DeleteGroupsResponse { results: results })
+}

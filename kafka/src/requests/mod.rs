@@ -1,0 +1,211 @@
+//! Kafka's requests: which there are, and who answers each.
+
+/// A message of the protocol with these fields. The library allows no struct expressions.
+macro_rules! message {
+    ($kind:path { $($field:ident: $value:expr),* $(,)? }) => {{
+        let mut message = <$kind>::default();
+        $(message.$field = $value;)*
+        message
+    }};
+}
+
+mod call;
+mod cluster;
+mod configs;
+mod decode;
+mod fetch;
+mod fetch_answer;
+mod group_care;
+mod list_offsets;
+mod login;
+mod membership;
+mod offsets;
+mod produce;
+mod topics;
+mod transactions;
+
+use std::collections::HashSet;
+use std::hash::Hash;
+use std::ops::RangeInclusive;
+
+use bytes::{Buf as _, Bytes};
+use futures_util::future::BoxFuture;
+use kafka_protocol::messages::{ApiKey, RequestHeader};
+use kafka_protocol::protocol::StrBytes;
+use loglog_ingress::rights::Rights;
+
+use self::call::{Answer, Call};
+use crate::error::Verdict;
+use crate::session::{Close, Session};
+use crate::state::Outcome;
+
+/// The characters of a `client.id` that reach the log and a member's id.
+const CLIENT_CHARS_MAX: usize = 100;
+
+macro_rules! offered {
+    ($($key:ident $versions:expr,)*) => { &[$((ApiKey::$key, stringify!($key), $versions)),*] };
+}
+
+/// Each request with its name and versions.
+const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
+    Produce 3..=12,
+    Fetch 4..=12,
+    ListOffsets 1..=7,
+    Metadata 0..=12,
+    OffsetCommit 2..=8,
+    OffsetFetch 1..=7,
+    FindCoordinator 0..=3,
+    JoinGroup 0..=7,
+    Heartbeat 0..=4,
+    LeaveGroup 0..=4,
+    SyncGroup 0..=5,
+    DescribeGroups 0..=5,
+    ListGroups 0..=4,
+    SaslHandshake 1..=1,
+    ApiVersions 0..=4,
+    CreateTopics 2..=7,
+    DeleteTopics 1..=5,
+    DeleteRecords 0..=2,
+    InitProducerId 0..=4,
+    AddPartitionsToTxn 0..=3,
+    AddOffsetsToTxn 0..=3,
+    EndTxn 0..=5,
+    TxnOffsetCommit 0..=5,
+    DescribeConfigs 1..=4,
+    AlterConfigs 0..=2,
+    SaslAuthenticate 0..=2,
+    CreatePartitions 0..=3,
+    DeleteGroups 0..=2,
+    IncrementalAlterConfigs 0..=1,
+    OffsetDelete 0..=0,
+    DescribeCluster 0..=1,
+};
+
+pub(crate) struct Begun<'a> {
+    /// To be polled once all earlier requests of the connection are answered.
+    pub(crate) answer: BoxFuture<'a, Result<Answer, Close>>,
+    /// Whether the next request must wait for this one's answer.
+    pub(crate) runs_alone: bool,
+}
+
+impl<'a> Begun<'a> {
+    fn alone(answer: impl Future<Output = Result<Answer, Close>> + Send + 'a) -> Self {
+        Self { answer: Box::pin(answer), runs_alone: true }
+    }
+
+    fn answered(answer: Answer) -> Self {
+        Self::alone(async { Ok(answer) })
+    }
+}
+
+pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'_>, Close> {
+    let mut call = read_header(session, &mut frame)?;
+    let Some((_, name, versions)) = OFFERED.iter().find(|it| it.0 == call.key) else {
+        return Err(call.close("this request is not supported"));
+    };
+    session.service.metrics.requests.get_or_create(&[("request", name)]).inc();
+    match call.key {
+        ApiKey::ApiVersions => return login::versions(call, versions).map(Begun::answered),
+        _ if !versions.contains(&call.version) => {
+            let (first, last) = (versions.start(), versions.end());
+            return Err(call.close(format!("only versions {first} to {last} are supported")));
+        }
+        ApiKey::SaslHandshake => return login::handshake(&call, &frame).await.map(Begun::answered),
+        ApiKey::SaslAuthenticate => {
+            return login::authenticate(&call, &frame).await.map(Begun::answered);
+        }
+        _ => {}
+    }
+    let unknown =
+        || call.close("show a known certificate, or a token as the password of SASL/PLAIN");
+    (call.name, call.rights) = session.caller().ok_or_else(unknown)?;
+    match call.key {
+        ApiKey::Produce => produce::begin(call, frame).await,
+        _ => route(call, frame),
+    }
+}
+
+fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, Close> {
+    let mut start = frame.get(..4).ok_or_else(|| Close::because("a request has no header"))?;
+    let (number, version) = (start.get_i16(), start.get_i16());
+    let key = ApiKey::try_from(number).ok();
+    let header = decode::decode::<RequestHeader>(
+        frame,
+        key.map_or(1, |it| it.request_header_version(version)),
+    );
+    let (header, _) =
+        header.map_err(|why| Close::because(format!("the header of request {number}: {why}")))?;
+    let client: String =
+        header.client_id.unwrap_or_default().chars().take(CLIENT_CHARS_MAX).collect();
+    let key = key.ok_or_else(|| {
+        Close::because(format!("request {number} of client '{client}' is not known"))
+    })?;
+    let (correlation, name, rights) = (header.correlation_id, String::new(), Rights::NONE);
+    Ok(Call { session, key, version, correlation, client, name, rights })
+}
+
+fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
+    macro_rules! by {
+        ($handler:path) => {
+            Begun::alone(async move {
+                let (request, _permit) = call.decode(&body).await?;
+                call.answer(&$handler(&call, request).await)
+            })
+        };
+    }
+    Ok(match call.key {
+        ApiKey::Fetch => Begun::alone(fetch::fetch(call, body)),
+        ApiKey::ListOffsets => by!(list_offsets::list),
+        ApiKey::Metadata => by!(cluster::metadata),
+        ApiKey::FindCoordinator => by!(cluster::find_coordinator),
+        ApiKey::DescribeCluster => by!(cluster::describe),
+        ApiKey::JoinGroup => by!(membership::join),
+        ApiKey::SyncGroup => by!(membership::sync),
+        ApiKey::Heartbeat => by!(membership::heartbeat),
+        ApiKey::LeaveGroup => by!(membership::leave),
+        ApiKey::OffsetCommit => by!(offsets::commit),
+        ApiKey::OffsetFetch => by!(offsets::fetch),
+        ApiKey::OffsetDelete => by!(offsets::delete),
+        ApiKey::ListGroups => by!(group_care::list),
+        ApiKey::DescribeGroups => by!(group_care::describe),
+        ApiKey::DeleteGroups => by!(group_care::delete),
+        ApiKey::InitProducerId => by!(transactions::init),
+        ApiKey::AddPartitionsToTxn => by!(transactions::add_partitions),
+        ApiKey::AddOffsetsToTxn => by!(transactions::add_offsets),
+        ApiKey::TxnOffsetCommit => by!(transactions::commit_offsets),
+        ApiKey::EndTxn => by!(transactions::end),
+        ApiKey::CreateTopics => by!(topics::create),
+        ApiKey::DeleteTopics => by!(topics::delete),
+        ApiKey::CreatePartitions => by!(topics::grow),
+        ApiKey::DeleteRecords => by!(topics::delete_records),
+        ApiKey::DescribeConfigs => by!(configs::describe),
+        ApiKey::AlterConfigs => by!(configs::replace),
+        ApiKey::IncrementalAlterConfigs => by!(configs::edit),
+        _ => return Err(call.close("this request is not supported")),
+    })
+}
+
+fn text(text: &str) -> StrBytes {
+    text.to_owned().into()
+}
+
+/// The error message for an answer.
+fn why<T>(verdict: &Verdict<T>) -> Option<StrBytes> {
+    verdict.as_ref().err()?.why.as_deref().map(text)
+}
+
+/// Gives the verdict for each partition of a command in turn. A refusal of the whole is each one's.
+fn each_of(outcome: Verdict<Outcome>) -> impl FnMut() -> Verdict<i64> {
+    let mut each = outcome.map(|outcome| outcome.each.into_iter());
+    move || match &mut each {
+        Ok(each) => each.next().expect("apply gives a verdict for each partition"),
+        Err(refusal) => Err(refusal.clone()),
+    }
+}
+
+/// Without repeats, by which a small request could ask for an answer of any size.
+fn distinct<T, K: Hash + Eq>(mut items: Vec<T>, key: impl Fn(&T) -> K) -> Vec<T> {
+    let mut seen = HashSet::new();
+    items.retain(|item| seen.insert(key(item)));
+    items
+}

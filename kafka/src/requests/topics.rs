@@ -1,0 +1,155 @@
+//! The requests that create, grow and delete topics, and delete their records.
+
+use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::create_topics_response::*;
+use kafka_protocol::messages::delete_records_request::DeleteRecordsTopic;
+use kafka_protocol::messages::delete_records_response::*;
+use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
+use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+
+use super::cluster::uuid;
+use super::configs::source;
+use super::{Call, distinct, each_of, text, why};
+use crate::command::Command;
+use crate::error::{Verdict, require};
+use crate::limits::PARTITIONS_MAX;
+use crate::settings::Settings;
+use crate::state::topics::Topics;
+
+/// In the place of a number of partitions it means the default, and in that of an offset the end.
+const UNSPECIFIED: i32 = -1;
+
+pub(super) async fn create(call: &Call<'_>, request: CreateTopicsRequest) -> CreateTopicsResponse {
+    let (prepared, mut results) = (call.prepare(Right::Append).await, Vec::new());
+    for topic in distinct(request.topics, |it| it.name.clone()) {
+        let creating = async {
+            prepared.clone()?;
+            require!(results.len() < PARTITIONS_MAX, PolicyViolation);
+            create_one(call, &topic, request.validate_only).await
+        };
+        let created = creating.await;
+        let (code, why) = (call.code(&created), why(&created));
+        results.push(
+            created
+                .unwrap_or_default()
+                .with_name(topic.name)
+                .with_error_code(code)
+                .with_error_message(why),
+        );
+    }
+    message!(CreateTopicsResponse { topics: results })
+}
+
+async fn create_one(
+    call: &Call<'_>,
+    topic: &CreatableTopic,
+    only_validates: bool,
+) -> Verdict<CreatableTopicResult> {
+    let (gateway, name) = (&call.session.gateway, topic.name.to_string());
+    let partitions = match (topic.num_partitions, topic.assignments.len()) {
+        (UNSPECIFIED, 0) => call.session.service.default_partitions,
+        (UNSPECIFIED, assigned) => assigned.try_into().unwrap_or(i32::MAX),
+        (number, _) => number,
+    };
+    gateway.replica().state.topics.check_new(&name, partitions)?;
+    let mut settings = Settings::default();
+    topic.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))?;
+    let configs = settings.all().map(|(name, value, is_set)| {
+        message!(CreatableTopicConfigs {
+            name: name.into(),
+            value: Some(text(value)),
+            config_source: source(is_set)
+        })
+    });
+    let mut result = message!(CreatableTopicResult {
+        num_partitions: partitions,
+        replication_factor: 1,
+        configs: Some(configs.collect())
+    });
+    if !only_validates {
+        result.topic_id =
+            uuid(gateway.submit(Command::CreateTopic { name, partitions, settings }).await?.at);
+    }
+    Ok(result)
+}
+
+pub(super) async fn grow(
+    call: &Call<'_>,
+    request: CreatePartitionsRequest,
+) -> CreatePartitionsResponse {
+    let (gateway, prepared, mut results) =
+        (&call.session.gateway, call.prepare(Right::Append).await, Vec::new());
+    for topic in request.topics {
+        let (name, total) = (topic.name.to_string(), topic.count);
+        let mut grown = prepared
+            .clone()
+            .and_then(|()| gateway.replica().state.topics.check_growth(&name, total));
+        if grown.is_ok() && !request.validate_only {
+            grown = gateway.submit(Command::AddPartitions { name, total }).await.map(drop);
+        }
+        results.push(message!(CreatePartitionsTopicResult {
+            name: topic.name,
+            error_code: call.code(&grown),
+            error_message: why(&grown)
+        }));
+    }
+    message!(CreatePartitionsResponse { results: results })
+}
+
+pub(super) async fn delete(call: &Call<'_>, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
+    let (gateway, prepared, mut results) =
+        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    for name in distinct(request.topic_names, TopicName::clone) {
+        let deleting = async {
+            prepared.clone()?;
+            let id = gateway.replica().state.topics.get(&name)?.id;
+            gateway.submit(Command::DeleteTopic { name: name.to_string(), id }).await
+        };
+        let deleted = deleting.await;
+        results.push(message!(DeletableTopicResult {
+            name: Some(name),
+            error_code: call.code(&deleted),
+            error_message: why(&deleted)
+        }));
+    }
+    message!(DeleteTopicsResponse { responses: results })
+}
+
+pub(super) async fn delete_records(
+    call: &Call<'_>,
+    request: DeleteRecordsRequest,
+) -> DeleteRecordsResponse {
+    let (gateway, prepared, mut results) =
+        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    for topic in request.topics {
+        let command =
+            prepared.clone().and_then(|()| deletion(&gateway.replica().state.topics, &topic));
+        let mut next = each_of(async { gateway.submit(command?).await }.await);
+        let partitions = topic.partitions.iter().map(|partition| {
+            let start = next();
+            message!(DeleteRecordsPartitionResult {
+                partition_index: partition.partition_index,
+                error_code: call.code(&start),
+                low_watermark: start.unwrap_or(-1)
+            })
+        });
+        results.push(message!(DeleteRecordsTopicResult {
+            partitions: partitions.collect(),
+            name: topic.name
+        }));
+    }
+    message!(DeleteRecordsResponse { topics: results })
+}
+
+/// It names the present ends, so that a delayed command deletes no later records.
+fn deletion(topics: &Topics, wanted: &DeleteRecordsTopic) -> Verdict<Command> {
+    let (name, configured_at) = (wanted.name.to_string(), topics.get(&wanted.name)?.configured_at);
+    let before =
+        wanted.partitions.iter().map(|it| match topics.find(&wanted.name, it.partition_index) {
+            Ok((id, partition)) if it.offset == i64::from(UNSPECIFIED) => (id.index, partition.end),
+            _ => (it.partition_index, it.offset),
+        });
+    Ok(Command::DeleteRecords { name, configured_at, before: before.collect() })
+}

@@ -1,0 +1,181 @@
+//! The requests of idempotent and transactional producers, other than Produce.
+
+use kafka_protocol::messages::add_partitions_to_txn_response::*;
+use kafka_protocol::messages::txn_offset_commit_response::*;
+use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+
+use super::membership::membership;
+use super::offsets::position;
+use super::{Call, each_of};
+use crate::command::{ByTopic, Command, ProducerEpoch, Transactional};
+use crate::error::{Code, Refusal, Verdict, require};
+use crate::limits::TRANSACTION_MS_MAX;
+use crate::state::Outcome;
+
+/// From this version on, EndTxn and TxnOffsetCommit follow version 2 of transactions.
+const RAISES_EPOCHS: i16 = 5;
+
+fn transactional(name: &str, id: ProducerId, epoch: i16) -> Transactional {
+    Transactional { name: name.to_owned(), producer: ProducerEpoch { id: id.0, epoch } }
+}
+
+fn next_producer(outcome: &Verdict<Outcome>) -> ProducerEpoch {
+    outcome.as_ref().ok().and_then(|it| it.producer).unwrap_or(ProducerEpoch { id: -1, epoch: -1 })
+}
+
+pub(super) async fn init(
+    call: &Call<'_>,
+    request: InitProducerIdRequest,
+) -> InitProducerIdResponse {
+    let (name, timeout_ms) =
+        (request.transactional_id.map(|it| it.to_string()), request.transaction_timeout_ms);
+    let current = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
+    let initializing = async {
+        if name.is_none() {
+            call.may(Right::Append)
+                .map_err(|it| Refusal { code: Code::ClusterAuthorizationFailed, ..it })?;
+        }
+        require!(
+            name.is_none() || (1..=TRANSACTION_MS_MAX).contains(&timeout_ms),
+            InvalidTransactionTimeout,
+            "transaction.timeout.ms is {timeout_ms}, but must be from 1 to {TRANSACTION_MS_MAX}"
+        );
+        // If the client has given up on this request, it would fence that client's next attempt.
+        check_awaited(call).await?;
+        let current = Some(current).filter(|it| it.id >= 0);
+        call.submit(Right::Append, Command::InitProducer { name, timeout_ms, current }).await
+    };
+    let outcome = initializing.await;
+    let ProducerEpoch { id, epoch } = next_producer(&outcome);
+    message!(InitProducerIdResponse {
+        error_code: call.code(&outcome),
+        producer_id: ProducerId(id),
+        producer_epoch: epoch
+    })
+}
+
+async fn add(call: &Call<'_>, who: Transactional, partitions: ByTopic<()>) -> Verdict<Outcome> {
+    let producer = who.producer;
+    let outcome = call.submit(Right::Append, Command::AddToTransaction { who, partitions }).await?;
+    call.session.note_added(Some((producer, outcome.at)));
+    Ok(outcome)
+}
+
+pub(super) async fn add_partitions(
+    call: &Call<'_>,
+    request: AddPartitionsToTxnRequest,
+) -> AddPartitionsToTxnResponse {
+    let who = transactional(
+        &request.v3_and_below_transactional_id,
+        request.v3_and_below_producer_id,
+        request.v3_and_below_producer_epoch,
+    );
+    let topics = request.v3_and_below_topics;
+    let partitions = topics
+        .iter()
+        .map(|it| (it.name.to_string(), it.partitions.iter().map(|index| (*index, ())).collect()))
+        .collect();
+    let mut next = each_of(add(call, who, partitions).await);
+    let topics = topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|index| {
+            message!(AddPartitionsToTxnPartitionResult {
+                partition_index: *index,
+                partition_error_code: call.code(&next())
+            })
+        });
+        message!(AddPartitionsToTxnTopicResult {
+            results_by_partition: partitions.collect(),
+            name: topic.name
+        })
+    });
+    message!(AddPartitionsToTxnResponse { results_by_topic_v3_and_below: topics.collect() })
+}
+
+/// A transaction may commit the offsets of any group, so this only opens it.
+pub(super) async fn add_offsets(
+    call: &Call<'_>,
+    request: AddOffsetsToTxnRequest,
+) -> AddOffsetsToTxnResponse {
+    let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
+    let added = add(call, who, Vec::new()).await;
+    message!(AddOffsetsToTxnResponse { error_code: call.code(&added) })
+}
+
+/// Returns an end of the log at which the client still waited for this request. A client that gives
+/// up on a request closes its connection.
+async fn check_awaited(call: &Call<'_>) -> Verdict<u64> {
+    call.prepare(Right::Append).await?;
+    let end = call.session.gateway.progress.applied().get();
+    require!(!call.session.is_closed(), CoordinatorNotAvailable);
+    Ok(end)
+}
+
+/// Submits a command that must not reach a later transaction of `producer`. In version 1 all its
+/// transactions have the same epoch, so `command` gets an offset before which this one began.
+async fn submit_within(
+    call: &Call<'_>,
+    producer: ProducerEpoch,
+    command: impl FnOnce(Option<u64>) -> Command,
+) -> Verdict<Outcome> {
+    let began_before = match call.session.added_at(producer) {
+        _ if call.version >= RAISES_EPOCHS => None,
+        Some(at) => Some(at + 1),
+        None => Some(check_awaited(call).await?),
+    };
+    // The client may have begun this transaction on another connection. Then its retry must pass.
+    call.submit(Right::Append, command(began_before))
+        .await
+        .inspect_err(|_| call.session.note_added(None))
+}
+
+pub(super) async fn commit_offsets(
+    call: &Call<'_>,
+    request: TxnOffsetCommitRequest,
+) -> TxnOffsetCommitResponse {
+    let by = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
+    let who = membership(
+        &request.group_id,
+        &request.member_id,
+        request.group_instance_id.as_ref(),
+        request.generation_id_or_member_epoch,
+    );
+    let offsets = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            (it.partition_index, position(it.committed_offset, it.committed_metadata.as_ref()))
+        });
+        (topic.name.to_string(), partitions.collect())
+    });
+    let (producer, offsets) = (by.producer, offsets.collect());
+    let command = |before| Command::Commit { who, within: Some((by, before)), offsets };
+    let mut next = each_of(match call.may(Right::Read) {
+        Ok(()) => submit_within(call, producer, command).await,
+        Err(refusal) => Err(Refusal { code: Code::GroupAuthorizationFailed, ..refusal }),
+    });
+    let topics = request.topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            message!(TxnOffsetCommitResponsePartition {
+                partition_index: it.partition_index,
+                error_code: call.code(&next())
+            })
+        });
+        message!(TxnOffsetCommitResponseTopic {
+            partitions: partitions.collect(),
+            name: topic.name
+        })
+    });
+    message!(TxnOffsetCommitResponse { topics: topics.collect() })
+}
+
+pub(super) async fn end(call: &Call<'_>, request: EndTxnRequest) -> EndTxnResponse {
+    let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
+    let (producer, commits) = (who.producer, request.committed);
+    let command = |began_before| Command::EndTransaction { who, commits, began_before };
+    let outcome = submit_within(call, producer, command).await;
+    let ProducerEpoch { id, epoch } = next_producer(&outcome);
+    message!(EndTxnResponse {
+        error_code: call.code(&outcome),
+        producer_id: ProducerId(id),
+        producer_epoch: epoch
+    })
+}

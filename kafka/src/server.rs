@@ -1,0 +1,226 @@
+//! The life of a gateway: it listens, gets a store, serves, and says when it goes.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use loglog_client::Client;
+use loglog_gateway::{Gate, Port};
+use loglog_ingress::{ConnectionTasks, Incoming};
+use redb::Durability;
+use slog::{Logger, info, warn};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::command::Command;
+use crate::error::GatewayError;
+use crate::folder::Folder;
+use crate::gateway::Gateway;
+use crate::options::{Address, Options};
+use crate::presence::{self, Presence};
+use crate::service::Service;
+use crate::{checkpoint, connection, retention, timers};
+
+/// How long a stop waits for the log, and again for connections.
+const GRACE: Duration = Duration::from_secs(2);
+/// The wait before another attempt to start.
+const RETRY_WAIT: Duration = Duration::from_secs(1);
+
+/// A gateway that listens.
+pub struct Server {
+    incoming: Incoming,
+    address: SocketAddr,
+    runner: Runner,
+}
+
+/// Keeps a [`Gateway`] behind the service.
+struct Runner {
+    log: Client,
+    options: Options,
+    advertised: Address,
+    folder: Folder,
+    service: Arc<Service>,
+}
+
+impl Server {
+    /// Prepares to serve the topics in `log`, in the current runtime, which should have one thread.
+    /// It raises the process's limit of open files.
+    ///
+    /// # Errors
+    /// [`GatewayError`] says what to change.
+    pub fn new(log: Client, options: Options, logger: Logger) -> Result<Self, GatewayError> {
+        let address = options.listen;
+        if !address.ip().is_loopback() && options.serve_tls.is_none() && !options.open {
+            return Err(GatewayError::Unprotected { address });
+        }
+        if address.ip().is_unspecified() && options.advertise.is_none() {
+            return Err(GatewayError::NotAdvertised { address });
+        }
+        let port = Port::new(Arc::new(Gate::open(
+            options.serve_tls.as_deref(),
+            options.access.as_deref(),
+        )?));
+        let (incoming, address) =
+            port.listen(address).map_err(|source| GatewayError::Listen { address, source })?;
+        let own = Address { host: address.ip().to_string(), port: address.port() };
+        let runner = Runner {
+            log,
+            advertised: options.advertise.clone().unwrap_or(own),
+            folder: Folder::lock(&options.data)?,
+            service: Arc::new(Service::new(port, &options, logger)),
+            options,
+        };
+        Ok(Self { incoming, address, runner })
+    }
+
+    /// Where it listens.
+    #[must_use]
+    pub const fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Waits until [`Self::serve`] has caught up with the log, and answers Kafka's clients.
+    pub fn ready(&self) -> impl Future<Output = ()> + use<> {
+        let mut gateway = self.runner.service.gateway.subscribe();
+        async move {
+            if gateway.wait_for(Option::is_some).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
+    /// Serves until `stop` is done. The futures are boxed, or each program that runs a gateway
+    /// would compile all of it again.
+    ///
+    /// # Errors
+    /// [`GatewayError`] if the store fails, or the log does not continue it.
+    #[must_use]
+    pub fn serve(
+        self,
+        stop: BoxFuture<'static, ()>,
+    ) -> BoxFuture<'static, Result<(), GatewayError>> {
+        Box::pin(self.serve_until(stop))
+    }
+
+    async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
+        let Self { mut incoming, runner, .. } = self;
+        let (service, logger) = (&runner.service, runner.service.logger.clone());
+        let mut helpers = JoinSet::new();
+        helpers.spawn(Arc::clone(&service.port.scheduler).run());
+        helpers.spawn(Arc::clone(&service.port.gate).watch(move |why| warn!(logger, "{}", why)));
+        let mut connections = ConnectionTasks::new(service.port.table.clone());
+        let accepting = async {
+            loop {
+                let Ok(socket) = incoming.next().await else { continue };
+                connections.spawn(socket, |socket, slot| {
+                    connection::serve(Arc::clone(service), socket, slot)
+                });
+            }
+        };
+        // These tasks go on during the stop, so that requests in flight get their answers.
+        let mut applying = JoinSet::new();
+        tokio::select! {
+            () = accepting => {}
+            error = runner.run(&mut applying) => return Err(error),
+            () = stop => {}
+        }
+        let Some(gateway) = service.gateway.borrow().clone() else { return Ok(()) };
+        // If this fails, the others notice the silence.
+        let gone = Command::Gone { id: runner.options.id, alive_at: None };
+        let _ = timeout(GRACE, gateway.submit_apart(gone, &[])).await;
+        drop(incoming);
+        service.gateway.send_replace(None);
+        let _ = timeout(GRACE, connections.ended()).await;
+        // If this fails, the next start applies a little more.
+        let _ = gateway.save(Durability::Immediate).await;
+        Ok(())
+    }
+}
+
+impl Runner {
+    /// Returns the first error that neither waiting nor a new store cures.
+    async fn run(&self, applying: &mut JoinSet<GatewayError>) -> GatewayError {
+        let (logger, mut needs_store) = (&self.service.logger, !self.folder.has_store());
+        loop {
+            let Err(error) = self.run_once(&mut needs_store, applying).await;
+            self.service.gateway.send_replace(None);
+            applying.shutdown().await;
+            match &error {
+                GatewayError::Log(cause) if cause.is_retryable() => {
+                    warn!(logger, "waiting for the log: {}", cause)
+                }
+                GatewayError::Log(_) if error.needs_new_store() => {
+                    warn!(logger, "the log was trimmed beyond the store: building a new one");
+                }
+                _ if error.needs_new_store() => {
+                    warn!(logger, "the store is damaged: building a new one")
+                }
+                _ => return error,
+            }
+            needs_store |= error.needs_new_store();
+            sleep(RETRY_WAIT).await;
+        }
+    }
+
+    async fn run_once(
+        &self,
+        needs_store: &mut bool,
+        applying: &mut JoinSet<GatewayError>,
+    ) -> Result<Infallible, GatewayError> {
+        let (log, logger) = (self.log.clone(), self.service.logger.clone());
+        let (store, replica) = match needs_store {
+            true => self.folder.build(&log, self.options.no_topics_trimmed, &logger).await?,
+            false => self.folder.open(&log).await?,
+        };
+        *needs_store = false;
+        info!(logger, "applying the log"; "from" => replica.end().get());
+        let presence = Presence::new(self.options.id, self.advertised.clone());
+        let (gateway, inboxes) = Gateway::new(log, logger, presence, store, replica);
+        applying.spawn(Arc::clone(&gateway).run(inboxes));
+        let progress = Arc::clone(&gateway.progress);
+        applying.spawn(async {
+            progress.run().await;
+            std::future::pending().await
+        });
+        tokio::select! {
+            Some(ended) = applying.join_next() => {
+                Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))
+            }
+            error = self.take_part(gateway) => Err(error),
+        }
+    }
+
+    /// Catches up, and then does this gateway's share of the work.
+    async fn take_part(&self, gateway: Arc<Gateway>) -> GatewayError {
+        loop {
+            let why = match gateway.progress.catch_up().await {
+                Ok(()) => {
+                    // If this fails, it is tried again while the gateway serves.
+                    let _ = retention::follow_trims(&gateway, &mut (0, 0)).await;
+                    match presence::announce(&gateway).await {
+                        Ok(()) => break,
+                        Err(GatewayError::Append(error)) if error.is_retryable() => {
+                            error.to_string()
+                        }
+                        Err(error) => return error,
+                    }
+                }
+                Err(behind) => behind.to_string(),
+            };
+            info!(gateway.logger, "not ready yet: {}", why; "applied" => gateway.progress.applied().get());
+            sleep(RETRY_WAIT).await;
+        }
+        self.service.gateway.send_replace(Some(Arc::clone(&gateway)));
+        let own = || Arc::clone(&gateway);
+        let duties = async {
+            tokio::join!(timers::run(own()), checkpoint::run(own()), retention::run(own()));
+            std::future::pending().await
+        };
+        tokio::select! {
+            error = presence::keep_announcing(own()) => error,
+            error = duties => error,
+        }
+    }
+}

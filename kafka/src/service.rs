@@ -1,0 +1,76 @@
+//! What all connections share. It outlasts a store that is built anew.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use loglog_gateway::Port;
+use loglog_ingress::Quota;
+use loglog_ingress::limits::kafka as limits;
+use parking_lot::Mutex;
+use slog::{Logger, warn};
+use tokio::sync::watch;
+
+use crate::gateway::Gateway;
+use crate::metrics::Metrics;
+use crate::options::Options;
+
+/// Clients repeat a refused request at once, which must not fill a disk.
+const REFUSALS_LOGGED_PER_SECOND: u32 = 20;
+
+pub(crate) struct Service {
+    pub(crate) port: Port,
+    pub(crate) quotas: Quotas,
+    pub(crate) metrics: Metrics,
+    pub(crate) logger: Logger,
+    /// `None` while it catches up or stops.
+    pub(crate) gateway: watch::Sender<Option<Arc<Gateway>>>,
+    pub(crate) default_partitions: i32,
+    pub(crate) is_open: bool,
+    /// When the present second began, and its refusals.
+    refusals: Mutex<(Instant, u32)>,
+}
+
+/// A request takes them in this order, so that none waits for what a waiting one holds.
+pub(crate) struct Quotas {
+    pub(crate) frames: Quota,
+    pub(crate) fields: Quota,
+    pub(crate) records: Quota,
+    pub(crate) reads: Quota,
+    pub(crate) unpacking: Quota,
+    pub(crate) answers: Quota,
+}
+
+impl Service {
+    pub(crate) fn new(port: Port, options: &Options, logger: Logger) -> Self {
+        Self {
+            port,
+            quotas: Quotas {
+                frames: Quota::new(limits::FRAMES_QUOTA),
+                fields: Quota::new(limits::FIELDS_QUOTA),
+                records: Quota::new(limits::RECORDS_QUOTA),
+                reads: Quota::new(limits::READS_QUOTA),
+                unpacking: Quota::new(limits::UNPACKING_QUOTA),
+                answers: Quota::new(limits::ANSWERS_QUOTA),
+            },
+            metrics: Metrics::new(),
+            logger,
+            gateway: watch::Sender::new(None),
+            default_partitions: options.partitions,
+            is_open: options.open,
+            refusals: Mutex::new((Instant::now(), 0)),
+        }
+    }
+
+    /// Logs what has happened to the client at `host`. The cause may quote that client.
+    pub(crate) fn tell(&self, what: &str, host: &str, cause: impl std::fmt::Display) {
+        let (began, count) = &mut *self.refusals.lock();
+        if began.elapsed() >= Duration::from_secs(1) {
+            (*began, *count) = (Instant::now(), 0);
+        }
+        *count += 1;
+        if *count <= REFUSALS_LOGGED_PER_SECOND {
+            let cause = cause.to_string().trim_end().replace(char::is_control, "\u{fffd}");
+            warn!(self.logger, "{}: {:.1000}", what, cause; "from" => host);
+        }
+    }
+}

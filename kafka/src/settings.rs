@@ -1,0 +1,208 @@
+//! The settings of a topic, under Kafka's names.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Code, Refusal, Verdict, require};
+
+/// More than any sensible value needs.
+const VALUE_BYTES_MAX: usize = 128;
+const NO_LIMIT: &str = "9223372036854775807";
+
+const POLICY: &str = "cleanup.policy";
+const RETENTION_MS: &str = "retention.ms";
+const RETENTION_BYTES: &str = "retention.bytes";
+const BATCH_BYTES: &str = "max.message.bytes";
+const COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
+const TOMBSTONE_MS: &str = "delete.retention.ms";
+
+#[derive(Clone, Copy)]
+enum Allowed {
+    /// A whole number of at least this.
+    From(i64),
+    Policies,
+    /// Only the default: any other value would have the gateway change or refuse timestamps.
+    Default,
+    /// The setting has no meaning here.
+    Anything,
+}
+
+/// Each setting with its default.
+const KNOWN: [(&str, &str, Allowed); 35] = [
+    (POLICY, "delete", Allowed::Policies),
+    // Not -1: a tool that copies a topic's settings would make the copy a kept topic.
+    (RETENTION_MS, NO_LIMIT, Allowed::From(-1)),
+    (RETENTION_BYTES, "-1", Allowed::From(-1)),
+    (BATCH_BYTES, "1048588", Allowed::From(0)),
+    (COMPACTION_LAG_MS, "3600000", Allowed::From(0)),
+    (TOMBSTONE_MS, "86400000", Allowed::From(0)),
+    ("message.timestamp.type", "CreateTime", Allowed::Default),
+    ("message.timestamp.after.max.ms", NO_LIMIT, Allowed::Default),
+    ("message.timestamp.before.max.ms", NO_LIMIT, Allowed::Default),
+    ("message.timestamp.difference.max.ms", NO_LIMIT, Allowed::Default),
+    ("compression.type", "producer", Allowed::Anything),
+    ("compression.gzip.level", "-1", Allowed::Anything),
+    ("compression.lz4.level", "9", Allowed::Anything),
+    ("compression.zstd.level", "3", Allowed::Anything),
+    ("file.delete.delay.ms", "60000", Allowed::Anything),
+    ("flush.messages", "1", Allowed::Anything),
+    ("flush.ms", "0", Allowed::Anything),
+    ("follower.replication.throttled.replicas", "", Allowed::Anything),
+    ("index.interval.bytes", "4096", Allowed::Anything),
+    ("leader.replication.throttled.replicas", "", Allowed::Anything),
+    ("local.retention.bytes", "-2", Allowed::Anything),
+    ("local.retention.ms", "-2", Allowed::Anything),
+    ("max.compaction.lag.ms", NO_LIMIT, Allowed::Anything),
+    ("message.downconversion.enable", "false", Allowed::Anything),
+    ("message.format.version", "3.0-IV1", Allowed::Anything),
+    ("min.cleanable.dirty.ratio", "0.5", Allowed::Anything),
+    ("min.insync.replicas", "1", Allowed::Anything),
+    ("preallocate", "false", Allowed::Anything),
+    ("remote.log.copy.disable", "false", Allowed::Anything),
+    ("remote.storage.enable", "false", Allowed::Anything),
+    ("segment.bytes", "1073741824", Allowed::Anything),
+    ("segment.index.bytes", "10485760", Allowed::Anything),
+    ("segment.jitter.ms", "0", Allowed::Anything),
+    ("segment.ms", "604800000", Allowed::Anything),
+    ("unclean.leader.election.enable", "false", Allowed::Anything),
+];
+
+/// What was set for a topic. All else has its default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Settings(BTreeMap<String, String>);
+
+fn items(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim)
+}
+
+fn default_of(name: &str) -> &'static str {
+    KNOWN.iter().find(|known| known.0 == name).map_or("", |known| known.1)
+}
+
+impl Settings {
+    /// `None` brings the default back.
+    pub(crate) fn set(&mut self, name: &str, value: Option<&str>) -> Verdict {
+        let unknown = || format!("topics have no setting '{name:.100}': check its spelling");
+        let known = KNOWN.iter().find(|known| known.0 == name);
+        let (_, default, allowed) =
+            known.ok_or_else(|| Refusal::new(Code::InvalidConfig, unknown()))?;
+        let Some(value) = value.map(str::trim) else {
+            self.0.remove(name);
+            return Ok(());
+        };
+        require!(
+            value.len() <= VALUE_BYTES_MAX,
+            InvalidConfig,
+            "{name} may have at most {VALUE_BYTES_MAX} bytes"
+        );
+        match *allowed {
+            Allowed::From(least) => require!(
+                value.parse().is_ok_and(|number: i64| number >= least),
+                InvalidConfig,
+                "{name} is '{value}', but must be a whole number of at least {least}"
+            ),
+            Allowed::Policies => require!(
+                items(value).all(|policy| ["compact", "delete"].contains(&policy)),
+                InvalidConfig,
+                "{name} is '{value}', but must be 'delete', 'compact' or 'compact,delete'"
+            ),
+            Allowed::Default => require!(
+                value == *default,
+                InvalidConfig,
+                "{name} cannot be '{value}', since records are stored with the timestamps that \
+                 their producer gave them: leave it at {default}"
+            ),
+            Allowed::Anything => {}
+        }
+        self.0.insert(name.to_owned(), value.to_owned());
+        Ok(())
+    }
+
+    /// Adds the items of `change` to a setting that is a list, or removes them.
+    pub(crate) fn edit_list(&mut self, name: &str, change: &str, adds: bool) -> Verdict {
+        let is_list = name == POLICY || name.ends_with(".throttled.replicas");
+        require!(is_list, InvalidConfig, "'{name:.100}' is not a list: set its whole value");
+        let stays = |old: &&str| !old.is_empty() && items(change).all(|item| item != *old);
+        let list: Vec<_> =
+            items(self.get(name)).filter(stays).chain(adds.then_some(change)).collect();
+        self.set(name, Some(&list.join(",")))
+    }
+
+    /// Each setting's name and value, and whether it was set.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+        KNOWN.iter().map(|(name, ..)| (*name, self.get(name), self.0.contains_key(*name)))
+    }
+
+    fn get(&self, name: &str) -> &str {
+        self.0.get(name).map_or_else(|| default_of(name), String::as_str)
+    }
+
+    /// `None` if the value means that there is no limit.
+    fn limit(&self, name: &str) -> Option<u64> {
+        Some(self.get(name)).filter(|value| *value != NO_LIMIT)?.parse().ok()
+    }
+
+    fn has_policy(&self, wanted: &str) -> bool {
+        items(self.get(POLICY)).any(|policy| policy == wanted)
+    }
+
+    pub(crate) fn is_compacted(&self) -> bool {
+        self.has_policy("compact")
+    }
+
+    /// Whether the topic's records outlive trims of the log.
+    pub(crate) fn is_kept(&self) -> bool {
+        self.is_compacted() || self.get(RETENTION_MS).parse() == Ok(-1)
+    }
+
+    pub(crate) fn retention_ms(&self) -> Option<u64> {
+        self.limit(RETENTION_MS).filter(|_| self.has_policy("delete"))
+    }
+
+    pub(crate) fn retention_bytes(&self) -> Option<u64> {
+        self.limit(RETENTION_BYTES).filter(|_| self.has_policy("delete"))
+    }
+
+    pub(crate) fn batch_bytes_max(&self) -> u64 {
+        self.limit(BATCH_BYTES).unwrap_or(u64::MAX)
+    }
+
+    /// The age from which a record may be compacted.
+    pub(crate) fn compaction_lag_ms(&self) -> u64 {
+        self.at_least_default(COMPACTION_LAG_MS)
+    }
+
+    /// The age from which a tombstone may go. The value that it deletes stays until the tombstone
+    /// can be compacted, and whoever has read that value must still find the tombstone.
+    pub(crate) fn tombstone_ms(&self) -> u64 {
+        self.at_least_default(TOMBSTONE_MS).saturating_add(self.compaction_lag_ms())
+    }
+
+    fn at_least_default(&self, name: &str) -> u64 {
+        self.limit(name).unwrap_or(u64::MAX).max(default_of(name).parse().unwrap_or_default())
+    }
+
+    /// Whether records may go earlier than with the `old` settings.
+    pub(crate) fn shortens(&self, old: &Self) -> bool {
+        let limits = |it: &Self| {
+            let compaction = |age| it.is_compacted().then_some(age);
+            let (lag, tombstones) =
+                (compaction(it.compaction_lag_ms()), compaction(it.tombstone_ms()));
+            [it.retention_ms(), it.retention_bytes(), lag, tombstones]
+                .map(|it| it.unwrap_or(u64::MAX))
+        };
+        (old.is_kept() && !self.is_kept())
+            || limits(self).into_iter().zip(limits(old)).any(|(new, old)| new < old)
+    }
+
+    /// Whether each setting that differs from the `old` ones lets records go earlier.
+    pub(crate) fn only_shortens(&self, old: &Self) -> bool {
+        let mut changes = self.all().filter(|(name, value, _)| *value != old.get(name));
+        self.shortens(old)
+            && changes.all(|(name, value, _)| {
+                let mut single = old.clone();
+                single.set(name, Some(value)).is_ok() && single.shortens(old)
+            })
+    }
+}

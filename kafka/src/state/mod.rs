@@ -1,0 +1,300 @@
+//! The state that all gateways agree on, and how a command changes it.
+//!
+//! Apply uses no clock, no random number, no option and no stored batch. A field whose name ends in
+//! `_at` is the offset of an entry in the log. The tables' rows are a format: they lie in stores
+//! and in checkpoints.
+
+pub(crate) mod brokers;
+mod clock;
+pub(crate) mod group;
+mod groups;
+mod offsets;
+mod producers;
+pub(crate) mod table;
+pub(crate) mod topics;
+mod transactions;
+
+use self::brokers::Brokers;
+use self::clock::Clock;
+use self::groups::Groups;
+use self::offsets::Offsets;
+use self::producers::Producers;
+use self::table::Stored;
+use self::topics::{PartitionId, Topics};
+use self::transactions::{Ended, Transactions};
+use crate::command::{
+    ByTopic, Command, Membership, Position, Produced, ProducerEpoch, Transactional,
+};
+use crate::error::{Code, Verdict, require};
+use crate::rows::{Abort, Row};
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) brokers: Brokers,
+    pub(crate) clock: Clock,
+    pub(crate) topics: Topics,
+    pub(crate) producers: Producers,
+    pub(crate) transactions: Transactions,
+    pub(crate) groups: Groups,
+    pub(crate) offsets: Offsets,
+}
+
+/// Bytes of an entry, and their offset in the log.
+#[derive(Clone, Copy)]
+pub(crate) struct Data<'a> {
+    pub(crate) offset: u64,
+    pub(crate) bytes: &'a [u8],
+}
+
+/// What a command's sender learns.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Outcome {
+    /// The offset of the command's entry.
+    pub(crate) at: u64,
+    /// For each partition that the command names: an offset in it, if the command has one.
+    pub(crate) each: Vec<Verdict<i64>>,
+    /// How the producer goes on.
+    pub(crate) producer: Option<ProducerEpoch>,
+}
+
+/// What commands have done outside the state.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Effects {
+    pub(crate) rows: Vec<(PartitionId, Row)>,
+    pub(crate) aborts: Vec<(PartitionId, Abort)>,
+    /// Groups whose waiting members should look again.
+    pub(crate) groups: Vec<String>,
+}
+
+impl State {
+    pub(crate) fn tables(&mut self) -> Vec<&mut dyn Stored> {
+        let mut tables = vec![self.brokers.table(), self.clock.table(), self.groups.table()];
+        tables.extend(self.topics.tables());
+        tables.extend(self.producers.tables());
+        tables.extend(self.transactions.tables());
+        tables.extend(self.offsets.tables());
+        tables
+    }
+
+    /// Carries out the command of the entry at offset `at`.
+    pub(crate) fn apply(
+        &mut self,
+        at: u64,
+        command: Command,
+        data: Data<'_>,
+        effects: &mut Effects,
+    ) -> Verdict<Outcome> {
+        let mut outcome = Outcome { at, ..Outcome::default() };
+        match command {
+            Command::Alive { id, address, time } => {
+                self.brokers.alive(at, id, address)?;
+                time.into_iter().filter(|it| it.offset < at).for_each(|it| self.clock.note(it));
+            }
+            Command::Gone { id, alive_at } => self.brokers.gone(id, alive_at),
+            Command::CreateTopic { name, partitions, settings } => {
+                self.topics.create(at, name, partitions, settings)?;
+            }
+            Command::DeleteTopic { name, id } => {
+                self.topics.delete(&name, id)?;
+                self.producers.forget_topic(id);
+                self.offsets.remove_where(|_, partition| partition.topic == id);
+            }
+            Command::AddPartitions { name, total } => self.topics.grow(&name, total)?,
+            Command::SetConfig { name, configured_at, settings } => {
+                self.topics.configure(at, &name, configured_at, settings)?;
+            }
+            Command::DeleteRecords { name, configured_at, before } => {
+                outcome.each = self.topics.delete_records(&name, configured_at, &before)?;
+            }
+            Command::Produce { batches, adds } => {
+                let Data { mut offset, bytes: mut rest } = data;
+                for produced in batches {
+                    let bytes =
+                        rest.split_off(..produced.batch.length).ok_or(Code::CorruptMessage)?;
+                    outcome.each.push(self.produce(
+                        at,
+                        &produced,
+                        Data { offset, bytes },
+                        adds,
+                        effects,
+                    ));
+                    offset += bytes.len() as u64;
+                }
+            }
+            Command::InitProducer { name: None, .. } => {
+                self.producers.check_room()?;
+                let producer = ProducerEpoch { id: at.cast_signed(), epoch: 0 };
+                self.producers.note_use(at, producer.id);
+                outcome.producer = Some(producer);
+            }
+            Command::InitProducer { name: Some(name), timeout_ms, current } => {
+                if !self.transactions.knows(&name) {
+                    self.producers.check_room()?;
+                }
+                let (producer, ended) = self.transactions.init(at, name, timeout_ms, current)?;
+                outcome.producer = Some(self.conclude(at, producer, ended, effects));
+            }
+            Command::AddToTransaction { who, partitions } => {
+                outcome.each = self.add_to_transaction(at, &who, partitions)?;
+            }
+            Command::EndTransaction { who, commits, began_before } => {
+                let (producer, ended) = self.transactions.end(at, &who, commits, began_before)?;
+                outcome.producer = Some(self.conclude(at, producer, ended, effects));
+            }
+            Command::TimeOut { producer, began_at } => {
+                if let Some((producer, ended)) = self.transactions.time_out(at, producer, began_at)
+                {
+                    self.conclude(at, producer, ended, effects);
+                }
+            }
+            Command::Join { group, member, is_new, protocol_type, offer } => {
+                self.groups.change_or_create(at, &group, |it, room| {
+                    it.join(at, member, is_new, protocol_type, offer, room)
+                })?;
+                effects.groups.push(group);
+            }
+            Command::CloseRound { group, timer } => {
+                require!(self.brokers.coordinates(timer.sender, &group), NotCoordinator);
+                self.groups.change(at, &group, |it, _| it.close_round(at, timer.since))?;
+                effects.groups.push(group);
+            }
+            Command::Sync { who, assignments } => {
+                self.groups
+                    .change(at, &who.group, |it, room| it.sync(at, &who, assignments, room))?;
+                effects.groups.push(who.group);
+            }
+            Command::Leave { who, timer } => {
+                let may = timer.is_none_or(|it| self.brokers.coordinates(it.sender, &who.group));
+                require!(may, NotCoordinator);
+                self.groups
+                    .change(at, &who.group, |it, _| it.leave(at, &who, timer.map(|it| it.since)))?;
+                effects.groups.push(who.group);
+            }
+            Command::Commit { who, within, offsets } => {
+                outcome.each = self.commit(at, &who, within, offsets)?;
+            }
+            Command::DeleteGroup { group } => {
+                self.groups.delete(&group)?;
+                self.offsets.remove_where(|name, _| name == group);
+            }
+            Command::DeleteOffsets { group, partitions } => {
+                outcome.each = self.delete_offsets(&group, partitions)?;
+            }
+            Command::Forget { producers_before, groups_before } => {
+                self.producers.forget(producers_before, |id| self.transactions.is_open(id));
+                self.transactions.forget(|id| !self.producers.knows(id));
+                self.groups.forget(groups_before);
+                self.offsets.remove_where(|name, _| self.groups.get(name).is_none());
+            }
+            Command::Mark | Command::Piece { .. } => {}
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the offset of the batch's first record.
+    fn produce(
+        &mut self,
+        at: u64,
+        produced: &Produced,
+        data: Data<'_>,
+        adds: bool,
+        effects: &mut Effects,
+    ) -> Verdict<i64> {
+        let Produced { topic, partition, batch } = produced;
+        let (id, partition) = self.topics.find(topic, *partition)?;
+        let base = partition.end;
+        require!(batch.count > 0 && base.checked_add(batch.count.into()).is_some(), InvalidRecord);
+        if let Some(producer) = batch.producer {
+            self.transactions.check_writer(producer, batch.is_transactional)?;
+            if let Some(first) = self.producers.check(at, id, producer, batch)? {
+                return Ok(first);
+            }
+            if batch.is_transactional {
+                if adds {
+                    self.transactions.add(at, producer.id, &[id])?;
+                }
+                require!(
+                    self.transactions.covers(producer.id, id),
+                    InvalidTxnState,
+                    "the batch is transactional, but its partition is in no open transaction"
+                );
+            }
+            self.producers.remember(at, id, producer, batch, base);
+        }
+        self.topics.append(at, id, batch, data, effects);
+        Ok(base)
+    }
+
+    /// Adds all partitions or none.
+    fn add_to_transaction(
+        &mut self,
+        at: u64,
+        who: &Transactional,
+        partitions: ByTopic<()>,
+    ) -> Verdict<Vec<Verdict<i64>>> {
+        self.transactions.check(who)?;
+        let found = self.topics.find_all(partitions);
+        let ids: Vec<_> = found.iter().flatten().map(|(id, ())| *id).collect();
+        if ids.len() < found.len() {
+            let skipped = || Err(Code::OperationNotAttempted.into());
+            return Ok(found.into_iter().map(|it| it.and_then(|_| skipped())).collect());
+        }
+        self.transactions.add(at, who.producer.id, &ids)?;
+        Ok(vec![Ok(0); ids.len()])
+    }
+
+    /// Writes the markers and publishes the offsets of a transaction, if one has ended.
+    fn conclude(
+        &mut self,
+        at: u64,
+        next: ProducerEpoch,
+        ended: Option<Ended>,
+        effects: &mut Effects,
+    ) -> ProducerEpoch {
+        if let Some(Ended { producer, commits, partitions }) = ended {
+            for id in partitions {
+                self.topics.mark(at, id, producer, commits, effects);
+            }
+            self.offsets.decide(producer.id, commits);
+        }
+        self.producers.note_use(at, next.id);
+        next
+    }
+
+    fn commit(
+        &mut self,
+        at: u64,
+        who: &Membership,
+        within: Option<(Transactional, Option<u64>)>,
+        offsets: ByTopic<Position>,
+    ) -> Verdict<Vec<Verdict<i64>>> {
+        if let Some((producer, began_before)) = &within {
+            self.transactions.admit_offsets(at, producer, *began_before)?;
+        }
+        let producer = within.map(|(it, _)| it.producer.id);
+        self.groups.admit_commit(at, who, producer.is_some())?;
+        let commit = |found: Verdict<_>| {
+            let (id, position) = found?;
+            self.offsets.commit(at, &who.group, id, position, producer).map(|()| 0)
+        };
+        Ok(self.topics.find_all(offsets).into_iter().map(commit).collect())
+    }
+
+    fn delete_offsets(
+        &mut self,
+        name: &str,
+        partitions: ByTopic<()>,
+    ) -> Verdict<Vec<Verdict<i64>>> {
+        let group = self.groups.get(name).ok_or(Code::GroupIdNotFound)?;
+        let topics = group.subscribed_topics().ok_or(Code::NonEmptyGroup)?;
+        let in_use: Vec<_> =
+            topics.iter().flat_map(|it| self.topics.get(it)).map(|it| it.id).collect();
+        let delete = |found: Verdict<(PartitionId, ())>| {
+            let (id, ()) = found?;
+            require!(!in_use.contains(&id.topic), GroupSubscribedToTopic);
+            self.offsets.delete(name, id);
+            Ok(0)
+        };
+        Ok(self.topics.find_all(partitions).into_iter().map(delete).collect())
+    }
+}

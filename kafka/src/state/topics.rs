@@ -1,0 +1,274 @@
+//! Topics, and where each partition begins and ends.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::table::{Stored, Table};
+use super::{Data, Effects};
+use crate::command::{ByTopic, ProducerEpoch, Summary};
+use crate::error::{Code, Verdict, require};
+use crate::limits::{INLINE_BYTES_MAX, PARTITIONS_MAX, TOPIC_NAME_BYTES_MAX};
+use crate::records;
+use crate::rows::{Abort, Body, NO_TIMESTAMP, Row};
+use crate::settings::Settings;
+
+pub(crate) struct Topics {
+    topics: Table<String, Topic>,
+    partitions: Table<PartitionId, Partition>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Topic {
+    /// The offset of the entry that created it.
+    pub(crate) id: u64,
+    pub(crate) partitions: i32,
+    pub(crate) settings: Settings,
+    pub(crate) configured_at: u64,
+}
+
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub(crate) struct PartitionId {
+    pub(crate) topic: u64,
+    pub(crate) index: i32,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Partition {
+    /// Records before this offset are deleted.
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+    /// Of all batches that it has ever had.
+    pub(crate) bytes: u64,
+    /// The highest timestamp that it has ever had.
+    pub(crate) timestamp_peak: i64,
+    pub(crate) is_kept: bool,
+    /// The first offset of each open transaction, by its producer.
+    open: BTreeMap<i64, i64>,
+}
+
+impl Topic {
+    pub(crate) fn partition_ids(&self) -> impl Iterator<Item = PartitionId> + use<> {
+        let topic = self.id;
+        (0..self.partitions).map(move |index| PartitionId { topic, index })
+    }
+}
+
+impl Partition {
+    /// All transactions before this offset are decided.
+    pub(crate) fn stable_end(&self) -> i64 {
+        self.open.values().copied().min().unwrap_or(self.end)
+    }
+
+    fn push(&mut self, at: u64, count: i32, timestamp_max: i64, body: Body) -> Row {
+        let base = self.end;
+        self.end = base.saturating_add(count.into());
+        self.bytes += body.len() as u64;
+        self.timestamp_peak = self.timestamp_peak.max(timestamp_max);
+        let Self { end, bytes: bytes_so_far, timestamp_peak, .. } = *self;
+        Row { base, last: end - 1, at, bytes_so_far, timestamp_max, timestamp_peak, body }
+    }
+}
+
+impl Default for Topics {
+    fn default() -> Self {
+        Self { topics: Table::new(b'T'), partitions: Table::new(b'P') }
+    }
+}
+
+pub(crate) fn check_name(name: &str) -> Verdict {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    require!(
+        name.len() <= TOPIC_NAME_BYTES_MAX
+            && name.bytes().all(is_allowed)
+            && !["", ".", ".."].contains(&name),
+        InvalidTopicException,
+        "'{name:.100}' is no name for a topic: use 1 to {TOPIC_NAME_BYTES_MAX} of a-z A-Z 0-9 . _ -"
+    );
+    Ok(())
+}
+
+impl Topics {
+    pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
+        [&mut self.topics, &mut self.partitions]
+    }
+
+    pub(crate) fn all(&self) -> &BTreeMap<String, Topic> {
+        &self.topics
+    }
+
+    pub(crate) fn partitions(&self) -> &BTreeMap<PartitionId, Partition> {
+        &self.partitions
+    }
+
+    pub(crate) fn names_by_id(&self) -> BTreeMap<u64, &str> {
+        self.topics.iter().map(|(name, topic)| (topic.id, name.as_str())).collect()
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Verdict<&Topic> {
+        Ok(self.topics.get(name).ok_or(Code::UnknownTopicOrPartition)?)
+    }
+
+    pub(crate) fn find(&self, name: &str, index: i32) -> Verdict<(PartitionId, &Partition)> {
+        let id = PartitionId { topic: self.get(name)?.id, index };
+        Ok((id, self.partitions.get(&id).ok_or(Code::UnknownTopicOrPartition)?))
+    }
+
+    pub(super) fn find_all<T>(&self, topics: ByTopic<T>) -> Vec<Verdict<(PartitionId, T)>> {
+        let of_topic = |(name, partitions): (String, Vec<_>)| {
+            partitions.into_iter().map(move |(index, it)| Ok((self.find(&name, index)?.0, it)))
+        };
+        topics.into_iter().flat_map(of_topic).collect()
+    }
+
+    pub(crate) fn check_new(&self, name: &str, partitions: i32) -> Verdict {
+        check_name(name)?;
+        require!(self.get(name).is_err(), TopicAlreadyExists, "Topic '{name}' already exists.");
+        require!(partitions > 0, InvalidPartitions, "a topic needs at least one partition");
+        self.check_room(partitions)
+    }
+
+    pub(crate) fn check_growth(&self, name: &str, total: i32) -> Verdict {
+        let has = self.get(name)?.partitions;
+        require!(total > has, InvalidPartitions, "'{name}' has {has} partitions: ask for more");
+        self.check_room(total - has)
+    }
+
+    fn check_room(&self, more: i32) -> Verdict {
+        require!(
+            self.partitions.len() + more.cast_unsigned() as usize <= PARTITIONS_MAX,
+            PolicyViolation,
+            "all topics together have at most {PARTITIONS_MAX} partitions: delete a topic"
+        );
+        Ok(())
+    }
+
+    pub(crate) fn check_settings(&self, name: &str, settings: &Settings) -> Verdict {
+        let topic = self.get(name)?;
+        let is_unused =
+            topic.partition_ids().filter_map(|id| self.partitions.get(&id)).all(|it| it.end == 0);
+        require!(
+            topic.settings.is_kept() || !settings.is_kept() || is_unused,
+            InvalidConfig,
+            "'{name}' has had records, so it cannot get cleanup.policy=compact or retention.ms=-1: \
+             create a new topic with this setting"
+        );
+        Ok(())
+    }
+
+    pub(super) fn create(
+        &mut self,
+        at: u64,
+        name: String,
+        partitions: i32,
+        settings: Settings,
+    ) -> Verdict {
+        self.check_new(&name, partitions)?;
+        self.topics
+            .insert(name.clone(), Topic { id: at, partitions: 0, settings, configured_at: at });
+        self.grow(&name, partitions)
+    }
+
+    pub(super) fn grow(&mut self, name: &str, total: i32) -> Verdict {
+        self.check_growth(name, total)?;
+        self.topics.update(&name.to_owned(), |topic| {
+            let is_kept = topic.settings.is_kept();
+            for index in std::mem::replace(&mut topic.partitions, total)..total {
+                let partition = Partition { is_kept, ..Partition::default() };
+                self.partitions.insert(PartitionId { topic: topic.id, index }, partition);
+            }
+        });
+        Ok(())
+    }
+
+    pub(super) fn delete(&mut self, name: &str, id: u64) -> Verdict {
+        require!(self.get(name)?.id == id, UnknownTopicOrPartition);
+        self.topics.remove(name);
+        self.partitions.remove_where(|partition, _| partition.topic == id);
+        Ok(())
+    }
+
+    /// Its code is one after which the sender looks at the topic again.
+    fn check_unchanged(&self, name: &str, configured_at: u64) -> Verdict {
+        require!(self.get(name)?.configured_at == configured_at, NotLeaderOrFollower);
+        Ok(())
+    }
+
+    pub(super) fn configure(
+        &mut self,
+        at: u64,
+        name: &str,
+        configured_at: u64,
+        settings: Settings,
+    ) -> Verdict {
+        self.check_unchanged(name, configured_at)?;
+        self.check_settings(name, &settings)?;
+        for id in self.get(name)?.partition_ids() {
+            self.partitions.update(&id, |it| it.is_kept = settings.is_kept());
+        }
+        self.topics.update(&name.to_owned(), |it| (it.settings, it.configured_at) = (settings, at));
+        Ok(())
+    }
+
+    /// Returns each partition's new start.
+    pub(super) fn delete_records(
+        &mut self,
+        name: &str,
+        configured_at: u64,
+        before: &[(i32, i64)],
+    ) -> Verdict<Vec<Verdict<i64>>> {
+        self.check_unchanged(name, configured_at)?;
+        let delete = |&(index, offset): &(i32, i64)| {
+            let (id, partition) = self.find(name, index)?;
+            require!((0..=partition.end).contains(&offset), OffsetOutOfRange);
+            let start = partition.start.max(offset);
+            self.partitions.update(&id, |it| it.start = start);
+            Ok(start)
+        };
+        Ok(before.iter().map(delete).collect())
+    }
+
+    pub(super) fn append(
+        &mut self,
+        at: u64,
+        id: PartitionId,
+        batch: &Summary,
+        data: Data<'_>,
+        effects: &mut Effects,
+    ) {
+        self.partitions.update(&id, |partition| {
+            if let Some(producer) = batch.producer.filter(|_| batch.is_transactional) {
+                partition.open.entry(producer.id).or_insert(partition.end);
+            }
+            let body = match partition.is_kept || batch.length <= INLINE_BYTES_MAX {
+                true => Body::Inline(Bytes::copy_from_slice(data.bytes)),
+                false => Body::InLog { offset: data.offset, length: batch.length },
+            };
+            effects.rows.push((id, partition.push(at, batch.count, batch.timestamp_max, body)));
+        });
+    }
+
+    /// Ends a transaction in this partition, unless the topic is deleted.
+    pub(super) fn mark(
+        &mut self,
+        at: u64,
+        id: PartitionId,
+        producer: ProducerEpoch,
+        commits: bool,
+        effects: &mut Effects,
+    ) {
+        self.partitions.update(&id, |partition| {
+            let marker = records::marker(producer, commits, partition.timestamp_peak);
+            let row = partition.push(at, 1, NO_TIMESTAMP, Body::Inline(marker));
+            if let Some(first) = partition.open.remove(&producer.id).filter(|_| !commits) {
+                let stable_end = partition.stable_end();
+                let abort = Abort { marker: row.base, producer: producer.id, first, stable_end };
+                effects.aborts.push((id, abort));
+            }
+            effects.rows.push((id, row));
+        });
+    }
+}

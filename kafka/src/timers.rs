@@ -1,0 +1,155 @@
+//! Turns the passing of time into commands, for silent gateways and members, for rounds that
+//! members do not finish, and for transactions that stay open.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use slog::info;
+use tokio::time::{Instant, sleep};
+
+use crate::command::{Command, Membership, Timer};
+use crate::gateway::Gateway;
+use crate::presence::{ALIVE_INTERVAL, GONE_AFTER};
+use crate::state::State;
+use crate::state::group::{Group, Phase};
+
+const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+/// If this gateway or the log has stood still for so long, others could not be heard meanwhile.
+const STALL: Duration = Duration::from_secs(2);
+
+/// Each names the entry from which its time runs.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Key {
+    Alive(u64),
+    Session(u64),
+    Round(u64),
+    Transaction(u64),
+}
+
+/// When each timer began on this gateway.
+#[derive(Default)]
+pub(crate) struct Timers(Mutex<HashMap<Key, Instant>>);
+
+/// One look at all timers. A timer that it does not ask for is dropped, and so begins anew.
+struct Look {
+    id: i32,
+    now: Instant,
+    before: HashMap<Key, Instant>,
+    running: HashMap<Key, Instant>,
+    due: Vec<Command>,
+}
+
+pub(crate) fn duration(ms: i32) -> Duration {
+    Duration::from_millis(ms.try_into().unwrap_or_default())
+}
+
+impl Timers {
+    pub(crate) fn note_heartbeat(&self, joined_at: u64) {
+        self.0.lock().insert(Key::Session(joined_at), Instant::now());
+    }
+
+    /// The commands that the gateway `id` must append now.
+    fn due(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
+        let mut timers = self.0.lock();
+        let before = std::mem::take(&mut *timers);
+        let mut look = Look { id, now, before, running: HashMap::new(), due: Vec::new() };
+        for (&other, broker) in state.brokers.all() {
+            if other != id && look.has_passed(Key::Alive(broker.alive_at), GONE_AFTER) {
+                look.due.push(Command::Gone { id: other, alive_at: Some(broker.alive_at) });
+            }
+        }
+        for (producer, holder, began_at) in state.transactions.all_open() {
+            if look.has_passed(Key::Transaction(began_at), duration(holder.timeout_ms))
+                && state.brokers.coordinates(id, &holder.name)
+            {
+                look.due.push(Command::TimeOut { producer, began_at });
+            }
+        }
+        for (name, group) in state.groups.all() {
+            if group.phase() != Phase::Empty && state.brokers.coordinates(id, name) {
+                look.at_group(name, group);
+            }
+        }
+        *timers = look.running;
+        look.due
+    }
+
+    /// Transactions keep their time, since an open one holds up readers.
+    fn forgive_silence(&self) {
+        self.0.lock().retain(|key, _| matches!(key, Key::Transaction(_)));
+    }
+}
+
+impl Look {
+    fn has_passed(&mut self, key: Key, limit: Duration) -> bool {
+        let began = self.before.get(&key).copied().unwrap_or(self.now);
+        self.running.insert(key, began);
+        self.now.duration_since(began) > limit
+    }
+
+    fn at_group(&mut self, name: &str, group: &Group) {
+        let sender = self.id;
+        for (id, member) in group.members() {
+            // It sends no heartbeats while it waits for an answer.
+            let waits =
+                member.is_joining || (group.phase() == Phase::Syncing && id != group.leader());
+            let since = member.joined_at;
+            if !waits && self.has_passed(Key::Session(since), duration(member.offer.session_ms)) {
+                let who = Membership {
+                    group: name.to_owned(),
+                    member: id.clone(),
+                    ..Membership::default()
+                };
+                self.due.push(Command::Leave { who, timer: Some(Timer { sender, since }) });
+            }
+        }
+        let longest = group.members().values().map(|it| it.offer.rebalance_ms).max();
+        let (since, limit) = (group.phase_at(), duration(longest.unwrap_or_default()));
+        if group.phase() != Phase::Stable && self.has_passed(Key::Round(since), limit) {
+            self.due.push(Command::CloseRound {
+                group: name.to_owned(),
+                timer: Timer { sender, since },
+            });
+        }
+    }
+}
+
+/// Runs for ever.
+pub(crate) async fn run(gateway: Arc<Gateway>) {
+    let mut looked = Instant::now();
+    let mut due = || {
+        let was_paused = std::mem::replace(&mut looked, Instant::now()).elapsed() > STALL;
+        if was_paused || gateway.presence.unconfirmed_for() > ALIVE_INTERVAL + STALL {
+            gateway.timers.forgive_silence();
+        }
+        gateway.timers.due(&gateway.replica().state, gateway.presence.id, looked)
+    };
+    loop {
+        sleep(LOOK_INTERVAL).await;
+        // Only a gateway that has applied the whole log knows who is silent.
+        if !due().is_empty() && gateway.catch_up().await.is_ok() {
+            let commands = due().into_iter().inspect(|command| tell(&gateway, command));
+            // What fails is due again.
+            join_all(commands.map(|command| gateway.submit(command))).await;
+        }
+    }
+}
+
+fn tell(Gateway { logger, .. }: &Gateway, command: &Command) {
+    match command {
+        Command::Gone { id, .. } => info!(logger, "a gateway is silent"; "id" => id),
+        Command::TimeOut { producer, .. } => {
+            info!(logger, "a transaction has timed out"; "producer" => producer);
+        }
+        Command::Leave { who, .. } => {
+            info!(logger, "a member is silent"; "group" => ?who.group, "member" => ?who.member);
+        }
+        Command::CloseRound { group, .. } => {
+            info!(logger, "a rebalance goes on without its late members"; "group" => ?group);
+        }
+        _ => {}
+    }
+}
