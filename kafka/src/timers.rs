@@ -52,7 +52,7 @@ impl Timers {
     }
 
     /// The commands that the gateway `id` must append now.
-    fn due(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
+    pub(crate) fn due(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
         let mut timers = self.0.lock();
         let before = std::mem::take(&mut *timers);
         let mut look = Look { id, now, before, running: HashMap::new(), due: Vec::new() };
@@ -78,7 +78,7 @@ impl Timers {
     }
 
     /// Transactions keep their time, since an open one holds up readers.
-    fn forgive_silence(&self) {
+    pub(crate) fn forgive_silence(&self) {
         self.0.lock().retain(|key, _| matches!(key, Key::Transaction(_)));
     }
 }
