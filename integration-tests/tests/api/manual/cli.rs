@@ -90,7 +90,7 @@ fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
 #[test]
 fn the_page_is_current() {
     let mut page = Reference::default();
-    for program in ["loglog", "loglogd", "loglog-streams"] {
+    for program in ["loglog", "loglogd", "loglog-streams", "loglog-kafka"] {
         describe(&mut page, program, &[]);
     }
     page.check("docs/reference/cli.md");

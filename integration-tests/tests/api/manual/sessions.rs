@@ -1,6 +1,11 @@
 //! The shell sessions of the manual, each against a new node.
 
+use std::process::Command;
+
+use loglog_integration_tests::loop_fs::has;
+
 use crate::kit::daemon;
+use crate::kit::gateway::{Gateway, program};
 use crate::kit::manual::{is_shown, read, run_console};
 
 fn run(page: &str) {
@@ -17,6 +22,20 @@ fn the_readme_shows_what_its_commands_print() {
 #[test]
 fn the_shell_page_shows_what_its_commands_print() {
     run("docs/shell.md");
+}
+
+#[test]
+fn the_kafka_page_shows_what_its_commands_print() {
+    if !has("kcat") {
+        println!("skipped: needs `kcat`, which is not installed");
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let (node, command) = (daemon(&dir).start(), Command::new(program("loglog-kafka")));
+    let gateway = Gateway::launch(command, dir.path(), node.address(), "").unwrap();
+    // By itself kcat waits only 5 s for metadata, which a busy machine can exceed.
+    let page = read("docs/kafka.md").replace("kcat -b", "kcat -m 60 -b");
+    run_console(&page.replace("127.0.0.1:9092", &gateway.url), dir.path(), node.address());
 }
 
 #[test]
