@@ -43,3 +43,30 @@ pub use error::GatewayError;
 pub use options::{Address, Options};
 pub use reports::{GroupReport, TopicReport};
 pub use server::Server;
+
+#[cfg(test)]
+mod checkpoint_test;
+#[cfg(test)]
+mod compaction_test;
+#[cfg(test)]
+mod formats_test;
+#[cfg(test)]
+mod groups_test;
+#[cfg(test)]
+mod producers_test;
+#[cfg(test)]
+mod records_test;
+#[cfg(test)]
+mod replica_test;
+#[cfg(test)]
+mod requests_test;
+#[cfg(test)]
+mod retention_test;
+#[cfg(test)]
+mod store_test;
+#[cfg(test)]
+mod testing;
+#[cfg(test)]
+mod time_test;
+#[cfg(test)]
+mod topics_test;

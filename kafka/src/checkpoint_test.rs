@@ -1,0 +1,74 @@
+//! New gateways on a trimmed log.
+
+use bytes::Bytes;
+use kafka_protocol::records::Record;
+use loglog_client::MemoryLog;
+use loglog_proto::crc32c;
+
+use crate::command::{Command, Total};
+use crate::http::digest;
+use crate::testing::Rig;
+use crate::testing::commands::*;
+use crate::testing::wire::{batch, record};
+use crate::{GatewayError, checkpoint};
+
+#[tokio::test]
+async fn checkpoints_of_several_pieces_carry_kept_topics_also_if_they_interleave() {
+    let log = MemoryLog::new();
+    let (old, other) =
+        (Rig::start(log.client()).await.unwrap(), Rig::start(log.client()).await.unwrap());
+    old.submit(create("t", 1, "retention.ms=-1")).await;
+    let producer = old.submit(init(None)).await.producer.unwrap();
+    for (sequence, bytes) in (0..).zip([10, 2_200_000, 5000]) {
+        let plain = record("k", &"v".repeat(bytes));
+        let (transactional, producer_id) = (true, producer.id);
+        old.produce(
+            "t",
+            batch([Record { transactional, producer_id, producer_epoch: 0, sequence, ..plain }]),
+        )
+        .await;
+    }
+    let last = old.submit(end(producer, false, None)).await.at;
+    tokio::try_join!(checkpoint::write(&old.gateway), checkpoint::write(&other.gateway)).unwrap();
+    old.produce("t", batch([record("k", "later")])).await;
+    old.trim(last).await;
+
+    let new = Rig::start(log.client()).await.unwrap();
+    let (rows, aborts) = new.stored("t").await;
+    assert_eq!((rows.len(), aborts.len()), (5, 1));
+    assert!((rows, aborts) == old.stored("t").await);
+    assert_eq!(digest(&new.gateway).await.unwrap(), digest(&old.gateway).await.unwrap());
+}
+
+fn row(kind: u8, key: &[u8], value: &[u8]) -> Bytes {
+    let length = |part: &[u8]| (part.len() as u64).to_be_bytes();
+    [&[kind][..], &length(key), key, &length(value), value].concat().into()
+}
+
+#[tokio::test]
+async fn an_unsound_checkpoint_is_passed_over() {
+    let sound = row(0, b"I\x01", b"\x01");
+    for (what, data, crc_damage) in [
+        ("no last piece", sound.clone(), None),
+        ("a wrong checksum", sound.clone(), Some(1)),
+        ("half a row", sound.slice(..12), Some(0)),
+        ("an unknown kind", row(9, &[0; 12], b""), Some(0)),
+        ("a gateway's own table", row(0, b"c\x01", b"\x01"), Some(0)),
+        ("a row that its table cannot read", row(0, b"T\x01", b"\x01"), Some(0)),
+    ] {
+        let log = MemoryLog::new();
+        let old = Rig::start(log.client()).await.unwrap();
+        old.submit(create("t", 1, "")).await;
+        let mark = old.submit(Command::Mark).await.at;
+        let total =
+            crc_damage.map(|it| Total { bytes: data.len() as u64, crc: crc32c(&data) ^ it });
+        old.try_submit(Command::Piece { mark, total }, &[data]).await.unwrap();
+        old.trim(mark).await;
+        let refused = Rig::start(log.client()).await.err();
+        assert!(matches!(refused, Some(GatewayError::NoCheckpoint { .. })), "{what}: {refused:?}");
+
+        checkpoint::write(&old.gateway).await.unwrap();
+        let new = Rig::start(log.client()).await.unwrap();
+        assert_eq!(digest(&new.gateway).await.unwrap(), digest(&old.gateway).await.unwrap());
+    }
+}

@@ -1,0 +1,110 @@
+//! Version 1 of every command, and of every row that apply makes of it. Whole stores and
+//! checkpoints are in `integration-tests/releases`.
+
+use std::collections::BTreeSet;
+
+use loglog_client::{MemoryLog, Offset};
+use loglog_gateway::rows::{Field as _, Schema};
+
+use crate::command::{Command, ProducerEpoch, Summary, TimeMark, Timer, Total};
+use crate::state::brokers::choose;
+use crate::state::{Data, Effects, State};
+use crate::store::Store;
+use crate::testing::commands::*;
+use crate::testing::{Rig, hex};
+
+/// Once released, it never changes: other bytes need another version.
+const FROZEN: &str = include_str!("testing/version-1.txt");
+
+/// The entries at the offsets 1, 2, 3 and so on.
+fn story() -> Vec<Command> {
+    let (name, epoch) = (|| "t".to_owned(), |epoch| ProducerEpoch { id: 5, epoch });
+    vec![
+        alive(1, Some(TimeMark { offset: 0, unix_ms: 1_700_000_000_000 })),
+        create("t", 1, "retention.ms=-1"),
+        Command::AddPartitions { name: name(), total: 2 },
+        Command::SetConfig { name: name(), configured_at: 2, settings: settings("segment.ms=9") },
+        init(None),
+        add(epoch(0), &[0, 1]),
+        write(epoch(0), 0, false),
+        commit_within(epoch(0), Some(7), 1),
+        end(epoch(0), true, Some(7)),
+        write(epoch(0), 1, true),
+        Command::TimeOut { producer: 5, began_at: 10 },
+        end(epoch(1), false, None),
+        init(Some(epoch(2))),
+        idempotent(),
+        produce("t", 1, Summary { length: 4097, ..summary(None, -1, 3) }, false),
+        Command::DeleteRecords { name: name(), configured_at: 4, before: vec![(1, 2)] },
+        join("a"),
+        join("b/1"),
+        close_round(1, 18),
+        sync("b/1", 2),
+        commit(who("b/1", 2), 3),
+        leave("b/1", Some(Timer { sender: 1, since: 18 })),
+        Command::DeleteOffsets { group: "g".into(), partitions: partitions(&[0]) },
+        Command::DeleteGroup { group: "g".into() },
+        Command::Forget { producers_before: 14, groups_before: 3 },
+        Command::Mark,
+        Command::Piece { mark: 26, total: Some(Total { bytes: 8, crc: 9 }) },
+        Command::DeleteTopic { name: name(), id: 2 },
+        Command::Gone { id: 1, alive_at: Some(1) },
+    ]
+}
+
+#[test]
+fn version_1_keeps_its_bytes_and_their_meaning() {
+    let (mut state, mut lines, mut tags) = (State::default(), Vec::new(), BTreeSet::new());
+    for (at, command) in (1..).zip(story()) {
+        let (bytes, mut effects, mut changes) =
+            (command.encode(at, &[]), Effects::default(), vec![]);
+        lines.push(format!("entry {at} {}", hex(&bytes)));
+        assert_eq!(Command::decode(&bytes).unwrap().unwrap().command, command);
+        state.apply(at, command, Data { offset: 99, bytes: &[7; 4097] }, &mut effects).unwrap();
+        for table in state.tables() {
+            table.take_changes(&mut changes);
+        }
+        changes.sort();
+        for (key, value) in changes {
+            tags.insert(key[0]);
+            lines.push(format!(
+                "  state {} {}",
+                hex(&key),
+                value.map_or("-".into(), |it| hex(&it))
+            ));
+        }
+        lines.extend(effects.rows.iter().map(|it| format!("  batch {}", hex(&it.encode()))));
+        lines.extend(effects.aborts.iter().map(|it| format!("  abort {}", hex(&it.encode()))));
+    }
+    assert_eq!(tags.len(), state.tables().len(), "the story leaves out a table");
+    // Apply asks who coordinates a group.
+    let chosen: Vec<_> = ('a'..='p').filter_map(|it| choose(1..6, &it.to_string(), 0)).collect();
+    lines.push(format!("coordinators {chosen:?}"));
+    assert!(FROZEN.lines().eq(&lines), "version-1.txt differs from:\n{}", lines.join("\n"));
+}
+
+#[tokio::test]
+async fn foreign_entries_are_skipped_and_later_commands_refused() {
+    let log = MemoryLog::new();
+    for foreign in [&b"hello"[..], b"\xffLLkafka", b"\xffLLkafka\x01\xc1"] {
+        log.client().append(foreign).await.unwrap();
+    }
+    let end: Offset = Rig::start(log.client()).await.unwrap().gateway.replica().end();
+    assert_eq!(log.client().append(&b"\xffLLkafka\x02"[..]).await.unwrap().offset, end);
+    log.client().trim(end).await.unwrap();
+    let refusal = Rig::start(log.client()).await.err().unwrap().to_string();
+    assert!(refusal.contains("version 2, which a later release has written: upgrade"), "{refusal}");
+}
+
+#[test]
+fn a_later_store_is_refused_and_not_replaced() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let database = redb::Database::create(file.path()).unwrap();
+    let transaction = database.begin_write().unwrap();
+    Schema::new("version").write(&transaction).unwrap().insert(&(), &2_u64).unwrap();
+    transaction.commit().unwrap();
+    drop(database);
+    let refusal = crate::GatewayError::from(Store::open(file.path()).err().unwrap());
+    assert!(refusal.to_string().contains("version 2, which a later release has written: use"));
+    assert!(!refusal.needs_new_store());
+}

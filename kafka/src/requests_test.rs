@@ -1,0 +1,395 @@
+//! Requests over a socket, to a whole gateway on a log in memory.
+
+use std::io::{ErrorKind, Write as _};
+use std::os::unix::fs::PermissionsExt;
+use std::sync::{Arc, Mutex, mpsc};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use kafka_protocol::messages::ApiKey::*;
+use kafka_protocol::messages::*;
+use kafka_protocol::records::Record;
+use loglog_client::{MemoryLog, Offset, block_on};
+use loglog_ingress::limits::kafka::{FIELDS_MAX, OWN_BYTES, REQUEST_BYTES_MAX};
+use tokio::sync::oneshot;
+
+use crate::command::Command;
+use crate::error::Code;
+use crate::testing::hex;
+use crate::testing::scene::{Scene, login, offered};
+use crate::testing::wire::{
+    Connection, DEADLINE, batch, decode, encode, errors, make, record, records, text, with_length,
+};
+use crate::{Options, Server};
+
+const RIGHTS: [&str; 4] = ["read", "append", "trim", "manage"];
+
+#[derive(Clone, Default)]
+struct Told(Arc<Mutex<String>>);
+
+impl slog::Drain for Told {
+    type Ok = ();
+    type Err = slog::Never;
+
+    fn log(&self, record: &slog::Record<'_>, _: &slog::OwnedKVList) -> Result<(), slog::Never> {
+        *self.0.lock().unwrap() += &format!("{}\n", record.msg());
+        Ok(())
+    }
+}
+
+/// It knows the tokens `all`, and for each permission `only-…` and `no-…`.
+struct Served {
+    address: String,
+    log: MemoryLog,
+    told: Told,
+    running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
+}
+
+fn access_file() -> String {
+    let client = |name: String, may: Vec<&str>| {
+        let hash = hex(&loglog_ingress::rights::hash(&name));
+        format!("[{name}]\nmay = {may:?}\ntoken = \"sha256:{hash}\"\n")
+    };
+    RIGHTS.into_iter().fold(client("all".into(), RIGHTS.into()), |file, right| {
+        let others = RIGHTS.into_iter().filter(|it| *it != right).collect();
+        file + &client(format!("only-{right}"), vec![right])
+            + &client(format!("no-{right}"), others)
+    })
+}
+
+impl Served {
+    fn start() -> Self {
+        let (log, told) = (MemoryLog::new(), Told::default());
+        let (client, logger) = (log.client().clone(), slog::Logger::root(told.clone(), slog::o!()));
+        let ((stop, stopped), (tell, address)) = (oneshot::channel(), mpsc::channel());
+        let serving = async move {
+            let folder = tempfile::tempdir().unwrap();
+            let (data, access) = (folder.path().join("data"), folder.path().join("access.toml"));
+            std::fs::write(&access, access_file()).unwrap();
+            std::fs::set_permissions(&access, PermissionsExt::from_mode(0o600)).unwrap();
+            let listen = "127.0.0.1:0".parse().unwrap();
+            let options = Options { listen, data, access: Some(access), ..Options::default() };
+            let server = Server::new(client, options, logger).unwrap();
+            let (ready, address) = (server.ready(), server.address());
+            let until = async move {
+                ready.await;
+                tell.send(address.to_string()).unwrap();
+                let _ = stopped.await;
+            };
+            server.serve(Box::pin(until)).await.unwrap();
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let running = Some((stop, thread::spawn(move || runtime.block_on(serving))));
+        Self { address: address.recv_timeout(DEADLINE).unwrap(), log, told, running }
+    }
+
+    fn connect(&self, token: &str) -> Connection {
+        let mut connection = Connection::open(&self.address);
+        assert_eq!(connection.ask(2, &login(token)).error_code, 0);
+        connection
+    }
+
+    /// The commands in the log that a client has caused.
+    fn commands(&self) -> Vec<Command> {
+        let (log, mut all) = (self.log.client(), Vec::new());
+        let mut entries = log.entries(Offset::ZERO..block_on(log.end()).unwrap());
+        while let Some(entry) = block_on(entries.next()) {
+            all.push(Command::decode(&entry.unwrap().payload).unwrap().unwrap().command);
+        }
+        all.retain(|it| {
+            !matches!(it, Command::Alive { .. } | Command::Mark | Command::Piece { .. })
+        });
+        all
+    }
+
+    fn assert_told(&self, cause: &str) {
+        let (began, told) = (Instant::now(), || self.told.0.lock().unwrap().clone());
+        while !told().contains(cause) {
+            assert!(began.elapsed() < DEADLINE, "'{cause}' is not in:\n{}", told());
+            thread::sleep(Duration::from_millis(5));
+        }
+    }
+}
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        let (stop, thread) = self.running.take().unwrap();
+        drop(stop);
+        assert!(thread.join().is_ok() || thread::panicking());
+    }
+}
+
+#[track_caller]
+fn assert_closed(mut connection: Connection) {
+    let kind = connection.receive().unwrap_err().kind();
+    assert!(matches!(kind, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset), "{kind}");
+}
+
+fn answer(connection: &mut Connection, scene: &Scene, (key, version): (ApiKey, i16)) -> String {
+    let sample = scene.sample(key, version);
+    let answer = connection.exchange(&sample.request);
+    (sample.describe)(version, answer.unwrap_or_else(|it| panic!("{key:?} {version}: {it}")))
+}
+
+/// The permissions that a sample needs, and the refusal without each.
+const fn needs(key: ApiKey) -> &'static [(&'static str, Code)] {
+    use Code::{
+        GroupAuthorizationFailed as Group, TopicAuthorizationFailed as Topic,
+        TransactionalIdAuthorizationFailed as Transaction,
+    };
+    match key {
+        ApiVersions | SaslHandshake | SaslAuthenticate => &[],
+        Metadata | FindCoordinator | DescribeCluster | DescribeConfigs => &[],
+        Fetch | ListOffsets => &[("read", Topic)],
+        Produce | CreateTopics | CreatePartitions => &[("append", Topic)],
+        DeleteTopics | DeleteRecords | IncrementalAlterConfigs => &[("trim", Topic)],
+        AlterConfigs => &[("manage", Topic)],
+        DeleteGroups | OffsetDelete => &[("trim", Group)],
+        InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn => {
+            &[("append", Transaction)]
+        }
+        TxnOffsetCommit => &[("append", Transaction), ("read", Group)],
+        _ => &[("read", Group)],
+    }
+}
+
+#[test]
+fn every_offered_version_succeeds_with_just_its_permission() {
+    let served = Served::start();
+    let mut owner = served.connect("all");
+    let offered = offered(&mut owner);
+    assert!(offered.len() > 150);
+    for (key, version) in offered {
+        let scene = Scene::set_up(&mut owner, &format!("{key:?}-{version}"));
+        let token = if let [(it, _)] = needs(key) { format!("only-{it}") } else { "all".into() };
+        let answer = answer(&mut served.connect(&token), &scene, (key, version));
+        let content = match key {
+            Produce => "base_offset: 3",
+            Fetch => "early",
+            ListOffsets => "timestamp: 1000, offset: 1",
+            Metadata => "partition_index: 1",
+            FindCoordinator | DescribeCluster => "127.0.0.1",
+            OffsetFetch => "committed_offset: 2",
+            JoinGroup => "generation_id: 2",
+            SyncGroup | DescribeGroups => "share",
+            ListGroups => &scene.name,
+            DeleteRecords => "low_watermark: 1",
+            InitProducerId => "producer_epoch: 1",
+            EndTxn if version >= 5 => "producer_epoch: 1",
+            DescribeConfigs => "cleanup.policy",
+            _ => "error_code: 0",
+        };
+        assert!(errors(&answer).is_empty() && answer.contains(content), "{version}: {answer}");
+    }
+}
+
+#[test]
+fn a_caller_without_the_permission_changes_and_learns_nothing() {
+    let served = Served::start();
+    let mut owner = served.connect("all");
+    let offered = offered(&mut owner);
+    let refusals = |scene: &Scene| {
+        let (before, mut answers) = (served.commands(), Vec::new());
+        for &request in &offered {
+            for (right, code) in needs(request.0) {
+                let answer = answer(&mut served.connect(&format!("no-{right}")), scene, request);
+                let codes = errors(&answer);
+                assert!(!codes.is_empty() && codes.iter().all(|it| *it == code.code()), "{answer}");
+                answers.push(answer.replace(scene.member.as_str(), "its own id"));
+            }
+        }
+        assert_eq!(served.commands(), before);
+        answers
+    };
+    // Every known caller may see which topics there are.
+    owner.ask(7, &Scene::named("t").create("delete"));
+    let of_nothing = refusals(&Scene::named("t"));
+    for (now, before) in refusals(&Scene::set_up(&mut owner, "t")).iter().zip(&of_nothing) {
+        assert_eq!(now, before);
+    }
+}
+
+#[test]
+fn requests_that_need_no_permission_can_be_refused_in_every_version() {
+    let served = Served::start();
+    for (key, version) in offered(&mut served.connect("all")) {
+        let sample = Scene::named("missing").sample(key, version);
+        let (request, code) = match (key, version) {
+            (Metadata | DescribeConfigs, _) => (sample.request, Code::UnknownTopicOrPartition),
+            (FindCoordinator, 1..) => (
+                encode(version, &make!(FindCoordinatorRequest { key_type: 2_i8 })),
+                Code::InvalidRequest,
+            ),
+            (DescribeCluster, 1..) => (
+                encode(version, &make!(DescribeClusterRequest { endpoint_type: 2_i8 })),
+                Code::MismatchedEndpointType,
+            ),
+            (SaslHandshake, _) => (
+                encode(version, &make!(SaslHandshakeRequest { mechanism: "GSSAPI" })),
+                Code::UnsupportedSaslMechanism,
+            ),
+            (SaslAuthenticate, _) => {
+                (encode(version, &login("wrong")), Code::SaslAuthenticationFailed)
+            }
+            _ => continue,
+        };
+        let answer = served.connect("no-append").exchange(&request).unwrap();
+        assert_eq!(errors(&(sample.describe)(version, answer)), [code.code()], "{key:?} {version}");
+    }
+    assert_eq!(served.commands(), []);
+}
+
+#[test]
+fn an_unknown_caller_can_only_log_in() {
+    let served = Served::start();
+    let mut stranger = Connection::open(&served.address);
+    let offered = offered(&mut stranger);
+    stranger.send(&[0; OWN_BYTES + 1]).unwrap();
+    assert_closed(stranger);
+    served.assert_told("log in first");
+    for (key, version) in offered {
+        if !matches!(key, ApiVersions | SaslHandshake | SaslAuthenticate) {
+            let mut stranger = Connection::open(&served.address);
+            stranger.send(&Scene::named("t").sample(key, version).request).unwrap();
+            assert_closed(stranger);
+        }
+    }
+    served.assert_told("show a known certificate, or a token");
+    assert_eq!(served.commands(), []);
+}
+
+#[test]
+fn a_bad_request_closes_its_connection_and_the_log_says_why() {
+    let served = Served::start();
+    let scene = Scene::set_up(&mut served.connect("all"), "t");
+    let valid = scene.sample(Produce, 3).request;
+    let headed = |head: [u8; 4]| with_length(&[&head, &valid[4..]].concat());
+    let many = make!(DescribeGroupsRequest { groups: vec![GroupId::default(); FIELDS_MAX] });
+    let unanswered = scene.produce(9, batch([record("k", "v")])).with_acks(0);
+    let too_long = u32::try_from(REQUEST_BYTES_MAX + 1).unwrap().to_be_bytes();
+    for (next, (bytes, cause)) in (3..).zip([
+        (headed([0, 0, 0, 2]), "Produce version 2 of client 'tester': only versions 3 to 12"),
+        (headed([0, 29, 0, 1]), "DescribeAcls version 1 of client 'tester': this request is not"),
+        (headed([3, 0, 0, 0]), "request 768 of client 'tester' is not known"),
+        (with_length(&[]), "a request has no header"),
+        (with_length(&valid[..9]), "the header of request 0"),
+        (with_length(&valid[..40]), "Produce version 3 of client 'tester': it is malformed"),
+        (with_length(&encode(0, &many)), "more than 131072 fields"),
+        (with_length(&encode(3, &unanswered)), "acks=0"),
+        (too_long.into(), "15728641 bytes, and the limit is 15728640"),
+    ]) {
+        let mut connection = served.connect("all");
+        let produced = decode::<ProduceRequest>(3, connection.exchange(&valid).unwrap());
+        assert_eq!(produced.responses[0].partition_responses[0].base_offset, next);
+        connection.0.write_all(&bytes).unwrap();
+        assert_closed(connection);
+        served.assert_told(cause);
+    }
+}
+
+#[test]
+fn a_later_api_versions_is_answered_in_version_0() {
+    let served = Served::start();
+    let mut request = encode(4, &ApiVersionsRequest::default());
+    request[3] = 99;
+    let answer = decode::<ApiVersionsRequest>(0, served.connect("all").exchange(&request).unwrap());
+    assert_eq!(answer.error_code, Code::UnsupportedVersion.code());
+    assert!(answer.api_keys.iter().any(|it| (it.api_key, it.max_version) == (18, 4)));
+}
+
+#[test]
+fn every_version_of_fetch_has_the_records_bounds_and_aborts() {
+    let served = Served::start();
+    let mut client = served.connect("all");
+    let (scene, large) = (Scene::set_up(&mut client, "t"), "x".repeat(20_000));
+    let aborted = scene.in_transaction(record("k", "aborted"));
+    client.ask(12, &scene.produce(1, batch([record("k", &large)])));
+    client.ask(12, &scene.produce(1, batch([aborted.clone()])));
+    client.ask(5, &scene.end(false));
+    client.ask(12, &scene.produce(1, batch([Record { producer_epoch: 1, ..aborted }])));
+    for version in 4..=12 {
+        let mut request = scene.fetch(1, 0);
+        request.topics.extend(
+            [(0, 0), (7, 0), (0, 2)].map(|(index, from)| scene.fetch(index, from).topics.remove(0)),
+        );
+        let mut fetch = |request: &FetchRequest| -> Vec<_> {
+            client
+                .ask(version, request)
+                .responses
+                .into_iter()
+                .flat_map(|it| it.partitions)
+                .collect()
+        };
+        let offsets = |of: &fetch_response::PartitionData| -> Vec<_> {
+            records(of.records.clone().unwrap()).iter().map(|it| it.offset).collect()
+        };
+        let [first, deleted, unknown, last] = &fetch(&request)[..] else { panic!() };
+        assert_eq!((first.last_stable_offset, first.high_watermark), (3, 4));
+        assert_eq!([offsets(first), offsets(last)], [[0, 1, 2]; 2]);
+        assert_eq!(records(first.records.clone().unwrap())[0].value, Some(large.clone().into()));
+        let [abort] = first.aborted_transactions.as_deref().unwrap() else { panic!() };
+        assert_eq!((abort.producer_id.0, abort.first_offset), (scene.producer, 1));
+        assert_eq!(deleted.error_code, Code::OffsetOutOfRange.code());
+        assert_eq!(unknown.error_code, Code::UnknownTopicOrPartition.code());
+        assert_eq!(last.log_start_offset, if version < 5 { -1 } else { 1 });
+
+        assert_eq!(offsets(&fetch(&request.clone().with_isolation_level(0))[0]), [0, 1, 2, 3]);
+        let least = fetch(&request.with_max_bytes(1));
+        assert_eq!((offsets(&least[0]), offsets(&least[3])), (vec![0], vec![]));
+    }
+}
+
+#[test]
+fn a_search_by_time_finds_the_first_record_that_is_late_enough() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    client.ask(7, &scene.create("delete"));
+    let times = [19, 3, 5, 2, 1, 4, 9, 7, 12, 12, 6, 8];
+    for pair in times.chunks(2) {
+        let records = pair.iter().map(|&timestamp| Record { timestamp, ..record("k", "v") });
+        client.ask(9, &scene.produce(0, batch(records)));
+    }
+    for (start, highest) in [(0, 0), (1, 8)] {
+        for time in -3..21 {
+            let late = (0..).zip(times).find(|(offset, it)| *offset >= start && *it >= time);
+            let expected = match time {
+                -3 => highest,
+                -1 => 12,
+                _ => late.map_or(-1, |(offset, _)| offset),
+            };
+            let found = client.ask(7, &scene.search(time)).topics[0].partitions[0].offset;
+            assert_eq!(found, expected, "time {time} from {start}");
+        }
+        answer(&mut client, &scene, (DeleteRecords, 0));
+    }
+}
+
+#[test]
+fn a_refused_batch_does_not_stop_the_others_of_its_request() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    client.ask(7, &scene.create("compact"));
+    let (good, large) = (record("k", "v"), record("k", &"x".repeat(1 << 20)));
+    let mut request = scene.produce(0, batch([good.clone(), Record { key: None, ..good.clone() }]));
+    for record in [good.clone(), large, good] {
+        request.topic_data.extend(scene.produce(0, batch([record])).topic_data);
+    }
+    let topics = client.ask(9, &request).responses;
+    let each: Vec<_> = topics.iter().map(|it| &it.partition_responses[0]).collect();
+    assert_eq!(
+        each.iter().map(|it| (it.error_code, it.base_offset)).collect::<Vec<_>>(),
+        [(Code::InvalidRecord.code(), -1), (0, 0), (Code::MessageTooLarge.code(), -1), (0, 1)]
+    );
+    assert_eq!(each[0].record_errors[0].batch_index, 1);
+    served.assert_told("raise its max.message.bytes");
+}
+
+#[test]
+fn a_new_member_first_gets_its_id() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("g"));
+    let first = client.ask(7, &scene.join(text("")));
+    assert_eq!((first.error_code, served.commands()), (Code::MemberIdRequired.code(), vec![]));
+    assert_eq!(client.ask(7, &scene.join(text("own"))).error_code, Code::UnknownMemberId.code());
+    assert_eq!(client.ask(7, &scene.join(first.member_id.clone())).leader, first.member_id);
+}

@@ -1,0 +1,130 @@
+//! What the gateway's tests share.
+
+pub(crate) mod commands;
+pub(crate) mod scene;
+pub(crate) mod wire;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use loglog_client::{Client, Offset};
+use tempfile::TempDir;
+use tokio::task::JoinSet;
+
+use crate::command::{Command, ProducerEpoch, TimeMark};
+use crate::error::{Code, GatewayError};
+use crate::folder::Folder;
+use crate::gateway::Gateway;
+use crate::presence::Presence;
+use crate::rows::{Abort, Row};
+use crate::state::{Data, Effects, Outcome, State};
+
+pub(crate) const HOUR_MS: u64 = 3_600_000;
+
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// A state without a log. Its entries have the offsets 1, 2, 3 and so on.
+#[derive(Default)]
+pub(crate) struct Machine {
+    pub(crate) state: State,
+    pub(crate) effects: Effects,
+    pub(crate) at: u64,
+}
+
+impl Machine {
+    /// With gateway 1, and the topic `t` of two partitions.
+    pub(crate) fn new() -> Self {
+        let mut machine = Self::default();
+        machine.all([commands::alive(1, None), commands::create("t", 2, "")]);
+        machine
+    }
+
+    fn outcome(&mut self, command: Command) -> Result<Outcome, Code> {
+        self.at += 1;
+        let data = Data { offset: self.at, bytes: &[] };
+        self.state.apply(self.at, command, data, &mut self.effects).map_err(|it| it.code)
+    }
+
+    /// The verdict for the command's first partition, or 0 if it names none.
+    pub(crate) fn apply(&mut self, command: Command) -> Result<i64, Code> {
+        self.outcome(command)?.each.into_iter().next().unwrap_or(Ok(0)).map_err(|it| it.code)
+    }
+
+    /// All must succeed. Returns the offset of the last.
+    #[track_caller]
+    pub(crate) fn all(&mut self, commands: impl IntoIterator<Item = Command>) -> u64 {
+        for command in commands {
+            self.apply(command).unwrap();
+        }
+        self.at
+    }
+
+    pub(crate) fn producer(&mut self, command: Command) -> Result<ProducerEpoch, Code> {
+        self.outcome(command).map(|it| it.producer.unwrap())
+    }
+}
+
+/// A gateway that applies a log and saves. All other duties are left to the test.
+pub(crate) struct Rig {
+    pub(crate) gateway: Arc<Gateway>,
+    _tasks: JoinSet<()>,
+    _folder: TempDir,
+}
+
+impl Rig {
+    pub(crate) async fn start(log: &Client) -> Result<Self, GatewayError> {
+        let (folder, logger) =
+            (tempfile::tempdir().unwrap(), slog::Logger::root(slog::Discard, slog::o!()));
+        let (store, replica) = Folder::lock(folder.path())?.build(log, false, &logger).await?;
+        let presence = Presence::new(1, commands::address());
+        let (gateway, inboxes) = Gateway::new(log.clone(), logger, presence, store, replica);
+        let (mut tasks, running) = (JoinSet::new(), Arc::clone(&gateway).run(inboxes));
+        tasks.spawn(async { panic!("{}", running.await) });
+        tasks.spawn(Arc::clone(&gateway.progress).run());
+        gateway.progress.catch_up().await.unwrap();
+        Ok(Self { gateway, _tasks: tasks, _folder: folder })
+    }
+
+    pub(crate) async fn try_submit(&self, command: Command, data: &[Bytes]) -> Option<Outcome> {
+        let submitting = self.gateway.submit_apart(command, data);
+        tokio::time::timeout(wire::DEADLINE, submitting).await.unwrap().unwrap().ok()
+    }
+
+    pub(crate) async fn submit(&self, command: Command) -> Outcome {
+        self.try_submit(command, &[]).await.unwrap()
+    }
+
+    /// Returns the batch's offset in partition 0.
+    pub(crate) async fn produce(&self, topic: &str, batch: Bytes) -> i64 {
+        let summary = crate::records::Batch::new(&batch).unwrap().inspect().unwrap().summary;
+        let command = commands::produce(topic, 0, summary, true);
+        self.try_submit(command, &[batch]).await.unwrap().each.remove(0).unwrap()
+    }
+
+    /// Makes all entries so far older by this time and half a minute.
+    pub(crate) async fn pass(&self, ms: u64) {
+        for step in [30_000, ms] {
+            let unix_ms = self.gateway.replica().state.clock.now_ms() + step;
+            let offset = self.gateway.progress.applied().get() - 1;
+            self.submit(commands::alive(1, Some(TimeMark { offset, unix_ms }))).await;
+        }
+    }
+
+    pub(crate) async fn trim(&self, before: u64) {
+        self.gateway.log.trim(Offset::new(before)).await.unwrap();
+    }
+
+    pub(crate) fn start_of(&self, topic: &str) -> i64 {
+        self.gateway.replica().find(topic, 0).unwrap().1.start
+    }
+
+    /// All that the store has of partition 0.
+    pub(crate) async fn stored(&self, topic: &str) -> (Vec<Row>, Vec<Abort>) {
+        let view = self.gateway.snapshot().await.unwrap().view;
+        let (id, _) = self.gateway.replica().find(topic, 0).unwrap();
+        let rows = view.rows(id, 0).unwrap().map(Result::unwrap).collect();
+        (rows, view.aborts(id, 0..i64::MAX).unwrap())
+    }
+}

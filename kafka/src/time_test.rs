@@ -1,0 +1,84 @@
+//! The timers, and the clock that tells the age of entries.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::command::{Command, TimeMark, Timer};
+use crate::error::Code;
+use crate::testing::commands::*;
+use crate::testing::{HOUR_MS, Machine};
+use crate::timers::Timers;
+
+/// What is due for a gateway, so many seconds after this call.
+fn watch(timers: &Timers, id: i32) -> impl Fn(&Machine, u64) -> Vec<Command> {
+    let began = Instant::now();
+    move |machine, seconds| timers.due(&machine.state, id, began + Duration::from_secs(seconds))
+}
+
+#[test]
+fn a_silent_gateway_is_gone_unless_it_speaks_first() {
+    let (mut machine, timers) = (Machine::new(), Timers::default());
+    let gone = Command::Gone { id: 2, alive_at: Some(machine.all([alive(2, None)])) };
+    let due = watch(&timers, 1);
+    assert_eq!([0, 6, 7].map(|it| due(&machine, it)), [vec![], vec![], vec![gone.clone()]]);
+    machine.all([alive(2, None), gone]);
+    let moved = Command::Alive { id: 2, address: "127.0.0.1:2".parse().unwrap(), time: None };
+    assert_eq!(machine.apply(moved.clone()), Err(Code::DuplicateBrokerRegistration));
+    assert_eq!(due(&machine, 8), []);
+    machine.all(due(&machine, 15));
+    machine.all([moved]);
+}
+
+#[test]
+fn only_the_coordinator_ends_sessions_and_rounds_and_it_spares_who_waits() {
+    let mut machine = Machine::new();
+    let silent = leave("a", Some(Timer { sender: 1, since: machine.all([join("a")]) }));
+    let round = close_round(1, machine.all([join("b")]));
+    let (own, others) = (Timers::default(), Timers::default());
+    let (due, elsewhere) = (watch(&own, 1), watch(&others, 2));
+    assert_eq!(
+        [0, 10, 11, 31].map(|it| due(&machine, it)),
+        [vec![], vec![], vec![silent.clone()], vec![silent, round]]
+    );
+    let elsewhere = [0, 31].map(|it| elsewhere(&machine, it)).concat();
+    assert!(matches!(elsewhere[..], [Command::Gone { .. }]));
+}
+
+#[test]
+fn a_heartbeat_renews_the_session() {
+    let (mut machine, timers, now) = (Machine::new(), Timers::default(), Instant::now());
+    let joined_at = machine.all([join("a")]);
+    timers.due(&machine.state, 1, now - Duration::from_secs(11));
+    assert_eq!(timers.due(&machine.state, 1, now).len(), 1);
+    timers.note_heartbeat(joined_at);
+    assert_eq!(timers.due(&machine.state, 1, now), []);
+}
+
+#[test]
+fn after_a_stall_only_transactions_keep_their_time() {
+    let (mut machine, timers) = (Machine::new(), Timers::default());
+    let producer = machine.producer(init(None)).unwrap();
+    let (began_at, due) = (machine.all([join("a"), add(producer, &[0])]), watch(&timers, 1));
+    due(&machine, 0);
+    machine.all([add(producer, &[1])]);
+    timers.forgive_silence();
+    assert_eq!(due(&machine, 60), []);
+    assert_eq!(due(&machine, 61), [Command::TimeOut { producer: producer.id, began_at }]);
+}
+
+#[test]
+fn the_clock_never_calls_an_entry_older_than_it_is_and_keeps_few_rows() {
+    let mut machine = Machine { at: 10_000, ..Machine::default() };
+    let mark = |hour| alive(1, Some(TimeMark { offset: hour, unix_ms: hour * HOUR_MS }));
+    // One mark goes back in time, and one names an entry that does not exist yet.
+    machine.all((1..=2000).chain([5, 99_999]).map(mark));
+    for hours in 0..1900 {
+        let age = 2000 - machine.state.clock.older_than(hours * HOUR_MS);
+        assert!((hours + 1..=hours + hours / 32 + 1).contains(&age), "{age} for {hours}");
+    }
+    assert_eq!(machine.state.clock.older_than(u64::MAX), 0);
+    let mut rows = Vec::new();
+    machine.state.tables().into_iter().for_each(|table| table.take_changes(&mut rows));
+    assert!(rows.iter().filter(|(_, value)| value.is_some()).count() < 500);
+}
