@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import images
+import kafka_client
 from programs import (
     Node,
     Programs,
@@ -254,6 +255,34 @@ def gateway(programs: Programs, to: Path) -> None:
         save(place, ["1", "gateway"], to / "gateway", expected)
 
 
+def kafka(programs: Programs, to: Path) -> None:
+    """A Kafka gateway's folder, and its log with a checkpoint in the second segment."""
+    values = {"kept": ["committed", "aborted", "open"], "plain": ["small", "." * 4100]}
+    with programs.workplace() as place:
+        node, address = Node(place, 1), free_address()
+        client = kafka_client.Client(address)
+
+        def start() -> None:
+            line = ["loglog-kafka", "--endpoints", node.start().ready().client, "--listen", address]
+            place.start("kafka", [*line, "--data", "kafka"])
+            until("the gateway", lambda: request(address, "GET", "/health/ready").status == 200)
+
+        start()
+        producer = client.fill()
+        place.stop("kafka")
+        place.stop(node.name)
+        start()
+        checkpoint = int(place.output(["loglog-kafka", "checkpoint", "--gateway", address]))
+        for value in values["plain"]:
+            client.produce("plain", value)
+        place.stop("kafka")
+        expected = {"nodes": [1], **Log().content(node), "mark": checkpoint, "values": values}
+        place.stop(node.name)
+        images.pack(place.folder, ["1", "kafka"], to / "kafka.hex")
+        start()
+        write_json(to / "kafka.json", {**expected, "questions": client.questions(producer)})
+
+
 def replica(programs: Programs, to: Path) -> None:
     """The packs and the snapshot of `write_objects.rs`, and their log."""
     with programs.workplace() as place:
@@ -276,5 +305,7 @@ def record(programs: Programs, to: Path) -> None:
         archive(programs, to)
     if programs.help("loglog-streams"):
         gateway(programs, to)
+    if programs.help("loglog-kafka"):
+        kafka(programs, to)
     if (programs.folder / "write_objects").exists():
         replica(programs, to)

@@ -259,6 +259,21 @@ def gateway() -> Iterator[Step]:
     yield stop("gateway")
 
 
+def kafka() -> Iterator[Step]:
+    """The routes and commands of a Kafka gateway that has no topics."""
+    at = ["{kafka}"]
+    yield from (node(1), ready(1))
+    yield start("kafka", ["loglog-kafka", "--endpoints", "{client1}", "--listen", "{kafka}"])
+    for path in ("/health/ready", "/health/live"):
+        yield http(at, f"GET {path}", form="text")
+    for route in ("GET /topics", "GET /groups", "GET /state", "POST /checkpoint"):
+        yield http(at, route)
+    for command in ("topics", "groups", "checkpoint"):
+        yield run(f"loglog-kafka {command} --gateway {{kafka}} --json")
+    yield http(at, "GET /metrics", form="metrics")
+    yield stop("kafka")
+
+
 def bench() -> Iterator[Step]:
     """The shortest run of each benchmark, for the fields of its report."""
     brief = "--duration '100 ms'"
@@ -281,4 +296,6 @@ def all_for(programs: Programs) -> dict[str, list[Step]]:
         found["secured"] = secured()
     if programs.help("loglog-streams"):
         found["gateway"] = gateway()
+    if programs.help("loglog-kafka"):
+        found["kafka"] = kafka()
     return {name: list(steps) for name, steps in found.items()}

@@ -7,7 +7,7 @@ from pathlib import Path
 from programs import Programs
 
 # The last one is a subcommand that no help lists.
-ROOTS = [["loglogd"], ["loglog-streams"], ["loglog"], ["loglog", "fault"]]
+ROOTS = [["loglogd"], ["loglog-streams"], ["loglog-kafka"], ["loglog"], ["loglog", "fault"]]
 
 
 def helps(programs: Programs, command: list[str]) -> Iterator[str]:

@@ -18,6 +18,7 @@ pub(crate) mod gateway;
 pub(crate) mod health;
 pub(crate) mod holding;
 pub(crate) mod hostile;
+pub(crate) mod kafka;
 pub(crate) mod life;
 pub(crate) mod limits;
 pub(crate) mod manual;

@@ -8,6 +8,7 @@ mod excuses;
 mod facts;
 mod frames;
 mod image;
+mod kafka;
 mod layout;
 mod legacy;
 mod levels;

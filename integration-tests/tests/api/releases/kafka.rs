@@ -1,0 +1,68 @@
+//! What a Kafka gateway has stored opens whole: its commands, its checkpoint and its store.
+
+use bytes::Bytes;
+use kafka_protocol::messages::ApiKey;
+use loglog::{Client, block_on};
+use loglog_integration_tests::within;
+
+use super::stored::Stored;
+use super::{DEADLINE, Release, check_each, elements, from_hex, program, text};
+use crate::kit::kafka::Kafka;
+use crate::kit::kafka::scene::Scene;
+use crate::kit::kafka::wire::records;
+
+fn assert_answers(stored: &Stored, gateway: &Kafka) {
+    let mut client = gateway.connect();
+    for asked in elements(&stored.expected["questions"]) {
+        let [request, then] = ["request", "answer"].map(|key| from_hex(text(&asked[key])));
+        let (key, version) = (ApiKey::try_from(i16::from(request[1])).unwrap(), request[3].into());
+        let describe = Scene::named("any").sample(key, version).describe;
+        let now = describe(version, client.exchange(&request).unwrap());
+        assert_eq!(now, describe(version, then.into()), "{}", asked["what"]);
+    }
+    for (topic, values) in stored.expected["values"].as_object().unwrap() {
+        let answer = client.ask(12, &Scene::named(topic).fetch(0, 0));
+        let all = records(answer.responses[0].partitions[0].records.clone().unwrap());
+        let found: Vec<_> =
+            all.into_iter().filter(|it| !it.control).flat_map(|it| it.value).collect();
+        assert_eq!(found, elements(values).iter().map(text).collect::<Vec<_>>());
+    }
+}
+
+fn assert_opens(folder: &str, is_trimmed: bool) {
+    let mut releases = Release::folders();
+    releases.retain(|it| it.has("data/kafka.hex"));
+    check_each(&releases, |release| {
+        let stored = Stored::unpack(release, "kafka");
+        let running = stored.start();
+        if is_trimmed {
+            let mark = &stored.expected["mark"];
+            stored.loglog(&format!("--endpoints {} trim --before {mark}", running.endpoints()));
+        }
+        let mut gateway =
+            Kafka::start(program("loglog-kafka"), running.endpoints(), &stored.path(folder));
+        assert_answers(&stored, &gateway);
+
+        let log = block_on(Client::connect(running.endpoints())).unwrap();
+        block_on(log.append(Bytes::from_static(b"\xffLLkafka\x63"))).unwrap();
+        let (status, _) = within("the end", DEADLINE, || gateway.process.0.try_wait().unwrap());
+        let said = gateway.output();
+        assert!(status.code() == Some(1) && said.contains("version 99, which a later"), "{said}");
+        assert_eq!(said.contains("loading a checkpoint"), is_trimmed && folder == "new", "{said}");
+    });
+}
+
+#[test]
+fn a_new_gateway_applies_the_commands() {
+    assert_opens("new", false);
+}
+
+#[test]
+fn a_new_gateway_loads_the_checkpoint() {
+    assert_opens("new", true);
+}
+
+#[test]
+fn a_gateway_continues_its_store() {
+    assert_opens("kafka", true);
+}
