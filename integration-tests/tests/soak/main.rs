@@ -17,6 +17,7 @@ mod far_follower;
 mod floods;
 mod gateway;
 mod hostile;
+mod kafka;
 mod limits;
 mod package;
 mod peers;
