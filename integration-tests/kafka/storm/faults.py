@@ -1,0 +1,147 @@
+"""The faults of a storm. The seed decides which begins when, and how long it lasts."""
+
+import http.client
+import shutil
+import signal
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
+
+from cluster import Cluster, Gateway, Server, until
+from history import History
+from network import CLIENTS, CUT, DELAY_REQUESTS, LOSE_ANSWERS, broken, peer_port, port
+from workload import Worker
+
+SECONDS = 19
+# Longer than gateways wait for each other, and than the clients' requests and sessions last.
+LONG_SECONDS = (6.5, 10.0)
+SHORT_SECONDS = (0.1, 1.5)
+
+Fault = AbstractContextManager[None]
+Kinds = dict[str, Callable[[Server], Fault]]
+
+
+@contextmanager
+def paused(server: Server) -> Iterator[None]:
+    server.process.send_signal(signal.SIGSTOP)
+    yield
+    server.process.send_signal(signal.SIGCONT)
+
+
+def start(server: Server, history: History) -> None:
+    """A gateway refuses to start while no node answers. This tries again, as a supervisor does."""
+    server.start()
+    while isinstance(server, Gateway):
+        first = until("a gateway's first line", lambda: "\n" in server.output() and server.output())
+        if not first.startswith("loglog-kafka: no node could be reached"):
+            return
+        server.process.wait()
+        history.note("starts refused without a node")
+        time.sleep(0.5)
+        server.start()
+
+
+def leads(node: Server) -> bool:
+    admin = http.client.HTTPConnection(node.address.split(":")[0], port(node) + 200, timeout=1)
+    with closing(admin), suppress(OSError, http.client.HTTPException):
+        admin.request("GET", "/metrics")
+        return b"\nloglog_is_leader 1" in admin.getresponse().read()
+    return False
+
+
+class Faults(Worker):
+    """Ends once all is healed. `witness` is the gateway that must apply the whole log."""
+
+    def __init__(self, seed: int, history: History, cluster: Cluster, witness: Server) -> None:
+        super().__init__("faults", seed, history)
+        self.nodes, self.gateways, self.witness = cluster.nodes, list(cluster.gateways), witness
+
+    @contextmanager
+    def stopped(self, servers: list[Server], how: int = signal.SIGKILL) -> Iterator[None]:
+        for server in servers:
+            was_running = server.is_running()
+            if (code := server.stop(how)) not in (0, -how) or not was_running:
+                self.history.noticed.append(("crashed", f"{server.data.name} exited with {code}"))
+        yield
+        for server in servers:
+            start(server, self.history)
+
+    @contextmanager
+    def without_store(self, gateway: Server) -> Iterator[None]:
+        with self.stopped([gateway]):
+            if gateway.data.exists():
+                shutil.rmtree(gateway.data)
+            yield
+
+    def gateway_faults(self, gateway: Server) -> Kinds:
+        front = [(CLIENTS, port(gateway))]
+        back = [(port(gateway), port(node)) for node in self.nodes]
+        kinds: Kinds = {
+            "gateway terminated": lambda it: self.stopped([it], signal.SIGTERM),
+            "gateway paused": paused,
+            "gateway cut off from the log": lambda _: broken(back, CUT),
+            "gateway cut off from all": lambda _: broken(front + back, CUT),
+            "requests to a gateway delayed": lambda _: broken(front, DELAY_REQUESTS),
+            "answers of a gateway lost": lambda _: broken(front, LOSE_ANSWERS),
+            "answers of the log lost": lambda _: broken(back, LOSE_ANSWERS),
+        }
+        # After a kill the store is a little behind, and the log may be trimmed beyond it.
+        if gateway is not self.witness and self.random.random() < 0.5:
+            return {
+                "gateway killed": lambda it: self.stopped([it]),
+                "gateway killed, store deleted": self.without_store,
+            }
+        return kinds
+
+    def node_faults(self) -> Kinds:
+        def peers(node: Server) -> list[tuple[int, int]]:
+            pairs = [(a, b) for a in self.nodes for b in self.nodes if node in (a, b)]
+            return [(port(a), peer_port(b)) for a, b in pairs]
+
+        def callers(node: Server) -> list[tuple[int, int]]:
+            return [(mark, port(node)) for mark in [CLIENTS, *map(port, self.gateways)]]
+
+        return {
+            "node killed": lambda it: self.stopped([it]),
+            "node paused": paused,
+            "node cut off from its peers": lambda it: broken(peers(it), CUT),
+            "node cut off from all": lambda it: broken(peers(it) + callers(it), CUT),
+            "all nodes killed": lambda _: self.stopped(self.nodes),
+        }
+
+    def plan(self, rest_max: float) -> Iterator[tuple[float, float]]:
+        """The rest before each fault of one victim, and the fault's length."""
+        left, rest = float(SECONDS), 2 + self.random.uniform(0, rest_max)
+        while rest < left:
+            is_long = self.random.random() < 0.3 and left - rest > LONG_SECONDS[0]
+            limits = LONG_SECONDS if is_long else SHORT_SECONDS
+            length = min(self.random.uniform(*limits), left - rest)
+            yield rest, length
+            left, rest = left - rest - length, self.random.uniform(0.2, rest_max)
+
+    def inflict(self, steps: list[tuple]) -> None:
+        for rest, length, (name, fault), victim, wants_leader in steps:
+            time.sleep(rest)
+            if wants_leader and (leader := next(filter(leads, self.nodes), None)):
+                victim = leader
+                self.history.note("faults that hit the leader")
+            with fault(victim):
+                self.history.note(f"fault: {name}", f"{victim.data.name} for {length:.1f} s")
+                time.sleep(length)
+            if length >= LONG_SECONDS[0]:
+                self.history.note("faults longer than 6 s")
+
+    def work(self) -> None:
+        """Each gateway has its own series of faults, and the nodes share one. They overlap."""
+        choice, toss = self.random.choice, lambda: self.random.random() < 0.5
+        series = [
+            [(*at, choice([*self.gateway_faults(it).items()]), it, False) for at in self.plan(13)]
+            for it in self.gateways
+        ]
+        kinds = [*self.node_faults().items()]
+        series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in self.plan(12)])
+        with ThreadPoolExecutor(len(series)) as pool:
+            running = pool.map(self.inflict, series)
+            time.sleep(SECONDS)
+            list(running)
