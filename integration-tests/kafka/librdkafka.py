@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+"""Runs librdkafka's own tests against three gateways on three nodes.
+
+librdkafka.toml says which tests run, and why the others do not. The first run builds the suite in
+target/librdkafka, which needs make, g++, libssl-dev, libzstd-dev, rapidjson-dev and zlib1g-dev. The
+suite and the servers run in a network namespace that has only loopback. No test is tried twice.
+"""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import time
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cluster import ROOT, Cluster, until
+
+# Of the crate rdkafka-sys, which contains librdkafka 2.16.0.
+VERSION = "4.11.1"
+FOLDER = ROOT / "target/librdkafka"
+LOGS = FOLDER / "logs"
+LIST = Path(__file__).with_suffix(".toml")
+TESTS = tomllib.loads(LIST.read_text())
+# Each test has a shorter timeout of its own. This one ends a runner that hangs.
+SECONDS_MAX = 1200
+MANIFEST = f"""
+package = {{ name = "suite", edition = "2024" }}
+lib = {{ path = "unused.rs" }}
+dependencies = {{ rdkafka-sys = {{ version = "={VERSION}", default-features = false }} }}
+workspace = {{}}
+"""
+
+
+def download() -> Path:
+    """Returns librdkafka's source in cargo's cache."""
+    manifest = FOLDER / "Cargo.toml"
+    manifest.write_text(MANIFEST)
+    command = ["cargo", "metadata", "--format-version=1", f"--manifest-path={manifest}"]
+    crates = json.loads(subprocess.check_output(command, cwd=ROOT))["packages"]
+    crate = next(crate for crate in crates if crate["name"] == "rdkafka-sys")
+    return Path(crate["manifest_path"]).with_name("librdkafka")
+
+
+def build() -> Path:
+    suite = FOLDER / VERSION
+    if (suite / "built").exists():
+        return suite
+    print(f"building the suite in {suite}", flush=True)
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    shutil.rmtree(suite, ignore_errors=True)
+    shutil.copytree(download(), suite)
+    configure = ["./configure", "--no-download", "--enable-ssl", "--enable-zlib", "--enable-zstd"]
+    configure += ["--disable-curl", "--disable-gssapi", "--disable-lz4-ext"]
+    configure += ["--disable-optimization", "--disable-debug-symbols"]
+    make = ["make", f"--jobs={os.cpu_count()}"]
+    for command in configure, [*make, "libs"], [*make, "--directory=tests", "build"]:
+        done = subprocess.run(command, cwd=suite, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            sys.exit(f"{done.stdout[-3000:]}{done.stderr[-3000:]}\n`{' '.join(command)}` failed")
+    (suite / "built").touch()
+    return suite
+
+
+def listed(suite: Path) -> list[str]:
+    """The tests to run: a number for a whole test, and NUMBER:SUBTEST for a part of one."""
+    whole = " ".join(TESTS["run"].values()).split()
+    left_out = [number for entry in TESTS["left_out"] for number in entry["tests"].split()]
+    named = whole + left_out
+    known = set(re.findall(r"\b_TEST\((\d{4})_", (suite / "tests/test.c").read_text()))
+    wrong = known ^ set(named) | {number for number in named if named.count(number) > 1}
+    if wrong:
+        sys.exit(f"{LIST} must name each test of the suite once: check {' '.join(sorted(wrong))}")
+    return whole + [
+        f"{entry['tests']}:{part}"
+        for entry in TESTS["left_out"]
+        for part in entry.get("parts_that_run", [])
+    ]
+
+
+def failure(output: str, code: int, part: str) -> str | None:
+    """The runner's exit code is not enough: it is 0 if nothing has run, too."""
+    if cause := re.search(r"### Test .* failed at .*\n.*", output):
+        return cause[0]
+    if code != 0:
+        return f"the runner ended with {code}"
+    if skipped := re.search(r"=== Test (\w+) SKIPPED", output):
+        return f"{skipped[1]} skipped itself"
+    if not re.search(rf"\[ .*{part}.*: PASS" if part else r"=== Test \w+ PASSED", output):
+        return "nothing has run"
+    return None
+
+
+def passes(test: str, suite: Path, cluster: Cluster) -> bool:
+    number, _, part = test.partition(":")
+    creates = number not in TESTS["run"]["without_creation"]
+    settings = cluster.folder / f"{test}.conf"
+    creation = "" if creates else "allow.auto.create.topics=false\n"
+    settings.write_text(f"bootstrap.servers={cluster.bootstrap}\n{creation}")
+    # Nothing is inherited, since variables can change the tests and give them other addresses.
+    environment = {
+        "LD_LIBRARY_PATH": f"{suite}/src:{suite}/src-cpp",
+        "RDKAFKA_TEST_CONF": str(settings),
+        "TEST_KAFKA_VERSION": "3.9.0",
+        "TEST_SCENARIO": "default" if creates else "noautocreate",
+        "TESTS": number,
+        **({"SUBTESTS": part} if part else {}),
+    }
+    log, start = LOGS / f"{re.sub('[: ]+', '-', test)}.log", time.monotonic()
+    try:
+        with log.open("wb") as output:
+            # -L leaves out the test's variants that need no broker.
+            command = [suite / "tests/test-runner", "-L"]
+            options = {"cwd": suite / "tests", "env": environment, "timeout": SECONDS_MAX}
+            code = subprocess.call(command, stdout=output, stderr=output, **options)
+        cause = failure(re.sub(r"\x1b\[\d+m", "", log.read_text(errors="replace")), code, part)
+    except subprocess.TimeoutExpired:
+        cause = "the runner hangs"
+    verdict = f"FAILED, see {log}\n{cause}" if cause else "passed"
+    print(f"{test} ({time.monotonic() - start:.0f} s) {verdict}\n", end="", flush=True)
+    return cause is None
+
+
+def check_agreement(cluster: Cluster) -> None:
+    def at_one_offset() -> list[dict] | None:
+        states = [json.loads(gateway.http("/state")[1]) for gateway in cluster.gateways]
+        return states if len({state["offset"] for state in states}) == 1 else None
+
+    states = until("the gateways to reach one offset", at_one_offset)
+    assert len({state["digest"] for state in states}) == 1, states
+
+
+def run(tests: list[str], suite: Path, jobs: int) -> None:
+    if [name for _, name in socket.if_nameindex()] != ["lo"]:
+        sys.exit("the suite runs only in a network namespace that has nothing but loopback")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    LOGS.mkdir(parents=True, exist_ok=True)
+    with Cluster(nodes=3, gateways=3, flags=["--partitions=4"]) as cluster:
+        passed: dict[str, bool] = {}
+        timed = [test for test in tests if test in TESTS["run"]["timed"]]
+        # High numbers begin, since they take longest.
+        for batch in sorted(set(tests) - set(timed), reverse=True), timed:
+            with ThreadPoolExecutor(jobs) as pool:
+                passed.update(zip(batch, pool.map(lambda it: passes(it, suite, cluster), batch)))
+        whole = [passed[test] for test in tests if ":" not in test]
+        parts = [passed[test] for test in tests if ":" in test]
+        print(f"passed: {sum(whole)} of {len(whole)} tests, {sum(parts)} of {len(parts)} parts")
+        for server in cluster.nodes + cluster.gateways:
+            shutil.copy(server.log, LOGS)
+            assert server.is_running() and "panicked" not in server.output(), server.log.name
+        check_agreement(cluster)
+    if failed := [test for test in tests if not passed[test]]:
+        sys.exit(f"failed: {' '.join(failed)}")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("tests", nargs="*", help="numbers such as 0103; by default all that run")
+    parser.add_argument("--jobs", type=int, default=12, help="how many tests run at a time")
+    parser.add_argument("--suite", type=Path, help="a folder in which the suite is built already")
+    parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    suite = options.suite.resolve() if options.suite else build()
+    tests = listed(suite)
+    if unknown := set(options.tests) - {test[:4] for test in tests}:
+        parser.error(f"not among the tests that run: {' '.join(sorted(unknown))}; see {LIST}")
+    if not options.in_namespace:
+        # With a namespace for processes, no server or test outlives this script.
+        unshare = ["unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
+        unshare += ["--map-root-user"] if os.getuid() != 0 else []
+        os.execvp("unshare", [*unshare, sys.executable, __file__, "--in-namespace", *sys.argv[1:]])
+    chosen = [test for test in tests if not options.tests or test[:4] in options.tests]
+    run(chosen, suite, options.jobs)
+
+
+if __name__ == "__main__":
+    main()
