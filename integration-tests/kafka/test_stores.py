@@ -1,0 +1,216 @@
+"""Stores that are lost, damaged or do not fit the log, and logs that are trimmed or damaged."""
+
+import contextlib
+import json
+import shutil
+import signal
+
+from case import SECONDS, Case, User, ask, batches, metrics, report, send
+from cluster import Cluster, until
+
+SMALL_SEGMENTS = ["segment.bytes_max=64 KiB"]
+# Too large to lie in the store, unless its topic is kept.
+LARGE = "large-" * 2000
+
+
+class Trims(Case):
+    def setUp(self):
+        self.start(Cluster(settings=SMALL_SEGMENTS))
+
+    def end(self):
+        return int(self.cluster.loglog("end").stdout)
+
+    def fill(self):
+        """Appends foreign entries, so that a trim can remove all that came before."""
+        self.cluster.loglog("append", input=("x" * 1000 + "\n") * 200)
+
+    def trim(self, before):
+        self.cluster.loglog("trim", "--before", before)
+        self.assertIn("trimmed", self.cluster.loglog("read", "--from=0", check=False).stderr)
+
+    def write_and_trim(self, gateway):
+        user = User(gateway.address)
+        user.create("compacted", cleanup_policy="compact")
+        user.create("forever", retention_ms=-1)
+        for topic in "compacted", "forever", "ordinary":
+            user.write(topic, ["old", LARGE])
+        user.commit("group", "forever", 1)
+        self.fill()
+        self.trim(int(ask(gateway, "checkpoint").stdout))
+        for topic in "compacted", "forever", "ordinary":
+            user.write(topic, ["new"])
+
+    def assert_whole(self):
+        for topic in "compacted", "forever":
+            self.assertEqual(self.user.read(topic), {0: "old", 1: LARGE, 2: "new"})
+        self.assertEqual(self.user.read("ordinary"), {2: "new"})
+        self.assertEqual(report(self.gateway, "groups")["group"]["lag"], {"forever": 2})
+
+    def lose_store(self):
+        self.gateway.stop()
+        shutil.rmtree(self.gateway.data)
+
+
+class QuickStores(Trims):
+    def test_a_deleted_store_is_built_from_a_checkpoint(self):
+        self.write_and_trim(self.gateway)
+        self.assert_whole()
+        self.lose_store()
+        self.assertIn("loading a checkpoint", self.gateway.start().ready().output())
+        self.assert_whole()
+
+    def test_a_store_behind_the_start_of_the_log_is_replaced(self):
+        def states_at_one_offset():
+            one, two = (json.loads(it.http("/state")[1]) for it in self.cluster.gateways)
+            return one["offset"] == two["offset"] and (one, two)
+
+        self.gateway.stop(signal.SIGTERM)
+        other = self.cluster.add_gateway().start().ready()
+        self.write_and_trim(other)
+        self.assertIn("trimmed beyond the store", self.gateway.start().ready().output())
+        self.assertEqual(*until("equal offsets", states_at_one_offset))
+        other.stop(signal.SIGTERM)
+        self.assert_whole()
+
+    def test_without_a_checkpoint_a_trimmed_log_needs_its_archive(self):
+        self.user.write("t", ["old", LARGE])
+        self.lose_store()
+        self.fill()
+        archive = self.cluster.folder / "archive"
+        self.cluster.loglog("archive", archive)
+        self.trim("end")
+        self.assert_does_not_start(self.gateway, "has no checkpoint")
+        self.gateway.command[1] += f",{archive}"
+        self.gateway.start().ready()
+        self.user.write("t", ["new"])
+        self.assertEqual(self.user.read("t"), {0: "old", 1: LARGE, 2: "new"})
+
+    def test_the_store_of_another_log_is_refused(self):
+        self.gateway.stop(signal.SIGTERM)
+        with Cluster(gateways=0) as other:
+            self.gateway.command[1] = f"--endpoints={other.endpoints}"
+            self.assert_does_not_start(self.gateway, "made from another log")
+            self.assertEqual(other.loglog("read").stdout, "")
+
+
+class Stores(Trims):
+    def test_a_damaged_store_is_replaced(self):
+        self.write_and_trim(self.gateway)
+        damages = {
+            "empty": lambda _: b"",
+            "cut short": lambda data: data[: len(data) // 2],
+            "no header": lambda data: bytes(4096) + data[4096:],
+            "only a header": lambda data: data[:4096].ljust(len(data), b"\xa5"),
+            "a topic's name": lambda data: data.replace(b"forever", b"fOrever"),
+            "a record": lambda data: data.replace(b"large-", b"lArge-"),
+        }
+        store = self.gateway.data / "kafka.redb"
+        self.gateway.stop(signal.SIGTERM)
+        sound = store.read_bytes()
+        for name, damage in damages.items():
+            with self.subTest(name):
+                self.gateway.stop()
+                store.write_bytes(damage(sound))
+                self.gateway.start().ready()
+                self.assert_whole()
+                self.assertIn("the store is damaged", self.gateway.output())
+
+    def test_transactions_pass_through_a_checkpoint_of_several_pieces(self):
+        self.user.create("kept", retention_ms=-1)
+        producer = self.user.producer(transactional_id="id")
+        producer.init_transactions(SECONDS)
+        producer.begin_transaction()
+        send(producer, "kept", ["aborted"])
+        producer.abort_transaction(SECONDS)
+        producer.begin_transaction()
+        values = [f"{number} {LARGE}" for number in range(250)]
+        send(producer, "kept", values)
+        self.trim(int(ask(self.gateway, "checkpoint").stdout))
+        self.lose_store()
+        self.gateway.start().ready()
+        self.assertEqual(self.user.read("kept"), {})
+        send(producer, "kept", ["last"])
+        producer.commit_transaction(SECONDS)
+        self.assertTrue(self.user.read("kept") == dict(enumerate([*values, "last"], 2)))
+
+    def test_a_running_gateway_replaces_a_trimmed_checkpoint(self):
+        def newest():
+            return metrics(self.gateway)["loglog_kafka_checkpoint_offset"]
+
+        until("the first checkpoint", newest)
+        self.user.create("kept", retention_ms=-1)
+        self.user.write("kept", ["old"])
+        self.fill()
+        self.user.write("kept", ["new"])
+        self.trim(end := self.end())
+        until("another checkpoint", lambda: newest() >= end)
+        self.lose_store()
+        self.gateway.start().ready()
+        self.assertEqual(self.user.read("kept"), {0: "old", 1: "new"})
+
+    def test_the_flag_for_a_log_without_topics_discards_no_store(self):
+        self.gateway.stop(signal.SIGTERM)
+        self.fill()
+        self.trim("end")
+        self.gateway.command.append("--no-topics-trimmed")
+        self.assert_does_not_start(self.gateway, "has no checkpoint")
+        self.lose_store()
+        self.gateway.start().ready()
+        self.user.write("t", ["a"])
+        self.assertEqual(self.user.read("t"), {0: "a"})
+
+    def put_back(self, meanwhile):
+        """Brings back a copy of the log that lacks the second of two records."""
+        self.user.write("t", ["saved"])
+        copy = self.cluster.folder / "copy"
+        self.cluster.loglog("backup", self.node.data, copy)
+        self.user.write("t", [LARGE])
+        meanwhile()
+        self.node.stop()
+        shutil.rmtree(self.node.data)
+        self.cluster.loglog("backup", copy, self.node.data)
+        self.start_node()
+
+    def test_a_log_that_was_put_back_needs_a_new_store(self):
+        self.put_back(lambda: self.gateway.stop(signal.SIGTERM))
+        self.assert_does_not_start(self.gateway, "put back from a copy")
+        self.fill()
+        self.assert_does_not_start(self.gateway, "put back from a copy")
+        self.lose_store()
+        self.gateway.start().ready()
+        self.assertEqual(self.user.read("t"), {0: "saved"})
+
+    def test_a_running_gateway_ends_when_the_log_is_put_back(self):
+        self.put_back(lambda: None)
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual(self.gateway.http("/health/ready")[0], 503)
+        self.assertEqual(self.gateway.process.wait(SECONDS), 1)
+        self.assertIn("put back from a copy", self.gateway.output())
+
+
+class DamagedLog(Trims):
+    def setUp(self):
+        self.start(Cluster(nodes=3, settings=[*SMALL_SEGMENTS, "data.tail_bytes_max=64 KiB"]))
+
+    def test_a_batch_that_is_damaged_on_one_node_is_served_whole_and_repaired(self):
+        def holder(node, text):
+            files = [file for file in node.data.rglob("*.seg") if text in file.read_bytes()]
+            return files and files[0]
+
+        # The gateway may read from any node, so each has damage in another batch.
+        marks = {node: f"<{node.data.name}>".encode() for node in self.cluster.nodes}
+        for mark in marks.values():
+            self.user.write("t", [LARGE + mark.decode()])
+        sound = batches(self.gateway, "t")
+        for _ in range(5):
+            self.fill()
+        for node, mark in marks.items():
+            with until("its copy", lambda at=node: holder(at, marks[at])).open("r+b") as file:
+                file.seek(file.read().index(mark))
+                file.write(b"?")
+
+        def one_is_repaired():
+            self.assertTrue(batches(self.gateway, "t") == sound)
+            return any(holder(node, mark) for node, mark in marks.items())
+
+        until("a repair", one_is_repaired)
