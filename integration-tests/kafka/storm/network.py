@@ -5,6 +5,7 @@ connections that it opens. Those of clients keep the mark 0.
 """
 
 import itertools
+import socket
 import subprocess
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -15,8 +16,9 @@ CLIENTS = 0
 CUT = "drop"
 # TCP sends them again, so they arrive after their sender has given up.
 DELAY_REQUESTS = "ct direction original tcp flags & psh == psh drop"
-# One answer in five turns into a reset, so its request is repeated at once.
-LOSE_ANSWERS = "ct direction reply tcp flags & psh == psh numgen random mod 5 0 tcp flags set rst"
+# One answer in five turns into a reset, so its request is repeated at once. The byte with
+# the flags is set raw, since `tcp flags set rst` is accepted but can be without effect.
+LOSE_ANSWERS = "ct direction reply tcp flags & psh == psh numgen random mod 5 0 @th,104,8 set 4"
 
 _tables = itertools.count()
 
@@ -45,6 +47,25 @@ def prepare(servers: list[Server]) -> None:
         server.command[:0] = ["setpriv", f"--regid={port(server)}", "--keep-groups"]
     rule = "ct state new meta skgid {0} ct mark set {0}"
     _add_table("output", (rule.format(port(server)) for server in servers))
+    for how in [CUT, DELAY_REQUESTS, LOSE_ANSWERS]:
+        assert _has_effect(how), f"this rule breaks no connection here: {how}"
+
+
+def _has_effect(how: str) -> bool:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        socket.create_connection(listener.getsockname()) as client,
+        listener.accept()[0] as server,
+        broken([(CLIENTS, listener.getsockname()[1])], how),
+    ):
+        try:
+            for sender, receiver in [(client, server), (server, client)] * 200:
+                receiver.settimeout(0.05)
+                sender.send(b"?")
+                receiver.recv(1)
+        except OSError:
+            return True
+        return False
 
 
 @contextmanager

@@ -160,7 +160,7 @@ class Idempotent(Client):
 
     def work(self) -> None:
         producer = self.new_producer({"message.timeout.ms": 0})
-        while not self.stopping.wait(self.random.uniform(0, 0.2)):
+        while not self.stopping.wait(self.random.uniform(0, 0.25)):
             partition = self.random.choice(INPUTS)
             for _ in range(self.random.randint(1, 4)):
                 self.send(producer, partition)
@@ -173,7 +173,7 @@ class Transactor(Client):
 
     def work(self) -> None:
         self.producer = self.new_instance()
-        while not self.stopping.wait(self.random.uniform(0, 0.05)):
+        while not self.stopping.wait(self.random.uniform(0, 0.15)):
             self.transact(None)
 
     def new_instance(self) -> Producer:
@@ -248,7 +248,7 @@ class Processor(Transactor):
         while not self.stopping.is_set():
             source = Source(self, PROCESSORS, {"enable.auto.commit": False})
             source.subscribe({topic for topic, _ in INPUTS})
-            while not self.stopping.wait(0.15) and not self.dares(0.005):
+            while not self.stopping.wait(0.2) and not self.dares(0.005):
                 if source.take() and not self.transact(source):
                     break
             source.consumer.close()
@@ -268,7 +268,7 @@ class Member(Client):
         while not self.stopping.is_set():
             source = Source(self, GROUP, more)
             source.subscribe(set(TOPICS))
-            while not self.stopping.wait(0.15) and not self.dares(0.01):
+            while not self.stopping.wait(0.2) and not self.dares(0.01):
                 if source.take():
                     # It fails if the partitions are just being revoked.
                     with suppress(KafkaException):
@@ -281,6 +281,6 @@ class Reference(Client):
         source = Source(self, self.name, {"enable.auto.commit": False})
         source.readings = self.history.reference
         source.consumer.assign([TopicPartition(*it, 0) for it in PARTITIONS])
-        while not self.stopping.wait(0.15):
+        while not self.stopping.wait(0.2):
             source.take()
         source.consumer.close()
