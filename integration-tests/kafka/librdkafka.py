@@ -142,9 +142,10 @@ def run(tests: list[str], suite: Path, jobs: int) -> None:
     LOGS.mkdir(parents=True, exist_ok=True)
     with Cluster(nodes=3, gateways=3, flags=["--partitions=4"]) as cluster:
         passed: dict[str, bool] = {}
+        bulk = [test for test in tests if test in TESTS["run"]["bulk"]]
         timed = [test for test in tests if test in TESTS["run"]["timed"]]
         # High numbers begin, since they take longest.
-        for batch in sorted(set(tests) - set(timed), reverse=True), timed:
+        for batch in sorted(set(tests) - {*bulk, *timed}, reverse=True), bulk, timed:
             with ThreadPoolExecutor(jobs) as pool:
                 passed.update(zip(batch, pool.map(lambda it: passes(it, suite, cluster), batch)))
         whole = [passed[test] for test in tests if ":" not in test]
