@@ -228,6 +228,11 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     }
     if args.kafka {
         tell!("\n  for Kafka's clients: bootstrap.servers=127.0.0.1:9092");
+        if args.tls.is_some() {
+            tell!(
+                "  and security.protocol=SSL, with the files in LOGLOG_TLS (docs/operations/kafka.md)"
+            );
+        }
     }
     tell!("\ntry, in another terminal:\n");
     tell!("  export LOGLOG_ENDPOINTS={list}");
@@ -235,8 +240,16 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
     if let Some(dir) = &certs {
         tell!("  export LOGLOG_TLS={}/admin", dir.display());
     }
-    tell!("  echo hello | loglog append");
-    tell!("  loglog tail -f");
+    if args.kafka {
+        if args.tls.is_none() {
+            tell!("  echo hello | kcat -b 127.0.0.1 -t greetings -P");
+            tell!("  kcat -b 127.0.0.1 -t greetings -C");
+        }
+        tell!("  loglog-kafka topics");
+    } else {
+        tell!("  echo hello | loglog append");
+        tell!("  loglog tail -f");
+    }
     tell!("  loglog status");
     tell!("  loglog members list");
     tell!("  loglog top");

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::{Client, Offset};
+use loglog_client::{Client, Error, Offset};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout};
@@ -66,7 +66,12 @@ impl Progress {
         loop {
             self.is_asked.notified().await;
             let askers = std::mem::take(&mut *self.askers.lock());
-            let end = self.log.end().await;
+            // What was applied before the question was committed before it.
+            let applied = self.applied();
+            let end = self.log.end().await.and_then(|end| match end < applied {
+                true => Err(Error::OtherHistory { offset: applied }),
+                false => Ok(end),
+            });
             if let Ok(end) = end {
                 self.wanted.send_modify(|wanted| *wanted = end.max(*wanted));
             }

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use loglog_client::{Client, Entry, Offset};
+use loglog_client::{Client, Entry, Offset, Status};
 use loglog_gateway::rows::Field;
 use loglog_proto::crc32c_append;
 use redb::Durability;
 use slog::{info, warn};
 use tokio::sync::mpsc;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::command::{Command, Total};
 use crate::error::{Code, GatewayError, Refusal, Verdict};
@@ -22,7 +22,7 @@ use crate::gateway::{Gateway, Snapshot, blocking};
 use crate::replica::{Replica, is_shared};
 use crate::store::{Changes, Store, StoreResult};
 
-const CURSOR: &str = "kafka/checkpoint";
+pub(crate) const CURSOR: &str = "kafka/checkpoint";
 const PIECE_BYTES: usize = 1 << 20;
 /// The log between two checkpoints: this much, or so many times the size of the last one.
 const DISTANCE_BYTES: u64 = 256 << 20;
@@ -30,6 +30,8 @@ const DISTANCE_FACTOR: u64 = 8;
 /// Six hours, less what an age by time marks can be late.
 const INTERVAL_MS: u64 = (6 * 60 - 10) * 60_000;
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+/// The cursor is set again so often, since somebody may have moved or released it.
+const CURSOR_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_WAIT: Duration = Duration::from_secs(5);
 
 const STATE_ROW: u8 = 0;
@@ -40,8 +42,8 @@ fn add(total: Total, piece: &[u8]) -> Total {
     Total { bytes: total.bytes + piece.len() as u64, crc: crc32c_append(total.crc, piece) }
 }
 
-fn is_due(replica: &Replica) -> bool {
-    replica.checkpoints().last_key_value().is_none_or(|(mark, bytes)| {
+fn is_due(replica: &Replica, start: u64) -> bool {
+    replica.checkpoints().range(start..).next_back().is_none_or(|(mark, bytes)| {
         replica.end().get() - mark >= DISTANCE_BYTES.max(bytes.saturating_mul(DISTANCE_FACTOR))
             || *mark < replica.state.clock.older_than(INTERVAL_MS)
     })
@@ -49,10 +51,10 @@ fn is_due(replica: &Replica) -> bool {
 
 /// Writes checkpoints and moves their cursor while this gateway is the controller, for ever.
 pub(crate) async fn run(gateway: Arc<Gateway>) {
-    let mut held = None;
+    let mut held: Option<(u64, Instant)> = None;
     loop {
         let is_controller = gateway.presence.is_controller(&gateway.replica().state.brokers);
-        held = held.filter(|_| is_controller);
+        held = held.filter(|(_, since)| is_controller && since.elapsed() < CURSOR_INTERVAL);
         let trouble = if is_controller { tend(&gateway, &mut held).await.err() } else { None };
         let known = std::mem::replace(&mut *gateway.trouble.lock(), trouble.clone());
         if let Some(why) = trouble.as_ref().filter(|_| trouble != known) {
@@ -62,19 +64,22 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
     }
 }
 
-async fn tend(gateway: &Arc<Gateway>, held: &mut Option<u64>) -> Result<(), String> {
-    if is_due(&gateway.replica()) {
+async fn tend(gateway: &Arc<Gateway>, held: &mut Option<(u64, Instant)>) -> Result<(), String> {
+    // The start on the nodes: a checkpoint in an archive does not help a gateway without one.
+    // Health tells by itself if no node answers.
+    let Ok(Status { start, .. }) = gateway.log.status().await else { return Ok(()) };
+    if is_due(&gateway.replica(), start) {
         write(gateway).await.map_err(|it| format!("no checkpoint can be written: {it}"))?;
     }
     // It holds the two newest. Records go up to the oldest checkpoint that is left, so with only
     // the newest, a short log would lose records that are seconds old.
-    let wanted = gateway.replica().checkpoints().keys().rev().take(2).min().copied();
-    if let Some(mark) = wanted.filter(|_| wanted != *held) {
+    let wanted = gateway.replica().checkpoints().range(start..).rev().take(2).map(|it| *it.0).min();
+    if let Some(mark) = wanted.filter(|_| wanted != held.map(|(mark, _)| mark)) {
         let set = gateway.log.set_cursor(CURSOR, Offset::new(mark)).await;
         set.map_err(|it| {
-            format!("retention may trim all checkpoints, since {CURSOR} cannot be set: {it}")
+            format!("retention may trim all checkpoints, since the nodes refuse {CURSOR}: {it}")
         })?;
-        *held = wanted;
+        *held = Some((mark, Instant::now()));
     }
     Ok(())
 }
@@ -189,7 +194,10 @@ pub(crate) async fn load(
         let Some(changes) = take_rows(&mut rest) else { break };
         store = blocking(move || store.write(&changes, Durability::None).map(|()| store)).await?;
         if piece.total == Some(total) && rest.is_empty() {
-            return Ok(Some(store));
+            return match blocking(move || Replica::load(&store.view()?).map(|_| store)).await {
+                Err(loglog_gateway::StoreError::Damaged(_)) => Ok(None),
+                loaded => Ok(Some(loaded?)),
+            };
         }
     }
     Ok(None)

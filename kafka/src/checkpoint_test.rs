@@ -47,7 +47,7 @@ fn row(kind: u8, key: &[u8], value: &[u8]) -> Bytes {
 
 #[tokio::test]
 async fn an_unsound_checkpoint_is_passed_over() {
-    let sound = row(0, b"I\x01", b"\x01");
+    let sound = row(0, b"I\x01", b"\x93\x01\xc2\xc0");
     for (what, data, crc_damage) in [
         ("no last piece", sound.clone(), None),
         ("a wrong checksum", sound.clone(), Some(1)),

@@ -213,21 +213,40 @@ pub(crate) struct Total {
     pub(crate) crc: u32,
 }
 
+/// The time from a gateway's `Alive` at offset `since` until its next `Gone`. A command is void
+/// after its sender's tenure: its client has turned to another gateway by then, and has gone on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Tenure {
+    pub(crate) id: i32,
+    pub(crate) since: u64,
+}
+
 /// An entry of a gateway.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Decoded<'a> {
     /// A random number, by which the sender knows its command.
     pub(crate) request: u64,
+    pub(crate) tenure: Option<Tenure>,
     pub(crate) command: Command,
     pub(crate) data: &'a [u8],
 }
 
 impl Command {
+    /// As a command that counts whenever it reaches the log.
     pub(crate) fn encode(&self, request: u64, data: &[Bytes]) -> Bytes {
+        self.encode_within(None, request, data)
+    }
+
+    pub(crate) fn encode_within(
+        &self,
+        tenure: Option<Tenure>,
+        request: u64,
+        data: &[Bytes],
+    ) -> Bytes {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(MAGIC);
         bytes.push(VERSION);
-        rmp_serde::encode::write(&mut bytes, &(request, self)).expect("a vector takes all");
+        rmp_serde::encode::write(&mut bytes, &(request, tenure, self)).expect("a vector takes all");
         bytes.reserve_exact(data.iter().map(Bytes::len).sum());
         data.iter().for_each(|part| bytes.extend_from_slice(part));
         bytes.into()
@@ -238,7 +257,12 @@ impl Command {
         match payload.strip_prefix(MAGIC).and_then(<[u8]>::split_first) {
             Some((&VERSION, mut data)) => {
                 let head = rmp_serde::from_read(&mut data).ok();
-                Ok(head.map(|(request, command)| Decoded { request, command, data }))
+                Ok(head.map(|(request, tenure, command)| Decoded {
+                    request,
+                    tenure,
+                    command,
+                    data,
+                }))
             }
             Some((&version, _)) if version > VERSION => Err(version),
             _ => Ok(None),

@@ -7,12 +7,14 @@
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use redb::Durability;
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Verdict;
 use crate::gateway::Gateway;
+use crate::limits::KEPT_BYTES_MAX;
 use crate::records::{Batch, Record};
 use crate::replica::{Bounds, Replica};
 use crate::rows::{Abort, Body, Row};
@@ -60,11 +62,13 @@ impl Compactor {
     /// Compacts all that is due.
     pub(crate) async fn look(&mut self, gateway: &Arc<Gateway>) -> Verdict {
         let now_ms = gateway.replica().state.clock.now_ms();
-        if now_ms - self.looked_ms < INTERVAL_MS {
+        // An hour of a busy changelog can exceed the limit, even if it has few keys.
+        let is_urgent = gateway.kept_bytes.load(Relaxed) > KEPT_BYTES_MAX / 2;
+        if now_ms - self.looked_ms < if is_urgent { 1 } else { INTERVAL_MS } {
             return Ok(());
         }
         self.looked_ms = now_ms;
-        let (jobs, before) = (jobs(&gateway.replica()), std::mem::take(&mut self.done));
+        let (jobs, before) = (jobs(&gateway.replica(), is_urgent), std::mem::take(&mut self.done));
         gateway.save(Durability::None).await?;
         for job in jobs {
             let done = before.get(&job.id).copied().unwrap_or_default();
@@ -74,10 +78,14 @@ impl Compactor {
     }
 }
 
-fn jobs(replica: &Replica) -> Vec<Job> {
+fn jobs(replica: &Replica, is_urgent: bool) -> Vec<Job> {
     let mut jobs = Vec::new();
     for topic in replica.state.topics.all().values().filter(|it| it.settings.is_compacted()) {
-        let records_before = replica.state.clock.older_than(topic.settings.compaction_lag_ms());
+        let lag_ms = match is_urgent {
+            true => topic.settings.urgent_compaction_lag_ms(),
+            false => topic.settings.compaction_lag_ms(),
+        };
+        let records_before = replica.state.clock.older_than(lag_ms);
         let tombstones_before = replica.state.clock.older_than(topic.settings.tombstone_ms());
         let job = |id| {
             Some(Job { id, bounds: replica.bounds_of(id)?, records_before, tombstones_before })
@@ -93,6 +101,8 @@ async fn compact(gateway: &Arc<Gateway>, job: Job, mut done: Done) -> Verdict<Do
     let end = gateway
         .with_store(move |it| it.store.view()?.search(job.id, start..stable_end, is_old))
         .await?;
+    // An urgent pass may have gone further.
+    let end = end.max(done.end);
     while done.end < end || done.tombstone_at.is_some_and(|at| at < job.tombstones_before) {
         let (unlearnt, unwritten) = (done.end.max(start)..end, start..end);
         let mut pass =

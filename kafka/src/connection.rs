@@ -59,7 +59,10 @@ async fn choose_protocol(
     let owner = slot.owner();
     let socket = service.port.prepare(socket, owner).await.map_err(|error| match error.kind() {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
-        _ => Close::because(format!("{error}. Clients need security.protocol SSL or SASL_SSL")),
+        _ => Close::because(format!(
+            "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.3. It must \
+             trust the gateway's certificate, and connect to a host that this names"
+        )),
     })?;
     let certificate = socket.certificate().cloned();
     let (reader, writer) = socket.into_split();

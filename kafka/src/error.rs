@@ -33,9 +33,16 @@ pub enum GatewayError {
     )]
     OtherLog,
     #[error(
-        "the log is trimmed up to offset {start}, and has no checkpoint behind that. If another \
-         gateway runs, it writes one: start again in a moment. Otherwise name the log's archive in \
-         --endpoints. If the trimmed part had no topics, use --no-topics-trimmed"
+        "the log is trimmed up to offset {start}, and has no checkpoint left. Start a gateway that \
+         still has its store, which writes one, or name the log's archive in --endpoints. To give \
+         up all topics instead, run `loglog names release kafka/checkpoint`, and start \
+         loglog-kafka with an empty folder and --no-topics-trimmed"
+    )]
+    CheckpointsLost { start: Offset },
+    #[error(
+        "the log is trimmed up to offset {start}, and has no checkpoint behind that. If it has \
+         never had topics, start loglog-kafka once with --no-topics-trimmed. Otherwise name the \
+         log's archive in --endpoints"
     )]
     NoCheckpoint { start: Offset },
     #[error(

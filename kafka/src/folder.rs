@@ -74,11 +74,17 @@ impl Folder {
             let found =
                 if start == Offset::ZERO { None } else { checkpoint::find(log, from..end).await? };
             let Some(found) = found else {
-                // The flag may have stayed from the first start. An old store shows that it has.
-                if start == Offset::ZERO || (no_topics_trimmed && !self.has_store()) {
-                    break (self.draft()?, start);
+                if start > Offset::ZERO {
+                    // The flag may have stayed from the first start, so it is not believed blindly.
+                    let names = log.names().await?;
+                    if self.has_store() || names.iter().any(|it| it.name == checkpoint::CURSOR) {
+                        return Err(GatewayError::CheckpointsLost { start });
+                    }
+                    if !no_topics_trimmed {
+                        return Err(GatewayError::NoCheckpoint { start });
+                    }
                 }
-                return Err(GatewayError::NoCheckpoint { start });
+                break (self.draft()?, start);
             };
             info!(logger, "loading a checkpoint"; "mark" => found.start.get());
             match checkpoint::load(log, found.clone(), self.draft()?).await? {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use loglog_client::{MemoryLog, Offset};
 use loglog_gateway::rows::{Field as _, Schema};
 
-use crate::command::{Command, ProducerEpoch, Summary, TimeMark, Timer, Total};
+use crate::command::{Command, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total};
 use crate::state::brokers::choose;
 use crate::state::{Data, Effects, State};
 use crate::store::Store;
@@ -29,7 +29,12 @@ fn story() -> Vec<Command> {
         write(epoch(0), 0, false),
         commit_within(epoch(0), Some(7), 1),
         end(epoch(0), true, Some(7)),
-        write(epoch(0), 1, true),
+        produce(
+            "t",
+            0,
+            Summary { length: 70, is_transactional: true, ..summary(Some(epoch(0)), 1, 1) },
+            true,
+        ),
         Command::TimeOut { producer: 5, began_at: 10 },
         end(epoch(1), false, None),
         init(Some(epoch(2))),
@@ -44,9 +49,11 @@ fn story() -> Vec<Command> {
         leave("b/1", Some(Timer { sender: 1, since: 18 })),
         Command::DeleteOffsets { group: "g".into(), partitions: partitions(&[0]) },
         Command::DeleteGroup { group: "g".into() },
-        Command::Forget { producers_before: 14, groups_before: 3 },
+        Command::Forget { producers_before: 14, groups_before: 15 },
         Command::Mark,
         Command::Piece { mark: 26, total: Some(Total { bytes: 8, crc: 9 }) },
+        send(ProducerEpoch { id: 14, epoch: 0 }, 0, 2),
+        send(epoch(0), 0, 1),
         Command::DeleteTopic { name: name(), id: 2 },
         Command::Gone { id: 1, alive_at: Some(1) },
     ]
@@ -56,10 +63,12 @@ fn story() -> Vec<Command> {
 fn version_1_keeps_its_bytes_and_their_meaning() {
     let (mut state, mut lines, mut tags) = (State::default(), Vec::new(), BTreeSet::new());
     for (at, command) in (1..).zip(story()) {
+        let tenure = (at % 2 == 0).then_some(Tenure { id: 7, since: 300 });
         let (bytes, mut effects, mut changes) =
-            (command.encode(at, &[]), Effects::default(), vec![]);
+            (command.encode_within(tenure, at, &[]), Effects::default(), vec![]);
         lines.push(format!("entry {at} {}", hex(&bytes)));
-        assert_eq!(Command::decode(&bytes).unwrap().unwrap().command, command);
+        let decoded = Command::decode(&bytes).unwrap().unwrap();
+        assert_eq!((decoded.request, decoded.tenure, &decoded.command), (at, tenure, &command));
         state.apply(at, command, Data { offset: 99, bytes: &[7; 4097] }, &mut effects).unwrap();
         for table in state.tables() {
             table.take_changes(&mut changes);

@@ -18,7 +18,7 @@ use slog::Logger;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::command::{Command, TimeMark};
+use crate::command::{Command, Tenure, TimeMark};
 use crate::error::{Code, GatewayError, Refusal, Verdict, require};
 use crate::presence::Presence;
 use crate::replica::Replica;
@@ -172,9 +172,15 @@ impl Gateway {
     }
 
     /// Waits only for space in the pipeline.
-    pub(crate) async fn begin(&self, command: &Command, data: &[Bytes]) -> Verdict<Submitted<'_>> {
+    pub(crate) async fn begin(
+        &self,
+        tenure: Option<Tenure>,
+        command: &Command,
+        data: &[Bytes],
+    ) -> Verdict<Submitted<'_>> {
         let request = rand::random();
-        let (payload, outcome) = (command.encode(request, data), self.outcomes.expect(request));
+        let (payload, outcome) =
+            (command.encode_within(tenure, request, data), self.outcomes.expect(request));
         let ticket = self.pipeline.append(payload.clone()).await;
         let ticket = ticket.map_err(|error| Refusal::new(Code::MessageTooLarge, error))?;
         self.in_flight.send(InFlight { request, payload, ticket }).map_err(|_| timed_out())?;
@@ -183,7 +189,8 @@ impl Gateway {
 
     /// Appends a command, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        let submitting = async { self.begin(&command, &[]).await?.outcome().await };
+        let submitting =
+            async { self.begin(self.presence.tenure(), &command, &[]).await?.outcome().await };
         timeout(LOG_WAIT, submitting).await.map_err(|_| timed_out())?
     }
 

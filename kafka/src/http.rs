@@ -115,7 +115,7 @@ async fn route(
             json(json!(reports::topics(&ready(service).await?.replica())))
         }
         ("GET", "/groups") => {
-            permit(None)?;
+            permit(Some(Right::Read))?;
             json(json!(reports::groups(&ready(service).await?.replica())))
         }
         ("GET", "/state") => {
@@ -156,8 +156,12 @@ fn permit(
         return Err(forbidden("use an IP address or localhost, or start with --open"));
     }
     let token = head.headers.get("authorization").and_then(|it| bearer_token(it.to_str().ok()?));
-    let unknown =
-        || Failure(StatusCode::UNAUTHORIZED, "send a known token or certificate".to_owned());
+    let unknown = || {
+        Failure(
+            StatusCode::UNAUTHORIZED,
+            "send a token or certificate that --access knows".to_owned(),
+        )
+    };
     let (name, rights) = gate.identify(certificate, token).ok_or_else(unknown)?;
     needs
         .map_or(Ok(()), |right| rights.check_right(&name, right))

@@ -40,8 +40,15 @@ pub(crate) async fn load(
         });
     }
     let results = timeout(LOG_WAIT, join_all(reading)).await.map_err(|_| timed_out())?;
-    let failed =
-        |error| Refusal::new(Code::KafkaStorageError, format!("the log cannot be read: {error}"));
+    let failed = |error| {
+        let why = match error {
+            Error::NotAnEntry { offset, .. } => format!(
+                "no node has a sound copy of the entry at offset {offset}: see `loglog status`"
+            ),
+            error => format!("the log cannot be read: {error}"),
+        };
+        Refusal::new(Code::KafkaStorageError, why)
+    };
     results.into_iter().collect::<Result<(), _>>().map_err(failed)
 }
 

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use slog::warn;
 use tokio::time::{Instant, sleep};
 
-use crate::command::{Command, TimeMark};
+use crate::command::{Command, Tenure, TimeMark};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::options::Address;
@@ -22,19 +22,35 @@ pub(crate) struct Presence {
     address: Address,
     /// When its last `Alive` was applied.
     confirmed: Mutex<Instant>,
+    /// That of its last `Alive`, which may be over.
+    tenure: Mutex<Option<Tenure>>,
     time: Mutex<Option<TimeMark>>,
 }
 
 /// The gateways that clients should use. There is at least one.
-pub(crate) struct Directory(BTreeMap<i32, Address>);
+pub(crate) struct Directory {
+    all: BTreeMap<i32, Address>,
+    /// It leads nothing, but stays in the list: clients take a missing broker for gone for good.
+    cut_off: Option<i32>,
+}
 
 impl Presence {
     pub(crate) fn new(id: i32, address: Address) -> Self {
-        Self { id, address, confirmed: Mutex::new(Instant::now()), time: Mutex::default() }
+        Self {
+            id,
+            address,
+            confirmed: Mutex::new(Instant::now()),
+            tenure: Mutex::default(),
+            time: Mutex::default(),
+        }
     }
 
     pub(crate) fn note_time(&self, time: TimeMark) {
         *self.time.lock() = Some(time);
+    }
+
+    pub(crate) fn tenure(&self) -> Option<Tenure> {
+        *self.tenure.lock()
     }
 
     pub(crate) fn unconfirmed_for(&self) -> Duration {
@@ -60,20 +76,19 @@ impl Presence {
             brokers.all().iter().map(|(id, it)| (*id, it.address.clone())).collect();
         if all.is_empty() {
             all.insert(self.id, self.address.clone());
-        } else if self.is_cut_off(brokers) {
-            all.remove(&self.id);
         }
-        Directory(all)
+        Directory { all, cut_off: self.is_cut_off(brokers).then_some(self.id) }
     }
 }
 
 impl Directory {
     pub(crate) const fn all(&self) -> &BTreeMap<i32, Address> {
-        &self.0
+        &self.all
     }
 
     pub(crate) fn leader(&self, topic: &str, partition: i32) -> i32 {
-        choose(self.0.keys().copied(), topic, partition).expect("there is a gateway")
+        let usable = self.all.keys().copied().filter(|id| Some(*id) != self.cut_off);
+        choose(usable, topic, partition).expect("there is a gateway")
     }
 
     pub(crate) fn coordinator(&self, name: &str) -> i32 {
@@ -93,6 +108,8 @@ pub(crate) async fn announce(gateway: &Gateway) -> Result<(), GatewayError> {
         let alive =
             Command::Alive { id, address: presence.address.clone(), time: *presence.time.lock() };
         if gateway.submit_apart(alive, &[]).await?.is_ok() {
+            let Some(tenure) = gateway.replica().state.brokers.tenure(id) else { continue };
+            *presence.tenure.lock() = Some(tenure);
             *presence.confirmed.lock() = Instant::now();
             return Ok(());
         }

@@ -203,8 +203,9 @@ fn a_topic_of_the_same_name_inherits_nothing() {
     machine.all([commit(who("", -1), 3), write(producer, 0, true), commit_within(producer, V1, 7)]);
     machine.all([delete.clone(), create("t", 1, ""), end(producer, true, V1)]);
     assert_eq!(machine.apply(delete), Err(UnknownTopicOrPartition));
-    assert_eq!(machine.apply(write(producer, 1, true)), Err(UnknownProducerId));
     assert_eq!((ends(&machine, 0), committed(&machine)), ((0, 0), None));
+    machine.all([write(producer, 0, true)]);
+    assert_eq!(ends(&machine, 0), (0, 1), "the batch is no repeat");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use loglog_proto::entry::PREFIX;
 use serde::{Deserialize, Serialize};
 
 use crate::command::{Command, Decoded};
-use crate::error::{GatewayError, Verdict};
+use crate::error::{Code, GatewayError, Verdict};
 use crate::rows::Row;
 use crate::state::table::{Stored, Table};
 use crate::state::topics::{Partition, PartitionId};
@@ -149,7 +149,10 @@ impl Replica {
         let (decoded, at) = (Command::decode(payload).map_err(later)?, entry.offset.get());
         self.position
             .update(&(), |it| (it.end, it.last) = (entry.end.get(), Some((at, entry.term.get()))));
-        let Some(Decoded { request, command, data }) = decoded else { return Ok(None) };
+        let Some(Decoded { request, tenure, command, data }) = decoded else { return Ok(None) };
+        if tenure.is_some_and(|it| self.state.brokers.tenure(it.id) != tenure) {
+            return Ok(Some((request, Err(Code::BrokerNotAvailable.into()))));
+        }
         // A new gateway takes the first checkpoint that ends, so it would pass an overtaken one.
         if let Command::Piece { mark, total: Some(total) } = command
             && mark < at

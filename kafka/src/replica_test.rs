@@ -125,7 +125,7 @@ fn any_command_is_read_back_and_applied_also_when_it_is_damaged() {
             let mut bytes = command.encode(request, &["da".into(), "ta".into()]).to_vec();
             assert_eq!(
                 Command::decode(&bytes),
-                Ok(Some(Decoded { request, command, data: b"data" }))
+                Ok(Some(Decoded { request, tenure: None, command, data: b"data" }))
             );
             if dice.random.random_bool(0.3) {
                 let place = dice.random.random_range(0..bytes.len());

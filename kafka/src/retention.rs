@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use redb::Durability;
+use slog::info;
 use tokio::time::sleep;
 
 use crate::command::Command;
@@ -34,6 +35,8 @@ struct Cut {
     offsets: Range<i64>,
     at: u64,
     bytes: u64,
+    /// In a compacted partition only the bytes count that are left, and so many of them stay.
+    compacted_bytes: Option<u64>,
 }
 
 /// Runs for ever. What fails is tried again, and an error of the store ends the gateway.
@@ -91,6 +94,9 @@ pub(crate) async fn follow_trims(gateway: &Arc<Gateway>, known: &mut (u64, u64))
         (at, ordinary.filter_map(|(id, _)| cut(&replica, *id, at, None)).collect())
     };
     let floors = search(gateway, cuts).await?;
+    if !floors.is_empty() {
+        info!(gateway.logger, "records go with the trimmed log"; "before" => at, "partitions" => floors.len());
+    }
     gateway.replica().note_trim(log_start, floors);
     *known = (log_start, at);
     Ok(())
@@ -100,7 +106,13 @@ fn cut(replica: &Replica, id: PartitionId, at: u64, bytes_max: Option<u64>) -> O
     let partition = replica.state.topics.partitions().get(&id)?;
     let offsets = replica.bounds(id, partition).start..partition.end;
     let bytes = bytes_max.map_or(0, |max| partition.bytes.saturating_sub(max));
-    (!offsets.is_empty() && (at, bytes) != (0, 0)).then_some(Cut { id, offsets, at, bytes })
+    (!offsets.is_empty() && (at, bytes) != (0, 0)).then_some(Cut {
+        id,
+        offsets,
+        at,
+        bytes,
+        compacted_bytes: None,
+    })
 }
 
 /// The new starts of the partitions that lose rows.
@@ -108,7 +120,10 @@ async fn search(gateway: &Arc<Gateway>, cuts: Vec<Cut>) -> Verdict<Vec<(Partitio
     gateway.save(Durability::None).await?;
     let searching = gateway.with_store(|gateway| {
         let (view, mut starts) = (gateway.store.view()?, Vec::new());
-        for Cut { id, offsets, at, bytes } in cuts {
+        for Cut { id, offsets, at, mut bytes, compacted_bytes } in cuts {
+            if let Some(bytes_max) = compacted_bytes {
+                bytes = bytes.min(view.excess(id, bytes_max)?);
+            }
             let start =
                 view.search(id, offsets.clone(), |row| row.at < at || row.bytes_so_far <= bytes)?;
             starts.extend((start > offsets.start).then_some((id, start)));
@@ -126,7 +141,9 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
             let at =
                 topic.settings.retention_ms().map_or(0, |age| replica.state.clock.older_than(age));
             let bytes_max = topic.settings.retention_bytes();
-            cuts.extend(topic.partition_ids().filter_map(|id| cut(&replica, id, at, bytes_max)));
+            let compacted_bytes = bytes_max.filter(|_| topic.settings.is_compacted());
+            let own = topic.partition_ids().filter_map(|id| cut(&replica, id, at, bytes_max));
+            cuts.extend(own.map(|cut| Cut { compacted_bytes, ..cut }));
             topics.insert(topic.id, (name.clone(), topic.configured_at));
         }
         forget(&replica.state)
@@ -142,11 +159,12 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
     Ok(())
 }
 
-fn forget(State { clock, producers, groups, .. }: &State) -> Option<Command> {
+fn forget(state: &State) -> Option<Command> {
+    let State { clock, producers, groups, .. } = state;
     let age = if producers.is_nearly_full() { FORGET_EARLY_AFTER_MS } else { FORGET_AFTER_MS };
     let (producers_before, groups_before) =
         (clock.older_than(age), clock.older_than(FORGET_AFTER_MS));
-    let is_due = producers.has_unused_since(producers_before)
+    let is_due = !state.idle_producers(producers_before, groups_before).is_empty()
         || groups.all().values().any(|group| group.is_unused_since(groups_before));
     is_due.then_some(Command::Forget { producers_before, groups_before })
 }

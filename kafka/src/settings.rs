@@ -173,6 +173,11 @@ impl Settings {
         self.at_least_default(COMPACTION_LAG_MS)
     }
 
+    /// The same when kept topics run short of room: only what was set for the topic counts.
+    pub(crate) fn urgent_compaction_lag_ms(&self) -> u64 {
+        self.0.get(COMPACTION_LAG_MS).and_then(|it| it.parse().ok()).unwrap_or(0)
+    }
+
     /// The age from which a tombstone may go. The value that it deletes stays until the tombstone
     /// can be compacted, and whoever has read that value must still find the tombstone.
     pub(crate) fn tombstone_ms(&self) -> u64 {
@@ -188,7 +193,7 @@ impl Settings {
         let limits = |it: &Self| {
             let compaction = |age| it.is_compacted().then_some(age);
             let (lag, tombstones) =
-                (compaction(it.compaction_lag_ms()), compaction(it.tombstone_ms()));
+                (compaction(it.urgent_compaction_lag_ms()), compaction(it.tombstone_ms()));
             [it.retention_ms(), it.retention_bytes(), lag, tombstones]
                 .map(|it| it.unwrap_or(u64::MAX))
         };

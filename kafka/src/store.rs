@@ -168,6 +168,21 @@ impl View {
         rows.map(|row| row.map(|(id, (bytes, first))| (id, Extent { bytes, first }))).collect()
     }
 
+    /// The `bytes_so_far` of the last row that can go while rows of about `bytes_min` stay.
+    pub(crate) fn excess(&self, id: PartitionId, bytes_min: u64) -> StoreResult<u64> {
+        let (mut left, mut found) =
+            (EXTENTS.read(&self.transaction)?.get(&id)?.map_or(0, |it| it.0), 0);
+        for row in self.rows(id, 0)? {
+            let row = row?;
+            left = left.saturating_sub(row.memory() as u64);
+            if left < bytes_min {
+                break;
+            }
+            found = row.bytes_so_far;
+        }
+        Ok(found)
+    }
+
     /// The batch that contains offset `from`, and all behind it.
     pub(crate) fn rows(
         &self,

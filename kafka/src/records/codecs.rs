@@ -14,6 +14,9 @@ const SNAPPY: i16 = 2;
 const LZ4: i16 = 3;
 const ZSTD: i16 = 4;
 
+/// Beyond this a buffer gets its full size at once: the allocator keeps outgrown ones for a while.
+const GROWING_BYTES: usize = 2 << 20;
+
 /// Java writes snappy in blocks, behind these bytes and two versions of 32 bits.
 const SNAPPY_MAGIC: &[u8] = b"\x82SNAPPY\0";
 
@@ -22,7 +25,7 @@ pub(super) fn unpack(codec: i16, packed: &[u8]) -> Verdict<Cow<'_, [u8]>> {
         NONE => return Ok(packed.into()),
         GZIP => read_all(flate2::bufread::MultiGzDecoder::new(packed)),
         SNAPPY => unpack_snappy(packed),
-        LZ4 => read_all(lz4_flex::frame::FrameDecoder::new(packed)),
+        LZ4 => unpack_lz4(packed),
         ZSTD => zstd::Decoder::with_buffer(packed).and_then(read_all),
         _ => {
             let why = format!("compression {codec} is not known: use gzip, snappy, lz4 or zstd");
@@ -49,14 +52,30 @@ fn check_length(length: usize) -> io::Result<usize> {
 
 fn read_all(mut from: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let length = from.by_ref().take(UNPACKED_BYTES_MAX as u64).read_to_end(&mut bytes)?;
-    check_length(length + from.read(&mut [0])?).map(|_| bytes)
+    if from.by_ref().take(GROWING_BYTES as u64).read_to_end(&mut bytes)? == GROWING_BYTES {
+        bytes.reserve_exact(UNPACKED_BYTES_MAX);
+        from.take((UNPACKED_BYTES_MAX - GROWING_BYTES + 1) as u64).read_to_end(&mut bytes)?;
+    }
+    check_length(bytes.len()).map(|_| bytes)
+}
+
+fn unpack_lz4(packed: &[u8]) -> io::Result<Vec<u8>> {
+    // The decoder takes the end of its input for an end mark, so the input goes on.
+    let mut input = Read::chain(packed, &[0xff_u8; 4][..]);
+    let bytes = read_all(lz4_flex::frame::FrameDecoder::new(&mut input))?;
+    match input.into_inner() {
+        ([], [_, _, _, _]) => Ok(bytes),
+        _ => Err(io::Error::other("it is not exactly one LZ4 frame")),
+    }
 }
 
 fn unpack_snappy(packed: &[u8]) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut add = |block: &[u8]| -> io::Result<()> {
         let start = bytes.len();
+        if start >= GROWING_BYTES {
+            bytes.reserve_exact(UNPACKED_BYTES_MAX - start);
+        }
         bytes.resize(check_length(start.saturating_add(snap::raw::decompress_len(block)?))?, 0);
         snap::raw::Decoder::new().decompress(block, &mut bytes[start..])?;
         Ok(())

@@ -31,7 +31,7 @@ const CONTROL_BIT: i16 = 0x20;
 /// The bytes at the start of a batch that a Fetch replaces.
 pub(crate) const HEAD_BYTES: usize = MAGIC;
 /// An answer names so many records without a key.
-const KEYLESS_NAMED_MAX: usize = 100;
+pub(crate) const KEYLESS_NAMED_MAX: usize = 100;
 
 /// A batch whose header is whole and whose CRC is right.
 #[derive(Clone, Copy)]
@@ -56,6 +56,11 @@ pub(crate) struct Inspected {
 
 pub(crate) fn is_compressed(batch: &[u8]) -> bool {
     batch.len() >= RECORDS && Batch(batch).codec() != codecs::NONE
+}
+
+/// Leaves out the batch's header, whose time some clients set anew in a repeat.
+pub(crate) fn crc_of_records(batch: &[u8]) -> u32 {
+    crc32c(batch.get(RECORDS..).unwrap_or_default())
 }
 
 /// The start of a batch of `length` bytes as consumers get it: its offset, and no leader epoch.

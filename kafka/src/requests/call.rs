@@ -89,7 +89,10 @@ impl Call<'_> {
 
     fn refuse(&self, refusal: &Refusal) -> i16 {
         let Session { service, host, .. } = self.session;
-        if let Some(why) = &refusal.why {
+        // Many programs create their topics at each start.
+        if let Some(why) = &refusal.why
+            && refusal.code != Code::TopicAlreadyExists
+        {
             service.tell("refused a request", host, format_args!("{self}: {why}"));
         }
         let code = self.as_understood(refusal.code);
@@ -100,6 +103,14 @@ impl Call<'_> {
     /// Clients give up on a code that they do not expect for a request, or in its version.
     const fn as_understood(&self, code: Code) -> Code {
         match code {
+            // The command was void, so its client can safely send it to another gateway.
+            Code::BrokerNotAvailable => match self.key {
+                ApiKey::Produce | ApiKey::DeleteRecords => Code::NotLeaderOrFollower,
+                ApiKey::CreateTopics | ApiKey::CreatePartitions | ApiKey::DeleteTopics => {
+                    Code::NotController
+                }
+                _ => self.as_understood(Code::RequestTimedOut),
+            },
             Code::RequestTimedOut | Code::KafkaStorageError => match (self.key, self.subject()) {
                 (ApiKey::Fetch | ApiKey::ListOffsets, _) => Code::NotLeaderOrFollower,
                 (ApiKey::Metadata, _) => Code::LeaderNotAvailable,

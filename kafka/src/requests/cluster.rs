@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::{Call, distinct, text, why};
 use crate::command::Command;
-use crate::error::{Code, Refusal, Verdict};
+use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
 use crate::presence::Directory;
 use crate::settings::Settings;
@@ -32,6 +32,8 @@ pub(super) const fn uuid(topic: u64) -> Uuid {
 }
 
 async fn catch_up(gateway: &Gateway, until: Instant) -> Verdict {
+    // Several such requests on one connection would wait one after the other.
+    require!(!gateway.presence.is_cut_off(&gateway.replica().state.brokers), LeaderNotAvailable);
     timeout_at(until, gateway.catch_up()).await.map_err(|_| Code::LeaderNotAvailable)?
 }
 
@@ -46,7 +48,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     // Version 0 asks for all topics with an empty list.
     let wanted = request.topics.filter(|topics| call.version > 0 || !topics.is_empty());
     let wants_all = wanted.is_none();
-    let creates = request.allow_auto_topic_creation && call.rights.has(Right::Append);
+    let creates = request.allow_auto_topic_creation;
     let mut asked = Vec::new();
     for topic in distinct(wanted.unwrap_or_default(), |it| name_of(it).cloned().ok_or(it.topic_id))
     {
@@ -104,6 +106,13 @@ fn name_of(topic: &MetadataRequestTopic) -> Option<&TopicName> {
 async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
     let (gateway, partitions) = (&call.session.gateway, call.session.service.default_partitions);
     gateway.replica().state.topics.check_new(name, partitions)?;
+    // A consumer waits for a missing topic, but would give up after a refused permission.
+    require!(
+        call.rights.has(Right::Append),
+        UnknownTopicOrPartition,
+        "there is no topic '{name}', and '{}' needs `append` to create it",
+        call.name
+    );
     let command =
         Command::CreateTopic { name: name.to_owned(), partitions, settings: Settings::default() };
     timeout_at(until, gateway.submit(command))

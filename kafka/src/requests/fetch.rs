@@ -67,7 +67,7 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
     call.may(Right::Read)?;
     let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
     let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
-    let (mut needed, mut is_fresh) = (size(request.max_bytes), false);
+    let (mut needed, mut is_fresh) = (0, false);
     loop {
         let mut changes = Vec::new();
         for (topic, wanted) in wanted(request) {
@@ -76,8 +76,10 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
             }
         }
         let mut permit = quota.take(call.session.owner(), needed).await;
-        let plan = plan(gateway, request).await?;
-        // The first batch may be larger than the request allows.
+        // Answers get smaller while many are unread, so that slow consumers do not stop the others.
+        let bytes_max = permit.grow_modestly(size(request.max_bytes)).min(size(request.max_bytes));
+        let plan = plan(gateway, request, bytes_max).await?;
+        // The first batch may be larger than that.
         if !permit.resize(plan.bytes) {
             needed = plan.bytes;
             continue;
@@ -100,12 +102,17 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
     }
 }
 
-async fn plan(gateway: &Arc<Gateway>, request: &Arc<FetchRequest>) -> Verdict<Plan> {
-    if let Ok(Some(plan)) = Plan::make(gateway, request, false) {
+async fn plan(
+    gateway: &Arc<Gateway>,
+    request: &Arc<FetchRequest>,
+    bytes_max: usize,
+) -> Verdict<Plan> {
+    if let Ok(Some(plan)) = Plan::make(gateway, request, bytes_max, false) {
         return Ok(plan);
     }
     let request = Arc::clone(request);
-    let plan = gateway.with_store(move |gateway| Plan::make(gateway, &request, true)).await?;
+    let plan =
+        gateway.with_store(move |gateway| Plan::make(gateway, &request, bytes_max, true)).await?;
     Ok(plan.expect("it may use the store"))
 }
 
@@ -114,6 +121,7 @@ impl Plan {
     fn make(
         gateway: &Gateway,
         request: &FetchRequest,
+        bytes_max: usize,
         may_use_store: bool,
     ) -> StoreResult<Option<Self>> {
         let (mut plan, reads_committed) =
@@ -128,7 +136,7 @@ impl Plan {
                 }
             };
             let (from, end) = (wanted.fetch_offset, bounds.end_for(reads_committed));
-            let limit = size(request.max_bytes).min(plan.bytes + size(wanted.partition_max_bytes));
+            let limit = bytes_max.min(plan.bytes + size(wanted.partition_max_bytes));
             let (unsaved, aborts) =
                 replica.unsaved(id).map(|it| (&it.rows[..], &it.aborts[..])).unwrap_or_default();
             let mut aborts: Vec<_> =

@@ -229,15 +229,14 @@ pub(super) async fn leave(call: &Call<'_>, request: LeaveGroupRequest) -> LeaveG
         let left = leave(membership(&request.group_id, &request.member_id, None, -1)).await;
         return message!(LeaveGroupResponse { error_code: call.code(&left) });
     }
+    // Each member gets a copy of the name, and only that of a known group is sure to be short.
+    let is_known = gateway.replica().state.groups.get(&request.group_id).is_some();
+    let group = if is_known { request.group_id.as_str() } else { "" };
     let mut members = Vec::new();
     for member in request.members {
-        let left = leave(membership(
-            &request.group_id,
-            &member.member_id,
-            member.group_instance_id.as_ref(),
-            -1,
-        ))
-        .await;
+        let left =
+            leave(membership(group, &member.member_id, member.group_instance_id.as_ref(), -1))
+                .await;
         members.push(message!(MemberResponse {
             member_id: member.member_id,
             group_instance_id: member.group_instance_id,

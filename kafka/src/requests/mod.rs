@@ -133,8 +133,9 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
         frame,
         key.map_or(1, |it| it.request_header_version(version)),
     );
-    let (header, _) =
-        header.map_err(|why| Close::because(format!("the header of request {number}: {why}")))?;
+    let (header, _) = header.map_err(|why| {
+        Close::because(format!("the header of request {number} is not Kafka's: {why}"))
+    })?;
     let client: String =
         header.client_id.unwrap_or_default().chars().take(CLIENT_CHARS_MAX).collect();
     let key = key.ok_or_else(|| {

@@ -10,7 +10,7 @@ use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Answer, Begun, Call, each_of, why};
-use crate::command::{ByTopic, Command, Produced};
+use crate::command::{ByTopic, Command, Produced, Tenure};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::{Gateway, Submitted, timed_out};
 use crate::limits::KEPT_BYTES_MAX;
@@ -40,7 +40,10 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
     let (request, permit) = call.decode::<ProduceRequest>(&body).await?;
     let (acks, mut parts) = (request.acks, ByTopic::new());
     // A producer that gets no answers would not repeat its request.
-    let timeout_ms = if acks == 0 { i32::MAX } else { request.timeout_ms };
+    let (timeout_ms, tenure) = match acks {
+        0 => (i32::MAX, None),
+        _ => (request.timeout_ms, call.session.gateway.presence.tenure()),
+    };
     let until = began + duration(timeout_ms).max(TIMEOUT_MIN);
     for topic in request.topic_data {
         let mut partitions = Vec::new();
@@ -51,8 +54,9 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         }
         parts.push((topic.name.to_string(), partitions));
     }
-    let submitted =
-        timeout_at(until, submit(&call, &mut parts)).await.unwrap_or_else(|_| Err(timed_out()));
+    let submitted = timeout_at(until, submit(&call, tenure, &mut parts))
+        .await
+        .unwrap_or_else(|_| Err(timed_out()));
     // Otherwise later batches of this connection could overtake those that it has to repeat.
     let runs_alone = submitted.is_err();
     let answer = async move {
@@ -113,7 +117,11 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
 }
 
 /// `None` if no batch is admitted.
-async fn submit<'a>(call: &Call<'a>, parts: &mut ByTopic<Part>) -> Verdict<Option<Submitted<'a>>> {
+async fn submit<'a>(
+    call: &Call<'a>,
+    tenure: Option<Tenure>,
+    parts: &mut ByTopic<Part>,
+) -> Verdict<Option<Submitted<'a>>> {
     let gateway = &call.session.gateway;
     let (mut batches, mut data, mut is_fresh) = (Vec::new(), Vec::new(), false);
     for (topic, partitions) in parts {
@@ -143,22 +151,25 @@ async fn submit<'a>(call: &Call<'a>, parts: &mut ByTopic<Part>) -> Verdict<Optio
         return Ok(None);
     }
     gateway
-        .begin(&Command::Produce { batches, adds: call.version >= ADDS_PARTITIONS }, &data)
+        .begin(tenure, &Command::Produce { batches, adds: call.version >= ADDS_PARTITIONS }, &data)
         .await
         .map(Some)
 }
 
 fn respond(call: &Call<'_>, parts: ByTopic<Part>, outcome: Verdict<Outcome>) -> ProduceResponse {
-    let mut next = each_of(outcome);
+    let (mut next, mut namable) = (each_of(outcome), records::KEYLESS_NAMED_MAX);
     let mut respond = |topic: &str, index, part: Part| {
         let keyless = match (&part.inspected, &part.admitted) {
             (Ok(batch), Err(refusal)) if refusal.code == Code::InvalidRecord => &batch.keyless[..],
             _ => &[],
         };
+        let keyless = &keyless[..keyless.len().min(namable)];
+        namable -= keyless.len();
         let record_errors = keyless
             .iter()
             .map(|it| message!(BatchIndexAndErrorMessage { batch_index: *it }))
             .collect();
+        let may_know = call.rights.has(Right::Append);
         let verdict = part.inspected.and(part.admitted).and_then(|_| next());
         let found = call.session.gateway.replica().find(topic, index);
         message!(PartitionProduceResponse {
@@ -167,7 +178,10 @@ fn respond(call: &Call<'_>, parts: ByTopic<Part>, outcome: Verdict<Outcome>) -> 
             error_message: why(&verdict),
             record_errors: record_errors,
             base_offset: verdict.unwrap_or(-1),
-            log_start_offset: found.map_or(-1, |(_, bounds)| bounds.start),
+            log_start_offset: found
+                .ok()
+                .filter(|_| may_know)
+                .map_or(-1, |(_, bounds)| bounds.start),
         })
     };
     let topics = parts.into_iter().map(|(name, parts)| {

@@ -33,11 +33,11 @@ pub(super) async fn init(
     let current = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
     let initializing = async {
         if name.is_none() {
-            call.may(Right::Append)
-                .map_err(|it| Refusal { code: Code::ClusterAuthorizationFailed, ..it })?;
+            let command = Command::InitProducer { name, timeout_ms, current: None };
+            return call.submit(Right::Append, command).await.map_err(without_coordinator);
         }
         require!(
-            name.is_none() || (1..=TRANSACTION_MS_MAX).contains(&timeout_ms),
+            (1..=TRANSACTION_MS_MAX).contains(&timeout_ms),
             InvalidTransactionTimeout,
             "transaction.timeout.ms is {timeout_ms}, but must be from 1 to {TRANSACTION_MS_MAX}"
         );
@@ -53,6 +53,16 @@ pub(super) async fn init(
         producer_id: ProducerId(id),
         producer_epoch: epoch
     })
+}
+
+/// The refusal for a producer that is only idempotent, and so has no coordinator to look for.
+fn without_coordinator(refusal: Refusal) -> Refusal {
+    let code = match refusal.code {
+        Code::TransactionalIdAuthorizationFailed => Code::ClusterAuthorizationFailed,
+        Code::RequestTimedOut | Code::BrokerNotAvailable => Code::CoordinatorLoadInProgress,
+        code => code,
+    };
+    Refusal { code, ..refusal }
 }
 
 async fn add(call: &Call<'_>, who: Transactional, partitions: ByTopic<()>) -> Verdict<Outcome> {

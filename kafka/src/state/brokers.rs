@@ -6,6 +6,7 @@ use loglog_proto::crc32c;
 use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
+use crate::command::Tenure;
 use crate::error::{Verdict, require};
 use crate::options::Address;
 
@@ -15,6 +16,7 @@ pub(crate) struct Brokers(Table<i32, Broker>);
 pub(crate) struct Broker {
     pub(crate) address: Address,
     pub(crate) alive_at: u64,
+    first_alive_at: u64,
 }
 
 impl Default for Brokers {
@@ -46,6 +48,10 @@ impl Brokers {
         &self.0
     }
 
+    pub(crate) fn tenure(&self, id: i32) -> Option<Tenure> {
+        self.0.get(&id).map(|it| Tenure { id, since: it.first_alive_at })
+    }
+
     /// Whether this gateway runs the timers of a group or a transactional producer.
     pub(crate) fn coordinates(&self, id: i32, name: &str) -> bool {
         choose(self.0.keys().copied(), name, 0) == Some(id)
@@ -56,7 +62,8 @@ impl Brokers {
             self.0.get(&id).is_none_or(|it| it.address == address),
             DuplicateBrokerRegistration
         );
-        self.0.insert(id, Broker { address, alive_at: at });
+        let first_alive_at = self.tenure(id).map_or(at, |it| it.since);
+        self.0.insert(id, Broker { address, alive_at: at, first_alive_at });
         Ok(())
     }
 

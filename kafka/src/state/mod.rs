@@ -26,6 +26,8 @@ use crate::command::{
     ByTopic, Command, Membership, Position, Produced, ProducerEpoch, Transactional,
 };
 use crate::error::{Code, Verdict, require};
+use crate::limits::PRODUCERS_MAX;
+use crate::records::crc_of_records;
 use crate::rows::{Abort, Row};
 
 #[derive(Default)]
@@ -96,7 +98,7 @@ impl State {
             }
             Command::DeleteTopic { name, id } => {
                 self.topics.delete(&name, id)?;
-                self.producers.forget_topic(id);
+                self.producers.forget_topic(at, id);
                 self.offsets.remove_where(|_, partition| partition.topic == id);
             }
             Command::AddPartitions { name, total } => self.topics.grow(&name, total)?,
@@ -181,7 +183,7 @@ impl State {
                 outcome.each = self.delete_offsets(&group, partitions)?;
             }
             Command::Forget { producers_before, groups_before } => {
-                self.producers.forget(producers_before, |id| self.transactions.is_open(id));
+                self.producers.forget(&self.idle_producers(producers_before, groups_before));
                 self.transactions.forget(|id| !self.producers.knows(id));
                 self.groups.forget(groups_before);
                 self.offsets.remove_where(|name, _| self.groups.get(name).is_none());
@@ -189,6 +191,19 @@ impl State {
             Command::Mark | Command::Piece { .. } => {}
         }
         Ok(outcome)
+    }
+
+    /// The producers that `Forget` removes. A transactional one cannot recover from that, so it
+    /// stays as long as a group does, unless its kind takes half of the room.
+    pub(crate) fn idle_producers(&self, producers_before: u64, groups_before: u64) -> Vec<i64> {
+        let Self { transactions, .. } = self;
+        let is_spared = |id| transactions.is_holder(id) && transactions.count() < PRODUCERS_MAX / 2;
+        let idle = self.producers.uses().filter(|&(id, at)| {
+            at < producers_before
+                && !transactions.is_open(id)
+                && (at < groups_before || !is_spared(id))
+        });
+        idle.map(|(id, _)| id).collect()
     }
 
     /// Returns the offset of the batch's first record.
@@ -206,7 +221,17 @@ impl State {
         require!(batch.count > 0 && base.checked_add(batch.count.into()).is_some(), InvalidRecord);
         if let Some(producer) = batch.producer {
             self.transactions.check_writer(producer, batch.is_transactional)?;
-            if let Some(first) = self.producers.check(at, id, producer, batch)? {
+            let crc = if batch.is_transactional { crc_of_records(data.bytes) } else { 0 };
+            if let Some((first, first_crc)) = self.producers.check(at, id, producer, batch)? {
+                // After an abort, librdkafka uses the sequence of an unanswered batch for other
+                // records. That batch may lie in the aborted transaction, or have come late into
+                // this one. With this code the client aborts again, and takes a new epoch.
+                require!(
+                    !batch.is_transactional
+                        || (partition.is_open_at(producer.id, first) && crc == first_crc),
+                    UnknownProducerId,
+                    "the batch has the sequence of one in an ended transaction: abort this one"
+                );
                 return Ok(first);
             }
             if batch.is_transactional {
@@ -219,7 +244,7 @@ impl State {
                     "the batch is transactional, but its partition is in no open transaction"
                 );
             }
-            self.producers.remember(at, id, producer, batch, base);
+            self.producers.remember(at, id, producer, batch, base, crc);
         }
         self.topics.append(at, id, batch, data, effects);
         Ok(base)

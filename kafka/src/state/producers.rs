@@ -9,8 +9,17 @@ use crate::error::{Verdict, require};
 use crate::limits::{BATCHES_REMEMBERED, PRODUCERS_MAX, SEQUENCES_MAX};
 
 pub(crate) struct Producers {
-    used_at: Table<i64, u64>,
+    producers: Table<i64, Producer>,
     sequences: Table<(i64, PartitionId), Sequences>,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Producer {
+    used_at: u64,
+    /// It has come back after `Forget`, so its sequences in other partitions may be missing.
+    was_forgotten: bool,
+    /// When a topic was first deleted to which it had written.
+    lost_topic_at: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -25,21 +34,23 @@ struct Remembered {
     sequence: i32,
     count: i32,
     base: i64,
+    /// Of the records of a transactional batch.
+    crc: u32,
 }
 
 impl Default for Producers {
     fn default() -> Self {
-        Self { used_at: Table::new(b'I'), sequences: Table::new(b'S') }
+        Self { producers: Table::new(b'I'), sequences: Table::new(b'S') }
     }
 }
 
 impl Producers {
     pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
-        [&mut self.used_at, &mut self.sequences]
+        [&mut self.producers, &mut self.sequences]
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.used_at.len()
+        self.producers.len()
     }
 
     /// Whether nine tenths of a limit are reached.
@@ -47,12 +58,13 @@ impl Producers {
         self.count() >= PRODUCERS_MAX / 10 * 9 || self.sequences.len() >= SEQUENCES_MAX / 10 * 9
     }
 
-    pub(crate) fn has_unused_since(&self, offset: u64) -> bool {
-        self.used_at.values().any(|at| *at < offset)
+    /// Each producer, and the entry of its last use.
+    pub(super) fn uses(&self) -> impl Iterator<Item = (i64, u64)> {
+        self.producers.iter().map(|(id, it)| (*id, it.used_at))
     }
 
     pub(super) fn knows(&self, id: i64) -> bool {
-        self.used_at.contains_key(&id)
+        self.producers.contains_key(&id)
     }
 
     pub(super) fn check_room(&self) -> Verdict {
@@ -65,17 +77,20 @@ impl Producers {
     }
 
     pub(super) fn note_use(&mut self, at: u64, id: i64) {
-        self.used_at.insert(id, at);
+        if self.producers.update(&id, |it| it.used_at = at).is_none() {
+            let was_forgotten = id.cast_unsigned() != at;
+            self.producers.insert(id, Producer { used_at: at, was_forgotten, lost_topic_at: None });
+        }
     }
 
-    /// For a repeat, returns the offset that the batch got the first time.
+    /// For a repeat, returns the offset and the CRC that the batch had the first time.
     pub(super) fn check(
         &self,
         at: u64,
         id: PartitionId,
         producer: ProducerEpoch,
         batch: &Summary,
-    ) -> Verdict<Option<i64>> {
+    ) -> Verdict<Option<(i64, u32)>> {
         let Some(known) = self.sequences.get(&(producer.id, id)) else {
             return self.check_first(at, id, producer.id, batch.sequence).map(|()| None);
         };
@@ -83,7 +98,7 @@ impl Producers {
         let batches = if producer.epoch == known.epoch { &known.batches[..] } else { &[] };
         let is_same = |it: &&Remembered| (it.sequence, it.count) == (batch.sequence, batch.count);
         if let Some(first) = batches.iter().find(is_same) {
-            return Ok(Some(first.base));
+            return Ok(Some((first.base, first.crc)));
         }
         let next = batches.last().map_or(0, |it| it.sequence.wrapping_add(it.count) & i32::MAX);
         require!(batch.sequence == next, OutOfOrderSequenceNumber);
@@ -94,13 +109,19 @@ impl Producers {
     fn check_first(&self, at: u64, id: PartitionId, producer: i64, sequence: i32) -> Verdict {
         // A later entry could give out a higher id.
         require!(producer.cast_unsigned() < at, UnknownProducerId);
-        if !self.knows(producer) {
-            self.check_room()?;
-        } else if producer.cast_unsigned() > id.topic {
-            // It is younger than the topic, so it does not continue a deleted one of this name.
-            require!(sequence == 0, OutOfOrderSequenceNumber);
+        match self.producers.get(&producer) {
+            // A client counts on when a topic is deleted and created again.
+            Some(known) if known.lost_topic_at.is_some_and(|at| at < id.topic) => {}
+            // Its first batch may still be in flight at another gateway.
+            Some(known) if !known.was_forgotten => {
+                require!(sequence == 0, OutOfOrderSequenceNumber)
+            }
+            Some(_) => require!(sequence == 0, UnknownProducerId),
+            None => {
+                require!(sequence == 0, UnknownProducerId);
+                self.check_room()?;
+            }
         }
-        require!(sequence == 0, UnknownProducerId);
         require!(
             self.sequences.len() < SEQUENCES_MAX,
             PolicyViolation,
@@ -116,6 +137,7 @@ impl Producers {
         producer: ProducerEpoch,
         batch: &Summary,
         base: i64,
+        crc: u32,
     ) {
         let (key, epoch) = ((producer.id, id), producer.epoch);
         if self.sequences.get(&key).is_none_or(|known| known.epoch != epoch) {
@@ -126,17 +148,22 @@ impl Producers {
                 batches.remove(0);
             }
             batches.reserve_exact(1);
-            batches.push(Remembered { sequence: batch.sequence, count: batch.count, base });
+            batches.push(Remembered { sequence: batch.sequence, count: batch.count, base, crc });
         });
         self.note_use(at, producer.id);
     }
 
-    pub(super) fn forget_topic(&mut self, topic: u64) {
+    pub(super) fn forget_topic(&mut self, at: u64, topic: u64) {
+        for (id, _) in self.sequences.keys().filter(|(_, partition)| partition.topic == topic) {
+            self.producers.update(id, |it| it.lost_topic_at = it.lost_topic_at.or(Some(at)));
+        }
         self.sequences.remove_where(|(_, partition), _| partition.topic == topic);
     }
 
-    pub(super) fn forget(&mut self, before: u64, is_needed: impl Fn(i64) -> bool) {
-        self.used_at.remove_where(|id, at| *at < before && !is_needed(*id));
-        self.sequences.remove_where(|(id, _), _| !self.used_at.contains_key(id));
+    pub(super) fn forget(&mut self, ids: &[i64]) {
+        for id in ids {
+            self.producers.remove(id);
+        }
+        self.sequences.remove_where(|(id, _), _| !self.producers.contains_key(id));
     }
 }

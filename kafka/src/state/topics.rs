@@ -58,6 +58,11 @@ impl Topic {
 }
 
 impl Partition {
+    /// Whether the producer's open transaction began here at `offset` or before.
+    pub(super) fn is_open_at(&self, producer: i64, offset: i64) -> bool {
+        self.open.get(&producer).is_some_and(|first| *first <= offset)
+    }
+
     /// All transactions before this offset are decided.
     pub(crate) fn stable_end(&self) -> i64 {
         self.open.values().copied().min().unwrap_or(self.end)

@@ -83,6 +83,14 @@ impl Transactions {
         self.ids.contains_key(name)
     }
 
+    pub(super) fn count(&self) -> usize {
+        self.ids.len()
+    }
+
+    pub(super) fn is_holder(&self, producer: i64) -> bool {
+        self.holders.contains_key(&producer)
+    }
+
     pub(super) fn is_open(&self, producer: i64) -> bool {
         self.open.contains_key(&producer)
     }

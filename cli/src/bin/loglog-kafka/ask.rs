@@ -101,7 +101,9 @@ impl Args {
     async fn connect(&self, tls: Option<CredentialsDir>) -> io::Result<Socket> {
         let socket = loglog_platform::connect(&self.gateway.to_string()).await?;
         let Some(tls) = tls else { return Ok(socket) };
-        tls.current().connect(socket, HTTP_PROTOCOL, &self.gateway.host).await
+        let host = &self.gateway.host;
+        let connected = tls.current().connect(socket, HTTP_PROTOCOL, host).await;
+        connected.map_err(|it| io::Error::other(format!("{it}; its certificate must name {host}")))
     }
 }
 

@@ -41,6 +41,9 @@ struct Cli {
 }
 
 fn main() -> ExitCode {
+    // With huge pages an idle gateway takes twice the memory.
+    #[cfg(target_os = "linux")]
+    let _ = nix::sys::prctl::set_thp_disable(true);
     signals::prepare();
     loglog_archive::on_notice(|notice| tell!("loglog-kafka: {notice}"));
     let (cli, _) = loglog_cli_common::arguments::parse().unwrap_or_else(|error| error.exit());
@@ -52,7 +55,8 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         return command.run().await;
     }
     let logging = Logging::start(LogFormat::Auto, &cli.log);
-    let server = Server::new(cli.nodes.connect().await?, cli.options, logging.logger().clone())?;
+    let log = cli.nodes.connect().await.map_err(|error| format!("the nodes: {error}"))?;
+    let server = Server::new(log, cli.options, logging.logger().clone())?;
     signals::listen_without_limit();
     let (ready, address) = (server.ready(), server.address());
     tokio::spawn(async move {
