@@ -6,6 +6,7 @@ use loglog_client::MemoryLog;
 use loglog_proto::crc32c;
 
 use crate::command::{Command, Total};
+use crate::folder::Folder;
 use crate::http::digest;
 use crate::testing::Rig;
 use crate::testing::commands::*;
@@ -71,4 +72,22 @@ async fn an_unsound_checkpoint_is_passed_over() {
         let new = Rig::start(log.client()).await.unwrap();
         assert_eq!(digest(&new.gateway).await.unwrap(), digest(&old.gateway).await.unwrap());
     }
+}
+
+#[tokio::test]
+async fn no_topics_trimmed_is_refused_while_the_cursor_or_a_store_exists() {
+    let (memory, path) = (MemoryLog::new(), tempfile::tempdir().unwrap());
+    let (log, folder) = (memory.client(), Folder::lock(path.path()).unwrap());
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    let build = async |flag| folder.build(log, flag, &logger).await.map(|(_, it)| it.end());
+    let first = log.append(&b"trimmed"[..]).await.unwrap().offset;
+    log.set_cursor(checkpoint::CURSOR, first).await.unwrap();
+    log.trim(log.append(&b"left"[..]).await.unwrap().offset).await.unwrap();
+    for flag in [false, true] {
+        assert!(matches!(build(flag).await, Err(GatewayError::CheckpointsLost { .. })));
+    }
+    log.release(checkpoint::CURSOR).await.unwrap();
+    assert!(matches!(build(false).await, Err(GatewayError::NoCheckpoint { .. })));
+    assert_eq!(build(true).await.unwrap(), log.ends().await.unwrap().start);
+    assert!(matches!(build(true).await, Err(GatewayError::CheckpointsLost { .. })));
 }

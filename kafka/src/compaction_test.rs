@@ -1,6 +1,7 @@
 //! Compaction, against a list of all records.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use kafka_protocol::records::Record;
@@ -12,6 +13,7 @@ use rand::{Rng as _, SeedableRng as _};
 use crate::command::{Command, ProducerEpoch, Transactional};
 use crate::compaction::Compactor;
 use crate::http::digest;
+use crate::limits::KEPT_BYTES_MAX;
 use crate::rows::Body;
 use crate::testing::commands::create;
 use crate::testing::wire::{Codec, batch, record, records};
@@ -127,5 +129,26 @@ async fn run(seed: u64) {
 async fn only_old_and_decided_records_replace_others() {
     for seed in 0..4 {
         run(seed).await;
+    }
+}
+
+#[tokio::test]
+async fn above_half_of_the_limit_only_a_lag_that_was_set_delays_compaction() {
+    let log = MemoryLog::new();
+    let (rig, mut compactor) = (Rig::start(log.client()).await.unwrap(), Compactor::default());
+    for (topic, words) in [("t", ""), ("lagging", "min.compaction.lag.ms=1800000")] {
+        rig.submit(create(topic, 1, &format!("cleanup.policy=compact {words}"))).await;
+        for value in ["a", "b", "c"] {
+            rig.produce(topic, batch([record("k", value)])).await;
+        }
+    }
+    let (all, last) = (&[0, 1, 2][..], &[2][..]);
+    for (minutes, excess, expected) in
+        [(11, 0, [all, all]), (1, 1, [last, all]), (20, 0, [last, all]), (1, 1, [last, last])]
+    {
+        rig.pass(minutes * 60_000).await;
+        rig.gateway.kept_bytes.store(KEPT_BYTES_MAX / 2 + excess, Relaxed);
+        compactor.look(&rig.gateway).await.unwrap();
+        assert_eq!([rig.bases("t").await, rig.bases("lagging").await], expected);
     }
 }

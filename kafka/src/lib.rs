@@ -53,6 +53,8 @@ mod formats_test;
 #[cfg(test)]
 mod groups_test;
 #[cfg(test)]
+mod presence_test;
+#[cfg(test)]
 mod producers_test;
 #[cfg(test)]
 mod records_test;

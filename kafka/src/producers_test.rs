@@ -1,11 +1,16 @@
 //! What apply decides for idempotent and transactional producers.
 
+use kafka_protocol::records::Record;
+use loglog_client::MemoryLog;
+
 use crate::command::{Command, ProducerEpoch};
 use crate::error::Code::*;
 use crate::limits::{NAME_BYTES_MAX, PRODUCERS_MAX};
+use crate::records::Batch;
 use crate::rows::Abort;
-use crate::testing::Machine;
 use crate::testing::commands::*;
+use crate::testing::wire::{batch, record};
+use crate::testing::{Machine, Rig};
 
 /// The `began_before` of a command of version 1 that is not late.
 const V1: Option<u64> = Some(u64::MAX);
@@ -221,4 +226,93 @@ fn producers_and_their_names_are_limited() {
     assert_eq!(machine.apply(idempotent()), Err(PolicyViolation));
     assert_eq!(machine.apply(named(1)), Err(PolicyViolation));
     machine.all([init(None), forget(10), named(NAME_BYTES_MAX)]);
+}
+
+#[test]
+fn a_batch_of_an_aborted_transaction_has_no_repeat_in_the_next() {
+    let (mut machine, producer) = begin(init(None));
+    machine.all([add(producer, &[0]), write(producer, 0, false)]);
+    assert_eq!(machine.apply(write(producer, 0, false)), Ok(0));
+    machine.all([end(producer, false, V1), add(producer, &[0])]);
+    assert_eq!(machine.apply(write(producer, 0, false)), Err(UnknownProducerId));
+    assert_eq!(machine.apply(write(producer, 1, false)), Ok(2));
+    assert_eq!(machine.apply(write(producer, 0, false)), Err(UnknownProducerId));
+    let next = machine.producer(init(Some(producer))).unwrap();
+    assert_eq!(machine.apply(write(next, 0, true)), Ok(4));
+}
+
+#[tokio::test]
+async fn other_records_do_not_repeat_a_batch_that_came_late_into_their_transaction() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    rig.submit(create("t", 1, "")).await;
+    let producer = rig.submit(init(None)).await.producer.unwrap();
+    for command in [add(producer, &[0]), end(producer, false, V1), add(producer, &[0])] {
+        rig.submit(command).await;
+    }
+    // Some clients give a repeat a new time.
+    for (value, timestamp, expected) in
+        [("old", 1, Ok(1)), ("new", 1, Err(UnknownProducerId)), ("old", 2, Ok(1))]
+    {
+        let plain = Record { timestamp, ..record("k", value) };
+        let bytes = batch([Record {
+            transactional: true,
+            producer_id: producer.id,
+            producer_epoch: 0,
+            ..plain
+        }]);
+        let summary = Batch::new(&bytes).unwrap().inspect().unwrap().summary;
+        let mut outcome = rig.try_submit(produce("t", 0, summary, false), &[bytes]).await.unwrap();
+        assert_eq!(outcome.each.remove(0).map_err(|it| it.code), expected);
+    }
+}
+
+fn send_to(topic: &str, producer: ProducerEpoch, sequence: i32) -> Command {
+    produce(topic, 0, summary(Some(producer), sequence, 1), false)
+}
+
+#[test]
+fn a_gap_before_a_first_batch_is_out_of_order_unless_the_producer_was_forgotten() {
+    let (mut machine, producer) = begin(idempotent());
+    machine.all([create("younger", 1, "")]);
+    for refusal in [OutOfOrderSequenceNumber, UnknownProducerId] {
+        for topic in ["t", "younger"] {
+            assert_eq!(machine.apply(send_to(topic, producer, 1)), Err(refusal), "{topic}");
+            machine.all([send_to(topic, producer, 0)]);
+        }
+        machine.all([forget(u64::MAX)]);
+    }
+    assert_eq!(ends(&machine, 0), (2, 2));
+}
+
+#[test]
+fn only_a_producer_of_a_deleted_topic_counts_on_and_only_in_a_new_one() {
+    let (mut machine, producer) = begin(idempotent());
+    let other = machine.producer(idempotent()).unwrap();
+    machine.all([create("older", 1, ""), send(producer, 0, 5), send_to("older", other, 0)]);
+    machine.all([Command::DeleteTopic { name: "t".into(), id: 2 }, create("t", 1, "")]);
+    for (sequence, offset) in [(5, 0), (5, 0), (6, 1)] {
+        assert_eq!(machine.apply(send(producer, sequence, 1)), Ok(offset));
+    }
+    for gap in [send(producer, 8, 1), send(other, 5, 1), send_to("older", producer, 5)] {
+        assert_eq!(machine.apply(gap), Err(OutOfOrderSequenceNumber));
+    }
+}
+
+#[test]
+fn an_early_forget_spares_transactional_ids_until_they_take_half_of_the_room() {
+    let (mut machine, producer) = begin(init(None));
+    let early = || Command::Forget { producers_before: u64::MAX, groups_before: 0 };
+    let named = |number: usize| Command::InitProducer {
+        name: Some(number.to_string()),
+        timeout_ms: 1,
+        current: None,
+    };
+    machine.all([write(producer, 0, true), end(producer, true, V1), idempotent(), early()]);
+    assert_eq!(machine.state.producers.count(), 1);
+    assert_eq!(machine.apply(write(producer, 1, true)), Ok(2));
+    machine.all((2..PRODUCERS_MAX / 2).map(named).chain([early()]));
+    assert_eq!(machine.state.producers.count(), PRODUCERS_MAX / 2 - 1);
+    machine.all([named(0), early()]);
+    assert_eq!(machine.state.producers.count(), 1, "only the one in a transaction stays");
 }

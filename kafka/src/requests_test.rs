@@ -2,6 +2,7 @@
 
 use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::PermissionsExt;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -10,11 +11,14 @@ use kafka_protocol::messages::ApiKey::*;
 use kafka_protocol::messages::*;
 use kafka_protocol::records::Record;
 use loglog_client::{MemoryLog, Offset, block_on};
-use loglog_ingress::limits::kafka::{FIELDS_MAX, OWN_BYTES, REQUEST_BYTES_MAX};
+use loglog_ingress::Owner;
+use loglog_ingress::limits::kafka::{FIELDS_MAX, OWN_BYTES, RECORDS_QUOTA, REQUEST_BYTES_MAX};
 use tokio::sync::oneshot;
 
 use crate::command::Command;
 use crate::error::Code;
+use crate::limits::KEPT_BYTES_MAX;
+use crate::service::Service;
 use crate::testing::hex;
 use crate::testing::scene::{Scene, login, offered};
 use crate::testing::wire::{
@@ -41,6 +45,7 @@ impl slog::Drain for Told {
 struct Served {
     address: String,
     log: MemoryLog,
+    service: Arc<Service>,
     told: Told,
     running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
 }
@@ -61,7 +66,7 @@ impl Served {
     fn start() -> Self {
         let (log, told) = (MemoryLog::new(), Told::default());
         let (client, logger) = (log.client().clone(), slog::Logger::root(told.clone(), slog::o!()));
-        let ((stop, stopped), (tell, address)) = (oneshot::channel(), mpsc::channel());
+        let ((stop, stopped), (tell, started)) = (oneshot::channel(), mpsc::channel());
         let serving = async move {
             let folder = tempfile::tempdir().unwrap();
             let (data, access) = (folder.path().join("data"), folder.path().join("access.toml"));
@@ -70,17 +75,18 @@ impl Served {
             let listen = "127.0.0.1:0".parse().unwrap();
             let options = Options { listen, data, access: Some(access), ..Options::default() };
             let server = Server::new(client, options, logger).unwrap();
-            let (ready, address) = (server.ready(), server.address());
+            let (ready, address, service) = (server.ready(), server.address(), server.service());
             let until = async move {
                 ready.await;
-                tell.send(address.to_string()).unwrap();
+                tell.send((address.to_string(), service)).unwrap();
                 let _ = stopped.await;
             };
             server.serve(Box::pin(until)).await.unwrap();
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let running = Some((stop, thread::spawn(move || runtime.block_on(serving))));
-        Self { address: address.recv_timeout(DEADLINE).unwrap(), log, told, running }
+        let (address, service) = started.recv_timeout(DEADLINE).unwrap();
+        Self { address, log, service, told, running }
     }
 
     fn connect(&self, token: &str) -> Connection {
@@ -392,4 +398,69 @@ fn a_new_member_first_gets_its_id() {
     assert_eq!((first.error_code, served.commands()), (Code::MemberIdRequired.code(), vec![]));
     assert_eq!(client.ask(7, &scene.join(text("own"))).error_code, Code::UnknownMemberId.code());
     assert_eq!(client.ask(7, &scene.join(first.member_id.clone())).leader, first.member_id);
+}
+
+#[test]
+fn a_fetch_gets_less_while_most_of_its_owners_quota_is_held() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    client.ask(7, &scene.create("delete"));
+    for _ in 0..3 {
+        answer(&mut client, &scene, (Produce, 9));
+    }
+    let mut offsets = || -> Vec<_> {
+        let fetched = client.ask(12, &scene.fetch(0, 0)).responses.remove(0).partitions.remove(0);
+        records(fetched.records.unwrap()).iter().map(|it| it.offset).collect()
+    };
+    let quota = &served.service.quotas.records;
+    let held = quota.try_take(Owner::name("all"), RECORDS_QUOTA / 2 - 1000).unwrap();
+    assert_eq!(offsets(), [0]);
+    drop(held);
+    assert_eq!(offsets(), [0, 1, 2]);
+}
+
+/// The first error of a request. It repeats, since the gateway's duties may undo the cause.
+fn refusal(
+    client: &mut Connection,
+    scene: &Scene,
+    request: (ApiKey, i16),
+    cause: impl Fn(),
+) -> Option<i16> {
+    (0..20).find_map(|_| {
+        cause();
+        errors(&answer(client, scene, request)).pop()
+    })
+}
+
+#[test]
+fn the_limit_of_kept_topics_spares_the_others() {
+    let served = Served::start();
+    let mut client = served.connect("all");
+    let gateway = served.service.gateway.borrow().clone().unwrap();
+    let fill = || gateway.kept_bytes.store(KEPT_BYTES_MAX, Relaxed);
+    for (policy, expected) in [("compact", Some(Code::PolicyViolation.code())), ("delete", None)] {
+        let scene = Scene::named(policy);
+        client.ask(7, &scene.create(policy));
+        assert_eq!(refusal(&mut client, &scene, (Produce, 9), fill), expected);
+    }
+    served.assert_told("may hold 1024 MiB together");
+}
+
+#[test]
+fn the_client_of_a_void_command_is_sent_to_another_gateway() {
+    let served = Served::start();
+    let mut client = served.connect("all");
+    let scene = Scene::set_up(&mut client, "t");
+    let gone = Command::Gone { id: Options::default().id, alive_at: None }.encode(0, &[]);
+    let give_up = || {
+        block_on(served.log.client().append(gone.clone())).unwrap();
+    };
+    for (request, code) in [
+        ((InitProducerId, 4), Code::CoordinatorNotAvailable),
+        ((Produce, 9), Code::NotLeaderOrFollower),
+    ] {
+        assert_eq!(refusal(&mut client, &scene, request, give_up), Some(code.code()));
+    }
+    // Later batches must not overtake the one that it repeats.
+    assert_closed(client);
 }

@@ -6,6 +6,7 @@ use loglog_client::MemoryLog;
 
 use crate::checkpoint;
 use crate::command::Command;
+use crate::compaction::Compactor;
 use crate::retention::{enforce_limits, follow_trims, sweep};
 use crate::testing::commands::*;
 use crate::testing::wire::{batch, record};
@@ -88,4 +89,21 @@ async fn ordinary_records_go_with_the_log_and_then_up_to_the_oldest_checkpoint()
         rig.produce("t", batch([record("k", "v")])).await;
     }
     assert_eq!(Rig::start(log.client()).await.unwrap().start_of("t"), 3);
+}
+
+#[tokio::test]
+async fn retention_bytes_counts_what_compaction_has_left() {
+    let log = MemoryLog::new();
+    let (rig, value) = (Rig::start(log.client()).await.unwrap(), "v".repeat(10_000));
+    rig.submit(create("t", 1, "cleanup.policy=compact,delete retention.bytes=25000")).await;
+    for (keys, left) in [("a b b b b b", &[0, 5][..]), ("c", &[0, 5, 6]), ("d", &[5, 6, 7])] {
+        for key in keys.split(' ') {
+            rig.produce("t", batch([record(key, &value)])).await;
+        }
+        rig.pass(2 * HOUR_MS).await;
+        Compactor::default().look(&rig.gateway).await.unwrap();
+        enforce_limits(&rig.gateway).await.unwrap();
+        sweep(&rig.gateway).await.unwrap();
+        assert_eq!(rig.bases("t").await, left);
+    }
 }

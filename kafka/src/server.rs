@@ -81,6 +81,11 @@ impl Server {
         self.address
     }
 
+    #[cfg(test)]
+    pub(crate) fn service(&self) -> Arc<Service> {
+        Arc::clone(&self.runner.service)
+    }
+
     /// Waits until [`Self::serve`] has caught up with the log, and answers Kafka's clients.
     pub fn ready(&self) -> impl Future<Output = ()> + use<> {
         let mut gateway = self.runner.service.gateway.subscribe();

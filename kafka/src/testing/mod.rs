@@ -120,6 +120,11 @@ impl Rig {
         self.gateway.replica().find(topic, 0).unwrap().1.start
     }
 
+    /// The offsets of the batches that the store has of partition 0.
+    pub(crate) async fn bases(&self, topic: &str) -> Vec<i64> {
+        self.stored(topic).await.0.iter().map(|row| row.base).collect()
+    }
+
     /// All that the store has of partition 0.
     pub(crate) async fn stored(&self, topic: &str) -> (Vec<Row>, Vec<Abort>) {
         let view = self.gateway.snapshot().await.unwrap().view;

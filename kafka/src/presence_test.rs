@@ -1,0 +1,62 @@
+//! A gateway that the others have given up, or may have.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use loglog_client::MemoryLog;
+
+use crate::command::Command;
+use crate::error::Code::BrokerNotAvailable;
+use crate::presence::{GONE_AFTER, announce};
+use crate::testing::Rig;
+use crate::testing::commands::*;
+
+#[tokio::test]
+async fn a_command_is_void_after_its_tenure_also_in_the_next() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let renew = async || announce(&rig.gateway).await.map(|()| rig.gateway.presence.tenure());
+    let refusal = async |tenure, topic| {
+        let submitted = rig.gateway.begin(tenure, &create(topic, 1, ""), &[]).await.unwrap();
+        submitted.outcome().await.err().map(|it| it.code)
+    };
+    let first = renew().await.unwrap();
+    assert_eq!(renew().await.unwrap(), first);
+    assert_eq!(refusal(first, "first").await, None);
+
+    rig.submit(Command::Gone { id: 1, alive_at: None }).await;
+    assert_eq!(refusal(first, "late").await, Some(BrokerNotAvailable));
+    assert_eq!(refusal(None, "timeless").await, None);
+
+    let second = renew().await.unwrap();
+    assert_eq!(refusal(first, "later").await, Some(BrokerNotAvailable));
+    assert_eq!(refusal(second, "second").await, None);
+    for it in [&rig, &Rig::start(log.client()).await.unwrap()] {
+        let topics: Vec<_> = it.gateway.replica().state.topics.all().keys().cloned().collect();
+        assert_eq!(topics, ["first", "second", "timeless"]);
+    }
+}
+
+#[tokio::test]
+async fn a_cut_off_gateway_stays_listed_and_leads_nothing() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let listed_and_chosen = || {
+        let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
+        let chosen: BTreeSet<_> = (0..50)
+            .flat_map(|it| [directory.leader("t", it), directory.coordinator(&it.to_string())])
+            .chain([directory.controller()])
+            .collect();
+        (Vec::from_iter(directory.all().keys().copied()), Vec::from_iter(chosen))
+    };
+    announce(&rig.gateway).await.unwrap();
+    // A rig does not announce itself, so this ends.
+    while rig.gateway.presence.unconfirmed_for() <= GONE_AFTER {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    assert_eq!(listed_and_chosen(), (vec![1], vec![1]), "clients have no other");
+    rig.submit(alive(2, None)).await;
+    assert_eq!(listed_and_chosen(), (vec![1, 2], vec![2]));
+    announce(&rig.gateway).await.unwrap();
+    assert_eq!(listed_and_chosen(), (vec![1, 2], vec![1, 2]));
+}
