@@ -155,6 +155,8 @@ class Stores(Trims):
         self.gateway.command.append("--no-topics-trimmed")
         self.assert_does_not_start(self.gateway, "has no checkpoint")
         self.lose_store()
+        self.assert_does_not_start(self.gateway, "loglog names release kafka/checkpoint")
+        self.cluster.loglog("names", "release", "kafka/checkpoint")
         self.gateway.start().ready()
         self.user.write("t", ["a"])
         self.assertEqual(self.user.read("t"), {0: "a"})

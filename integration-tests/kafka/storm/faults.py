@@ -34,7 +34,7 @@ def start(server: Server, history: History) -> None:
     server.start()
     while isinstance(server, Gateway):
         first = until("a gateway's first line", lambda: "\n" in server.output() and server.output())
-        if not first.startswith("loglog-kafka: no node could be reached"):
+        if not first.startswith("loglog-kafka: the nodes: no node could be reached"):
             return
         server.process.wait()
         history.note("starts refused without a node")
