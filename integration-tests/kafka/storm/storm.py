@@ -1,5 +1,6 @@
 """One run: faults under load, then calm, a new gateway, and the verdict. `run` starts it."""
 
+import faulthandler
 import json
 import os
 import pickle
@@ -172,6 +173,8 @@ def totals(history: History) -> Counter[str]:
 
 
 def main(seed: int, folder: Path) -> None:
+    # Shows where a run hangs, before `run` breaks it off.
+    faulthandler.dump_traceback_later(3 * CALM_SECONDS)
     storm = Storm(seed)
     try:
         storm.begin()

@@ -64,6 +64,8 @@ class Client(Worker):
             self.settings["debug"] = contexts
         self.numbers = itertools.count()
         self.is_calm = False
+        # None is ever destroyed: with a fenced one that can hang, and stop all threads of Python.
+        self.producers: list[Producer] = []
 
     def dares(self, chance: float) -> bool:
         return not self.is_calm and self.random.random() < chance
@@ -76,7 +78,8 @@ class Client(Worker):
             # The backlog after a fault takes several batches, which are in flight together.
             "batch.num.messages": 8,
         }
-        return Producer({**self.settings, **own, **more})
+        self.producers.append(Producer({**self.settings, **own, **more}))
+        return self.producers[-1]
 
     def send(self, producer: Producer, partition: Partition, **origin: str | None) -> None:
         sent = Sent(self.name, next(self.numbers), partition, **origin)
