@@ -23,13 +23,17 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | --- | --- |
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 /// | 3 | [seals](crate::seal) |
-pub const LEVELS: Versions = Versions { oldest: 1, newest: SEALS };
+/// | 4 | version 2 of the gateways' commands |
+pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_2 };
 
 /// The level from which on leaders write times and names into the log.
 pub const TIMES_AND_NAMES: u32 = 2;
 
 /// The level from which on leaders seal segments that are not full.
 pub const SEALS: u32 = 3;
+
+/// The level from which on gateways may switch to version 2 of their commands.
+pub const GATEWAYS_2: u32 = 4;
 
 /// The newest level that archivers and readers of archives must know. They refuse a level that they
 /// do not know, so they are told no higher one.

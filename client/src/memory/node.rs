@@ -10,7 +10,7 @@ use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MA
 use loglog_proto::manage::{Change, Manage, Managed, NameChange};
 use loglog_proto::request::{Read, Request, RequestBody};
 use loglog_proto::response::{Data, Response, ResponseBody, Status, Welcome, WireLimits};
-use loglog_proto::versions::PROTOCOL;
+use loglog_proto::versions::{LEVELS, PROTOCOL};
 use loglog_proto::{ClusterId, Length, NodeId, Offset, RequestId, TermTag};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
@@ -219,6 +219,8 @@ impl MemoryState {
             start: self.lock().model.start().get(),
             committed: end,
             durable: end,
+            level: LEVELS.newest,
+            level_newest: LEVELS.newest,
             ..Status::default()
         }
     }
