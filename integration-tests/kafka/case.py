@@ -14,7 +14,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster import ENVIRONMENT, PROGRAMS, until
+from cluster import ENVIRONMENT, KAFKA, PROGRAMS, until
 from confluent_kafka import (
     OFFSET_BEGINNING,
     Consumer,
@@ -35,6 +35,7 @@ SECONDS = 60
 # In the order of their numbers in a batch.
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 PRODUCE, FETCH, METADATA = 0, 1, 3
+needs_java = unittest.skipUnless((KAFKA / "classes").is_dir(), "needs java/install")
 
 # Clients log each refusal and lost connection, which these tests cause on purpose.
 logging.getLogger().addHandler(logging.NullHandler())

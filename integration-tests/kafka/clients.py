@@ -1,4 +1,4 @@
-"""The same few steps in each of five clients.
+"""The same few steps in each of six clients.
 
 A record is [partition, key, value]. `write` gives the n-th one the time EPOCH_MS + 10 n.
 `read` takes `count` records as a member of a group, commits, and leaves.
@@ -15,7 +15,7 @@ import aiokafka
 import aiokafka.helpers
 import confluent_kafka
 from case import SECONDS, User, run, value_of
-from cluster import ROOT, until
+from cluster import ROOT, java, until
 
 import kafka
 
@@ -231,4 +231,18 @@ class Kafkajs(Client):
     transact = functools.partialmethod(run, "transact")
 
 
+class Java(Client):
+    """It needs java/install, and does not log in."""
+
+    def run(self, step, *values):
+        order = {"bootstrap": self.bootstrap, "epoch": EPOCH_MS, "step": step, "values": values}
+        return json.loads(run(*java("Steps", log="error"), input=json.dumps(order)).stdout)
+
+    write = functools.partialmethod(run, "write")
+    read = functools.partialmethod(run, "read")
+    search = functools.partialmethod(run, "search")
+    transact = functools.partialmethod(run, "transact")
+
+
+# Those that can log in.
 ALL = [Kcat, Confluent, KafkaPython, Aiokafka, Kafkajs]

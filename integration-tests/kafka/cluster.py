@@ -1,9 +1,12 @@
-"""Real nodes and Kafka gateways on loopback, for the tests in this folder.
+"""Real nodes and Kafka gateways on loopback, or Apache Kafka, for the tests in this folder.
 
-LOGLOG_PROGRAMS names the folder with the programs, by default target/debug.
+LOGLOG_PROGRAMS names the folder with our programs, by default target/debug.
+LOGLOG_KAFKA names the folder that java/install has filled, by default target/kafka.
+LOGLOG_SYSTEM says what `launch` starts: loglog, which is the default, or kafka.
 """
 
 import http.client
+import logging
 import os
 import random
 import shutil
@@ -14,9 +17,16 @@ import tempfile
 import time
 from pathlib import Path
 
+from confluent_kafka import KafkaException
+from confluent_kafka.admin import AdminClient
+
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("LOGLOG_PROGRAMS", ROOT / "target/debug")).resolve()
+KAFKA = Path(os.environ.get("LOGLOG_KAFKA", ROOT / "target/kafka")).resolve()
+SYSTEM = os.environ.get("LOGLOG_SYSTEM", "loglog")
 ENVIRONMENT = {key: value for key, value in os.environ.items() if not key.startswith("LOGLOG")}
+# Kafka wants 16 bytes in Base64.
+CLUSTER_ID = "TG9nTG9nJ3MgdGVzdHMhIQ"
 
 
 def until(what, look, seconds=60):
@@ -29,8 +39,28 @@ def until(what, look, seconds=60):
     return found
 
 
+def ask_http(address, path, method="GET", seconds=30):
+    """Status and body, without TLS."""
+    connection = http.client.HTTPConnection(address, timeout=seconds)
+    try:
+        connection.request(method, path)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        connection.close()
+
+
+def java(main, *arguments, heap="256m", log="info"):
+    """The command for a class of Kafka or of the folder java. It spares the processor."""
+    assert (KAFKA / "libs").is_dir(), f"{KAFKA} has no Kafka: run java/install"
+    options = [f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+    logs = {"defaultLogLevel": log, "showDateTime": "true", "dateTimeFormat": "HH:mm:ss.SSS"}
+    options += [f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in logs.items()]
+    return ["java", *options, "-cp", f"{KAFKA}/libs/*:{KAFKA}/classes", main, *map(str, arguments)]
+
+
 class Server:
-    """A node or a gateway, which can be stopped and started again."""
+    """A node, a gateway or a broker, which can be stopped and started again."""
 
     def __init__(self, address, data, command):
         self.address, self.data, self.command = address, data, command
@@ -66,25 +96,70 @@ class Gateway(Server):
         return self
 
     def http(self, path, method="GET", seconds=30):
-        """Status and body, without TLS."""
-        connection = http.client.HTTPConnection(self.address, timeout=seconds)
-        try:
-            connection.request(method, path)
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-        finally:
-            connection.close()
+        return ask_http(self.address, path, method, seconds)
 
 
-class Cluster:
-    """Use it in a `with`. Each cluster has a loopback address of its own, so ports are fixed."""
+class Broker(Server):
+    def ready(self, seconds=240):
+        def serves():
+            assert self.is_running(), self.output()[-3000:]
+            return "Kafka Server started" in self.output()
 
-    def __init__(self, nodes=1, gateways=1, settings=(), flags=()):
+        until(f"the broker at {self.address}", serves, seconds)
+        return self
+
+
+class System:
+    """What LogLog and Kafka share. Use it in a `with`, which starts and removes it.
+
+    `nodes` hold the data, and clients connect to `gateways`. A broker of Kafka is in both lists.
+    Each system has a loopback address of its own, so ports are fixed.
+    """
+
+    def __init__(self):
         self.folder = Path(tempfile.mkdtemp(prefix="loglog-kafka-"))
         self.host = "127." + ".".join(str(random.SystemRandom().randint(1, 254)) for _ in range(3))
+        self.nodes, self.gateways = [], []
+
+    @property
+    def bootstrap(self):
+        return ",".join(gateway.address for gateway in self.gateways)
+
+    def restart(self, index):
+        """Restarts one machine as an operator does, and waits until the next one may stop."""
+        machine = list(dict.fromkeys([self.nodes[index], self.gateways[index]]))
+        for server in reversed(machine):
+            server.stop(signal.SIGTERM)
+        for server in machine:
+            server.start()
+        self.wait_until_whole()
+
+    def __enter__(self):
+        try:
+            self._start()
+        except BaseException:
+            self.__exit__(*sys.exc_info())
+            raise
+        return self
+
+    def __exit__(self, failure, *_):
+        for server in dict.fromkeys(self.gateways + self.nodes):
+            if server.process is not None:
+                server.stop()
+                if failure:
+                    print(f"--- {server.log.name}\n{server.output()[-3000:]}", file=sys.stderr)
+        shutil.rmtree(self.folder)
+
+
+class Cluster(System):
+    """LogLog. Its nodes have socket threads, unless `settings` has `network.threads`."""
+
+    def __init__(self, nodes=1, gateways=1, settings=(), flags=()):
+        super().__init__()
+        if not any(setting.startswith("network.threads=") for setting in settings):
+            settings = [*settings, "network.threads=2"]
         self.nodes = [self._node(number, nodes, settings) for number in range(1, nodes + 1)]
         self.endpoints = ",".join(node.address for node in self.nodes)
-        self.gateways = []
         for _ in range(gateways):
             self.add_gateway(*flags)
 
@@ -109,10 +184,6 @@ class Cluster:
         self.gateways.append(Gateway(address, data, command))
         return self.gateways[-1]
 
-    @property
-    def bootstrap(self):
-        return ",".join(gateway.address for gateway in self.gateways)
-
     def loglog(self, *arguments, check=True, **more):
         command = [PROGRAMS / "loglog", f"--endpoints={self.endpoints}", *map(str, arguments)]
         options = {"capture_output": True, "text": True, "timeout": 60, "env": ENVIRONMENT, **more}
@@ -120,22 +191,98 @@ class Cluster:
         assert done.returncode == 0 or not check, done.stderr
         return done
 
-    def __enter__(self):
-        try:
-            for node in self.nodes:
-                node.start()
-            until("a leader", lambda: self.loglog("names", "list", check=False).returncode == 0)
-            for gateway in [gateway.start() for gateway in self.gateways]:
-                gateway.ready()
-        except BaseException:
-            self.__exit__(*sys.exc_info())
-            raise
-        return self
+    def _start(self):
+        for node in self.nodes:
+            node.start()
+        until("a leader", lambda: self.loglog("names", "list", check=False).returncode == 0)
+        for gateway in [gateway.start() for gateway in self.gateways]:
+            gateway.ready()
 
-    def __exit__(self, failure, *_):
-        for server in self.gateways + self.nodes:
-            if server.process is not None:
-                server.stop()
-                if failure:
-                    print(f"--- {server.log.name}\n{server.output()[-3000:]}", file=sys.stderr)
-        shutil.rmtree(self.folder)
+    def wait_until_whole(self):
+        """Waits until all nodes and gateways are ready. All must have been started."""
+
+        def is_ready(address):
+            try:
+                return ask_http(address, "/health/ready")[0] == 200
+            except OSError:
+                return False
+
+        admins = [f"{self.host}:{19301 + index}" for index in range(len(self.nodes))]
+        for address in admins + [gateway.address for gateway in self.gateways]:
+            until(f"{address} to be ready", lambda address=address: is_ready(address), 120)
+
+
+class Kafka(System):
+    """Apache Kafka with one or three brokers, each of which is also a controller.
+
+    `settings` are lines of server.properties.
+    """
+
+    def __init__(self, brokers=1, settings=()):
+        assert brokers in (1, 3), f"{brokers} brokers"
+        super().__init__()
+        self.nodes = [self._broker(number, brokers, settings) for number in range(1, brokers + 1)]
+        self.gateways = self.nodes
+
+    def _broker(self, number, count, settings):
+        data, address = self.folder / f"broker-{number}", f"{self.host}:{19400 + number}"
+        voters = ",".join(f"{it}@{self.host}:{19200 + it}" for it in range(1, count + 1))
+        own = {
+            "node.id": number,
+            "log.dirs": data,
+            "process.roles": "broker,controller",
+            "listeners": f"PLAINTEXT://{address},CONTROLLER://{self.host}:{19200 + number}",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": voters,
+            "default.replication.factor": count,
+            "offsets.topic.replication.factor": count,
+            "transaction.state.log.replication.factor": count,
+            "min.insync.replicas": count // 2 + 1,
+            "transaction.state.log.min.isr": count // 2 + 1,
+            # These spare processor and memory, and change no behaviour.
+            "offsets.topic.num.partitions": 6,
+            "transaction.state.log.num.partitions": 6,
+            "log.cleaner.dedupe.buffer.size": 8 << 20,
+            "log.index.size.max.bytes": 1 << 20,
+        }
+        file = data.with_suffix(".properties")
+        file.write_text("\n".join([*(f"{name}={value}" for name, value in own.items()), *settings]))
+        return Broker(address, data, java("kafka.Kafka", file, heap="512m"))
+
+    def _start(self):
+        for broker in self.nodes:
+            file = broker.data.with_suffix(".properties")
+            command = java("kafka.tools.StorageTool", "format", "-c", file, "-t", CLUSTER_ID)
+            done = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
+            assert done.returncode == 0, done.stdout + done.stderr
+        for broker in self.nodes:
+            broker.start()
+        self.wait_until_whole()
+
+    def wait_until_whole(self):
+        """Waits until all brokers serve, and all replicas are in sync."""
+
+        def is_whole():
+            try:
+                found = client.list_topics(timeout=10)
+            except KafkaException:
+                return False
+            partitions = [it for topic in found.topics.values() for it in topic.partitions.values()]
+            in_sync = all(it.leader >= 0 and len(it.isrs) == len(it.replicas) for it in partitions)
+            return in_sync and len(found.brokers) == len(self.nodes)
+
+        for broker in self.nodes:
+            broker.ready()
+        client = AdminClient({"bootstrap.servers": self.bootstrap}, logger=logging.getLogger())
+        until("all replicas to be in sync", is_whole, 240)
+
+
+def launch(size=1, partitions=1, system=SYSTEM):
+    """Either system, on one or three machines. A machine has a node and a gateway, or a broker.
+
+    `partitions` is for topics that are created at their first use.
+    """
+    if system == "kafka":
+        return Kafka(size, [f"num.partitions={partitions}"])
+    assert system == "loglog", f"no system is called {system}; there are loglog and kafka"
+    return Cluster(nodes=size, gateways=size, flags=[f"--partitions={partitions}"])

@@ -1,10 +1,10 @@
-"""Five of Kafka's clients against two gateways."""
+"""Six of Kafka's clients against two gateways."""
 
 import aiokafka.admin
 import clients
 import kafka.admin
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
-from case import CODECS, SECONDS, Case, User, codecs, report, send
+from case import CODECS, SECONDS, Case, User, codecs, needs_java, report, send
 from cluster import Cluster, until
 from confluent_kafka import ConsumerGroupState, TopicPartition, admin
 
@@ -200,3 +200,8 @@ class Kafkajs(Transactions, Case):
 
     def test_admin(self):
         self.assertNotIn("own", self.client.run("administer", "own"))
+
+
+@needs_java
+class Java(Transactions, Case):
+    kind = clients.Java
