@@ -4,21 +4,31 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
 
-from history import History, Reading
+from history import History, Partition, Reading, Sent
+from timeouts import DELIVERY_SECONDS
 
 Violations = Iterator[tuple[str, str]]
+# The offsets at which the reference has each key.
+Visible = dict[str, list[int]]
 # The name under which all members of the group that only reads note their readings.
 GROUP = "readers"
+# A gateway takes batches until it has applied no `Alive` of its own for 6 s. The last one can be
+# applied a little after the outage has begun.
+NOTICE_SECONDS = 6.5
 
 
 def check(history: History) -> list[tuple[str, str]]:
-    found = [*history.noticed, *check_servers(history)]
+    found = [*history.noticed, *check_servers(history), *check_commits(history)]
+    found += check_failures(history)
     for reading in [*history.reference.values(), *history.readings]:
         found += check_reading(history, reading)
     # Otherwise a record that is missing may only be late.
     if history.is_complete:
-        visible = {key for it in history.reference.values() for _, key in it.records}
-        visible &= history.sent.keys()
+        records = [record for it in history.reference.values() for record in it.records]
+        visible: Visible = {}
+        for offset, key in records:
+            if key in history.sent:
+                visible.setdefault(key, []).append(offset)
         found += check_writes(history, visible)
         found += check_groups(history, visible)
         for reading in history.readings:
@@ -28,28 +38,51 @@ def check(history: History) -> list[tuple[str, str]]:
     return found
 
 
+def may_be_doubled(history: History, sent: Sent) -> bool:
+    """When a record times out, an idempotent producer sends all others again in a new epoch.
+
+    A broker cannot know these as repeats. So a record can get a second copy if it was in flight
+    when an outage began, and another record of its producer timed out before it was answered.
+    """
+    return not sent.transaction and any(
+        other.writer == sent.writer and outage.began_at < other.reported_at < sent.reported_at
+        for outage in history.outages
+        if sent.sent_at - NOTICE_SECONDS < outage.began_at < sent.reported_at
+        for other in history.failed
+    )
+
+
 def check_reading(history: History, reading: Reading) -> Violations:
     who = f"{reading.reader} in {reading.partition}"
     for (before, _), (after, _) in pairwise(reading.records):
         if after <= before:
             yield "reordered", f"{who} got offset {after} after {before}"
-    offsets: dict[str, int] = {}
-    newest: dict[str, int] = {}
+    # Any other reading can begin between two copies, and take a second copy for a first.
+    is_whole = reading is history.reference.get(reading.partition)
+    offsets: dict[str, list[int]] = defaultdict(list)
+    # A writer's first copies must be in order, and so must those that were acknowledged.
+    newest: dict[tuple[str, str], int] = {}
     for offset, key in reading.records:
         sent, what = history.sent.get(key), f"{who} got {key} at {offset}"
         if sent is None or sent.partition != reading.partition:
             yield "invented", f"{what}, which nobody has sent there"
             continue
-        if key in offsets:
-            yield "doubled", f"{what} and at {offsets[key]}"
+        earlier, is_excused = offsets[key][:], may_be_doubled(history, sent)
+        offsets[key].append(offset)
+        if len(earlier) > is_excused:
+            yield "doubled", f"{what} and at {earlier}"
             continue
-        if sent.number < newest.get(sent.writer, 0):
-            yield "reordered", f"{what}, after its writer's record {newest[sent.writer]}"
-        if sent.offset not in (None, offset):
+        is_first = not earlier and (is_whole or not is_excused)
+        for series, is_in in {"first": is_first, "acknowledged": offset == sent.offset}.items():
+            if is_in:
+                if sent.number < (before := newest.get((sent.writer, series), 0)):
+                    yield "reordered", f"{what}, after its writer's record {before}"
+                newest[sent.writer, series] = sent.number
+        # Of two copies, the second is acknowledged.
+        if sent.offset not in (None, offset) and not (is_excused and offset < sent.offset):
             yield "offsets", f"{what}, but its acknowledgement says {sent.offset}"
         if sent.transaction and history.transactions[sent.transaction] == "aborted":
             yield "aborted", f"{what}, of the aborted transaction {sent.transaction}"
-        offsets[key], newest[sent.writer] = offset, sent.number
 
 
 def check_agreement(reference: Reading, reading: Reading) -> Violations:
@@ -63,32 +96,56 @@ def check_agreement(reference: Reading, reading: Reading) -> Violations:
         yield "offsets", f"{reading.reader} in {reading.partition} {verb} {min(differing)}"
 
 
-def check_writes(history: History, visible: set[str]) -> Violations:
+def check_failures(history: History) -> Violations:
+    """A delivery may only fail by its timeout, and only if a fault was in its way."""
+    for sent in history.failed:
+        waited = sent.reported_at - sent.sent_at
+        what = f"{sent.writer}:{sent.number} failed after {waited:.1f} s with {sent.failure}"
+        if waited < DELIVERY_SECONDS:
+            yield "refused", what
+        elif not any(
+            it.began_at < sent.reported_at and sent.sent_at < it.ended_at for it in history.outages
+        ):
+            yield "stalled", f"{what}, without a fault"
+
+
+def check_commits(history: History) -> Violations:
+    newest: dict[tuple[str, Partition], int] = {}
+    for group, partition, offset in history.commits:
+        if offset < (before := newest.get((group, partition), 0)):
+            yield "rewound", f"'{group}' fell in {partition} from offset {before} to {offset}"
+        newest[group, partition] = offset
+
+
+def check_writes(history: History, visible: Visible) -> Violations:
     transactions = defaultdict(set)
     for key, sent in history.sent.items():
         if sent.transaction:
             transactions[sent.transaction].add(key)
-        elif sent.offset is not None and key not in visible:
+        elif sent.is_acknowledged and (
+            key not in visible or sent.offset not in [None, *visible[key]]
+        ):
             yield "lost", f"{key} was acknowledged at {sent.offset} in {sent.partition}"
     for name, keys in transactions.items():
-        missing = keys - visible
+        missing = keys - visible.keys()
         if missing and missing != keys:
-            yield "torn", f"transaction {name} has {min(keys & visible)}, but not {min(missing)}"
+            yield "torn", f"transaction {name} has {min(keys - missing)}, but not {min(missing)}"
         elif missing and history.transactions[name] == "committed":
             yield "lost", f"transaction {name} was committed"
 
 
-def check_groups(history: History, visible: set[str]) -> Violations:
+def check_groups(history: History, visible: Visible) -> Violations:
     """Processors take each input exactly once, and the readers each record at least once."""
     made = Counter(history.sent[key].source for key in visible)
     inputs = sorted(key for key in visible if not history.sent[key].transaction)
     if not inputs:
         yield "stalled", "no producer has written anything"
     for key in inputs:
-        if made[key] != 1:
-            yield "doubled" if made[key] else "lost", f"{key} was processed {made[key]} times"
+        if made[key] != (copies := len(visible[key])):
+            kind = "doubled" if made[key] > copies else "lost"
+            yield kind, f"{key} was processed {made[key]} times, and not {copies}"
     read = {key for it in history.readings if it.reader == GROUP for _, key in it.records}
-    for key in sorted(visible - read):
+    for key in sorted(visible.keys() - read):
         yield "lost", f"no member of the group '{GROUP}' got {key}"
 
 

@@ -1,4 +1,4 @@
-"""The faults of a storm. The seed decides which begins when, and how long it lasts."""
+"""The faults that overlap in a storm. The seed decides which begins when, and how long it lasts."""
 
 import http.client
 import shutil
@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 
-from cluster import Cluster, Gateway, Server, until
+from cluster import Kafka, Server, System
 from history import History
 from network import CLIENTS, CUT, DELAY_REQUESTS, LOSE_ANSWERS, broken, peer_port, port
 from workload import Worker
 
-SECONDS = 19
+SECONDS = 16
 # Longer than gateways wait for each other, and than the clients' requests and sessions last.
 LONG_SECONDS = (6.5, 10.0)
 SHORT_SECONDS = (0.1, 1.5)
@@ -29,19 +29,6 @@ def paused(server: Server) -> Iterator[None]:
     server.process.send_signal(signal.SIGCONT)
 
 
-def start(server: Server, history: History) -> None:
-    """A gateway refuses to start while no node answers. This tries again, as a supervisor does."""
-    server.start()
-    while isinstance(server, Gateway):
-        first = until("a gateway's first line", lambda: "\n" in server.output() and server.output())
-        if not first.startswith("loglog-kafka: the nodes: no node could be reached"):
-            return
-        server.process.wait()
-        history.note("starts refused without a node")
-        time.sleep(0.5)
-        server.start()
-
-
 def leads(node: Server) -> bool:
     admin = http.client.HTTPConnection(node.address.split(":")[0], port(node) + 200, timeout=1)
     with closing(admin), suppress(OSError, http.client.HTTPException):
@@ -53,19 +40,21 @@ def leads(node: Server) -> bool:
 class Faults(Worker):
     """Ends once all is healed. `witness` is the gateway that must apply the whole log."""
 
-    def __init__(self, seed: int, history: History, cluster: Cluster, witness: Server) -> None:
+    def __init__(self, seed: int, history: History, cluster: System, witness: Server) -> None:
         super().__init__("faults", seed, history)
-        self.nodes, self.gateways, self.witness = cluster.nodes, list(cluster.gateways), witness
+        self.cluster, self.witness = cluster, witness
+        self.nodes, self.gateways = cluster.nodes, list(cluster.gateways)
 
     @contextmanager
     def stopped(self, servers: list[Server], how: int = signal.SIGKILL) -> Iterator[None]:
         for server in servers:
             was_running = server.is_running()
-            if (code := server.stop(how)) not in (0, -how) or not was_running:
+            # A JVM exits with 128 plus the signal.
+            if (code := server.stop(how)) not in (0, -how, 128 + how) or not was_running:
                 self.history.noticed.append(("crashed", f"{server.data.name} exited with {code}"))
         yield
         for server in servers:
-            start(server, self.history)
+            server.start()
 
     @contextmanager
     def without_store(self, gateway: Server) -> Iterator[None]:
@@ -74,16 +63,24 @@ class Faults(Worker):
                 shutil.rmtree(gateway.data)
             yield
 
+    def front_faults(self) -> Kinds:
+        def front(how: str) -> Callable[[Server], Fault]:
+            return lambda it: broken([(CLIENTS, port(it))], how)
+
+        return {
+            "gateway terminated": lambda it: self.stopped([it], signal.SIGTERM),
+            "requests to a gateway delayed": front(DELAY_REQUESTS),
+            "answers of a gateway lost": front(LOSE_ANSWERS),
+        }
+
     def gateway_faults(self, gateway: Server) -> Kinds:
         front = [(CLIENTS, port(gateway))]
         back = [(port(gateway), port(node)) for node in self.nodes]
         kinds: Kinds = {
-            "gateway terminated": lambda it: self.stopped([it], signal.SIGTERM),
+            **self.front_faults(),
             "gateway paused": paused,
             "gateway cut off from the log": lambda _: broken(back, CUT),
             "gateway cut off from all": lambda _: broken(front + back, CUT),
-            "requests to a gateway delayed": lambda _: broken(front, DELAY_REQUESTS),
-            "answers of a gateway lost": lambda _: broken(front, LOSE_ANSWERS),
             "answers of the log lost": lambda _: broken(back, LOSE_ANSWERS),
         }
         # After a kill the store is a little behind, and the log may be trimmed beyond it.
@@ -126,21 +123,29 @@ class Faults(Worker):
             if wants_leader and (leader := next(filter(leads, self.nodes), None)):
                 victim = leader
                 self.history.note("faults that hit the leader")
-            with fault(victim):
-                self.history.note(f"fault: {name}", f"{victim.data.name} for {length:.1f} s")
+            detail = f"{victim.data.name} for {length:.1f} s"
+            with fault(victim), self.history.fault(name, detail):
                 time.sleep(length)
             if length >= LONG_SECONDS[0]:
                 self.history.note("faults longer than 6 s")
 
-    def work(self) -> None:
+    def series(self) -> list[list[tuple]]:
         """Each gateway has its own series of faults, and the nodes share one. They overlap."""
         choice, toss = self.random.choice, lambda: self.random.random() < 0.5
+        if isinstance(self.cluster, Kafka):
+            # A broker is both, and can have only one fault at a time.
+            kinds = [*self.node_faults().items(), *self.front_faults().items()]
+            return [[(*at, choice(kinds), choice(self.nodes), False) for at in self.plan(3)]]
         series = [
-            [(*at, choice([*self.gateway_faults(it).items()]), it, False) for at in self.plan(13)]
+            [(*at, choice([*self.gateway_faults(it).items()]), it, False) for at in self.plan(11)]
             for it in self.gateways
         ]
         kinds = [*self.node_faults().items()]
-        series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in self.plan(12)])
+        series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in self.plan(10)])
+        return series
+
+    def work(self) -> None:
+        series = self.series()
         with ThreadPoolExecutor(len(series)) as pool:
             running = pool.map(self.inflict, series)
             time.sleep(SECONDS)

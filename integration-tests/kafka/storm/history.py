@@ -1,6 +1,9 @@
-"""What a storm's clients did and saw. Threads only add to it."""
+"""What a storm's clients did and saw. Threads only add to it. All times are monotonic."""
 
+import math
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -18,8 +21,22 @@ class Sent:
     transaction: str | None = None
     # The key of the record from which a processor made this one.
     source: str | None = None
-    # From the acknowledgement.
+    is_acknowledged: bool = False
+    # From the acknowledgement. librdkafka has none if it infers that from a later batch's answer.
     offset: int | None = None
+    sent_at: float = field(default_factory=time.monotonic)
+    # When its producer has reported the acknowledgement or the failure.
+    reported_at: float = math.inf
+    # Why its delivery has failed. In a transaction only the outcome counts.
+    failure: str | None = None
+
+
+@dataclass
+class Outage:
+    """The time of a fault of any kind."""
+
+    began_at: float
+    ended_at: float = math.inf
 
 
 @dataclass
@@ -38,9 +55,14 @@ class History:
     # By their keys, which are unique.
     sent: dict[str, Sent] = field(default_factory=dict)
     transactions: dict[str, Outcome] = field(default_factory=dict)
+    # The records that have a failure.
+    failed: list[Sent] = field(default_factory=list)
     # One consumer follows all partitions from their starts. All others are compared with it.
     reference: dict[Partition, Reading] = field(default_factory=dict)
     readings: list[Reading] = field(default_factory=list)
+    # A group, and an offset that was seen to be committed. Each group's are in the order of time.
+    commits: list[tuple[str, Partition, int]] = field(default_factory=list)
+    outages: list[Outage] = field(default_factory=list)
     # A gateway, and the offset and the digest from its /state.
     digests: list[tuple[str, int, str]] = field(default_factory=list)
     # What each server has printed.
@@ -57,3 +79,10 @@ class History:
         now = time.time()
         clock = time.strftime("%T", time.gmtime(now))
         print(f"{clock}.{int(now % 1 * 1000):03} {event} {detail}\n", end="", flush=True)
+
+    @contextmanager
+    def fault(self, name: str, detail: str) -> Iterator[None]:
+        self.note(f"fault: {name}", detail)
+        self.outages.append(outage := Outage(time.monotonic()))
+        yield
+        outage.ended_at = time.monotonic()

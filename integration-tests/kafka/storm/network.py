@@ -28,7 +28,7 @@ def port(server: Server) -> int:
 
 
 def peer_port(node: Server) -> int:
-    return port(node) + 100
+    return 19200 + port(node) % 100
 
 
 def _add_table(hook: str, rules: Iterable[str]) -> str:

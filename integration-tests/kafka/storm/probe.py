@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from history import Partition
 
-FETCH, LIST_OFFSETS, OFFSET_FETCH = (1, 4), (2, 2), (9, 1)
+FETCH, LIST_OFFSETS, OFFSET_FETCH, FIND_COORDINATOR = (1, 4), (2, 2), (9, 1), (10, 1)
 GZIP, TRANSACTIONAL, CONTROL = 1, 16, 32
 # Less than most partitions have, so that fetches also begin inside transactions.
 FETCH_BYTES = 16_000
@@ -54,13 +54,16 @@ class Probe:
             raise ConnectionError("the gateway has closed the connection")
         return data
 
+    def _call(self, api: tuple[int, int], body: bytes) -> bytes:
+        request = struct.pack(">hhi", *api, 0) + text("probe") + body
+        self.stream.write(struct.pack(">i", len(request)) + request)
+        self.stream.flush()
+        return self._receive(int.from_bytes(self._receive(4), "big"))
+
     def _ask(self, api: tuple[int, int], head: bytes, partition: Partition, tail: bytes) -> Fields:
         """Returns the answer from behind the partition's index."""
         named = struct.pack(">i", 1) + text(partition[0]) + struct.pack(">ii", 1, partition[1])
-        request = struct.pack(">hhi", *api, 0) + text("probe") + head + named + tail
-        self.stream.write(struct.pack(">i", len(request)) + request)
-        self.stream.flush()
-        answer = self._receive(int.from_bytes(self._receive(4), "big"))
+        answer = self._call(api, head + named + tail)
         return Fields(answer[answer.index(named) + len(named) :])
 
     def _offset(self, partition: Partition, time: int, is_stable: bool) -> int:
@@ -74,6 +77,12 @@ class Probe:
 
     def end(self, partition: Partition, is_stable: bool = False) -> int:
         return self._offset(partition, -1, is_stable)
+
+    def coordinator(self, group: str) -> int:
+        answer = Fields(self._call(FIND_COORDINATOR, text(group) + b"\0")[8:])
+        answer.check_code()
+        answer.read(max(answer.take("h")[0], 0))
+        return answer.take("i")[0]
 
     def committed(self, group: str, partition: Partition) -> int:
         answer = self._ask(OFFSET_FETCH, text(group), partition, b"")
@@ -91,8 +100,11 @@ class Probe:
             aborts = {answer.take("qq") for _ in range(answer.take("16xi")[0])}
             if answer.take("i")[0] <= 0:
                 return
-            while answer.tell() < len(answer.getvalue()):
+            # Kafka's answer can end in the middle of a batch.
+            while (left := len(answer.getvalue()) - answer.tell() - 12) >= 0:
                 base, length = answer.take("qi")
+                if length > left:
+                    break
                 batch = Fields(answer.read(length))
                 flags, last, producer, count = batch.take("9xhi16xq6xi")
                 at = base + last + 1

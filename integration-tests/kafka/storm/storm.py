@@ -8,22 +8,33 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+import finales
 import network
 from checker import GROUP, check
-from cluster import Cluster, Gateway
+from cluster import SYSTEM, Cluster, Gateway, Kafka, Server, System
 from confluent_kafka.admin import AdminClient, NewTopic
-from faults import Faults, start
-from history import History, Reading
+from faults import Faults
+from history import History, Partition, Reading
+from probe import Probe
 from records import INPUTS, PARTITIONS, PARTITIONS_EACH, TOPICS
-from trimmer import NO_ANSWER, Trimmer
-from workload import PROCESSORS, Idempotent, Member, Processor, Reference, Transactor, Worker
+from timeouts import HANG_SECONDS, NO_ANSWER, Stalled, wait_for
+from trimmer import Trimmer
+from workload import (
+    PROCESSORS,
+    Committer,
+    Idempotent,
+    JavaTransactor,
+    Member,
+    Processor,
+    Reference,
+    Transactor,
+    Worker,
+)
 
-SETTINGS = ["segment.bytes_max=64 KiB", "network.threads=1"]
-# How long each step may take once no fault is left.
-CALM_SECONDS = 60
 # Lines of the gateways' logs that show what a storm has provoked.
 LOADED = "loading a checkpoint"
 LOGGED = {
@@ -36,90 +47,129 @@ LOGGED = {
 T = TypeVar("T")
 
 
-class Stalled(Exception):
-    pass
-
-
-def wait_for(what: str, look: Callable[[], T]) -> T:
-    deadline, cause = time.monotonic() + CALM_SECONDS, ""
-    print(f"{time.strftime('%T', time.gmtime())} waiting for {what}", flush=True)
-    while time.monotonic() < deadline:
-        try:
-            if found := look():
-                return found
-        except NO_ANSWER as error:
-            cause = f" ({error})"
-        time.sleep(0.2)
-    raise Stalled(f"waited {CALM_SECONDS} s for {what}{cause}")
-
-
 def finish(*workers: Worker) -> None:
     for worker in workers:
         worker.stopping.set()
     for worker in workers:
-        wait_for(f"the end of {worker.name}", lambda worker=worker: not worker.is_alive())
+        worker.finish()
+
+
+def system_for(seed: int) -> System:
+    if SYSTEM == "kafka":
+        # Its default is above the scaled timeout of a session.
+        return Kafka(3, ["group.min.session.timeout.ms=1000"])
+    settings = ["segment.bytes_max=64 KiB", f"network.threads={1 + seed % 2}"]
+    return Cluster(nodes=3, gateways=3, settings=settings)
 
 
 class Storm:
+    """Any twelve seeds in a row combine each finale with both kinds of nodes and transactors."""
+
     def __init__(self, seed: int) -> None:
         self.history = History(reference={it: Reading("reference", it) for it in PARTITIONS})
-        self.cluster = Cluster(nodes=3, gateways=3, settings=SETTINGS)
-        self.witness = self.cluster.gateways[seed % 3]
+        self.cluster = system_for(seed)
+        self.is_ours = isinstance(self.cluster, Cluster)
+        self.witness = self.cluster.gateways[seed // 3 % 3]
         self.faults = Faults(seed, self.history, self.cluster, self.witness)
         self.trimmer = Trimmer(seed, self.history, self.cluster, self.witness)
         # With the seed in their names, transactions have other coordinators in each run.
         shared = (seed, self.history, self.cluster.bootstrap)
         self.writers = [Idempotent(f"producer-{it}", *shared) for it in "ab"]
-        self.writers.append(Transactor(f"transactor-{seed}", *shared))
+        if seed // 2 % 2:
+            self.writers.append(JavaTransactor(f"java-{seed}", *shared))
+        else:
+            self.writers.append(Transactor(f"transactor-{seed}", *shared))
         self.processors = [Processor(f"processor-{seed}{it}", *shared) for it in "ab"]
         self.readers = [Member(f"member-{it}", *shared) for it in "ab"]
         self.readers.append(Reference("reference", *shared))
+        self.clients = self.writers + self.processors + self.readers
+        self.committer = Committer(f"committer-{seed}", *shared)
 
     def begin(self) -> None:
-        servers = self.cluster.nodes + self.cluster.gateways
-        network.prepare(servers)
-        for server in servers:
-            start(server, self.history)
-        self.wait_for_gateways()
+        network.prepare(list(dict.fromkeys(self.cluster.nodes + self.cluster.gateways)))
+        # Nothing leaves it, since `run` removes the folder.
+        self.cluster.__enter__()
         admin = AdminClient({"bootstrap.servers": self.cluster.bootstrap})
         topics = [NewTopic(name, PARTITIONS_EACH, config=it) for name, it in TOPICS.items()]
         for created in admin.create_topics(topics).values():
             created.result()
+        # A JVM can take long to start, and the others would use processor time meanwhile.
+        self.writers[-1].start()
+        wait_for("a first record", lambda: self.history.sent)
+        for client in self.clients:
+            if client is not self.writers[-1]:
+                client.start()
+        if self.is_ours:
+            self.trimmer.start()
+        self.wait_for_writers()
 
-    def wait_for_gateways(self) -> None:
-        for it in self.cluster.gateways:
-            wait_for(it.data.name, lambda it=it: self.trimmer.applied(it))
+    def wait_for_writers(self) -> None:
+        now = time.monotonic()
+        for it in self.writers:
+            wait_for(f"{it.name} to write", lambda it=it: it.has_written_since(now))
 
-    def rage(self) -> None:
-        clients = self.writers + self.processors + self.readers
-        for worker in [*clients, self.trimmer, self.faults]:
-            worker.start()
-        self.faults.join()
-        for client in clients:
-            client.is_calm = True
+    def rage(self, parts: list[str]) -> None:
+        if "mixed" in parts:
+            self.faults.start()
+            self.faults.join()
+        self.cluster.wait_until_whole()
+        for client in self.clients:
+            client.is_restless = False
+        # A finale is long, and what it tests needs few records.
+        for worker in [*self.clients, self.trimmer]:
+            worker.slowness = 3
+        if "outage" in parts:
+            finales.outage(self.faults)
+        if "rolling" in parts:
+            finales.rolling_restart(self.faults)
+        if "freeze" in parts:
+            finales.freeze(self.faults, self.committer, self.writers)
+        for client in self.clients:
+            client.slowness = 1
 
     def drain(self) -> None:
         """The clients that went through the faults must finish their work."""
+        self.wait_for_writers()
         finish(self.trimmer, *self.writers)
         self.trimmer.patience = 15
-        wait_for("all inputs to be processed", self.is_processed)
+        wait_for("all inputs to be processed", lambda: all(map(self.is_processed, INPUTS)))
         finish(*self.processors)
-        wait_for("the end of all transactions", self.is_stable)
-        readings = wait_for("a replay", lambda: self.trimmer.replay(self.witness, PARTITIONS))
+        wait_for("the end of all transactions", lambda: all(map(self.is_stable, PARTITIONS)))
+        readings = wait_for("a replay", lambda: [*map(self.replay, PARTITIONS)])
         lasts = {(it.partition, it.records[-1]) for it in readings if it.records}
         for reader in ["reference", GROUP]:
             wait_for(f"{reader} to catch up", lambda reader=reader: lasts <= self.read_by(reader))
-        for client in self.readers:
-            client.stopping.set()
+        finish(*self.readers)
+        groups = {(group, partition) for group, partition, _ in self.history.commits}
+        wait_for("the groups' offsets", lambda: [self.committed(*it) for it in groups])
         self.history.is_complete = True
 
-    def is_processed(self) -> bool:
-        with self.trimmer.probe(self.witness) as probe:
-            return all(probe.committed(PROCESSORS, it) >= probe.end(it) for it in INPUTS)
+    def ask(self, question: Callable[[Server], T]) -> T:
+        """The witness answers anything. In Kafka only a leader or a coordinator does."""
+        *others, last = [self.witness] if self.is_ours else self.cluster.gateways
+        for server in others:
+            with suppress(*NO_ANSWER):
+                return question(server)
+        return question(last)
 
-    def is_stable(self) -> bool:
-        with self.trimmer.probe(self.witness) as probe:
-            return all(probe.end(it, is_stable=True) == probe.end(it) for it in PARTITIONS)
+    def probe(self, question: Callable[[Probe], T]) -> T:
+        def put(server: Server) -> T:
+            with self.trimmer.probe(server) as probe:
+                return question(probe)
+
+        return self.ask(put)
+
+    def committed(self, group: str, partition: Partition) -> int:
+        return self.probe(lambda it: self.trimmer.committed(it, group, partition))
+
+    def replay(self, partition: Partition) -> Reading:
+        return self.ask(lambda it: self.trimmer.replay(it, [partition])[0])
+
+    def is_processed(self, partition: Partition) -> bool:
+        return self.committed(PROCESSORS, partition) >= self.probe(lambda it: it.end(partition))
+
+    def is_stable(self, partition: Partition) -> bool:
+        return self.probe(lambda it: it.end(partition, is_stable=True) == it.end(partition))
 
     def read_by(self, reader: str) -> set:
         every = [*self.history.reference.values(), *self.history.readings]
@@ -142,7 +192,8 @@ class Storm:
 
         wait_for("a trim", is_trimmed)
         new = self.cluster.add_gateway().start()
-        self.wait_for_gateways()
+        for it in gateways:
+            wait_for(it.data.name, lambda it=it: trimmer.applied(it))
         wait_for("states at one offset", lambda: len(set(map(trimmer.applied, gateways))) == 1)
         wait_for("equal starts and ends", lambda: len(set(map(bounds, gateways))) == 1)
         wait_for("replays", lambda: [trimmer.replay(it, PARTITIONS) for it in gateways])
@@ -153,7 +204,7 @@ class Storm:
             self.history.noticed.append(("error", why))
 
     def end(self) -> None:
-        for server in self.cluster.gateways + self.cluster.nodes:
+        for server in dict.fromkeys(self.cluster.gateways + self.cluster.nodes):
             name = server.data.name
             if (code := server.process.poll()) is not None:
                 self.history.noticed.append(("crashed", f"{name} exited with {code}"))
@@ -165,6 +216,12 @@ def totals(history: History) -> Counter[str]:
     counts = Counter(history.events)
     counts.update(f"transactions {it}" for it in history.transactions.values())
     counts["records sent"] = len(history.sent)
+    counts["records failed"] = len(history.failed)
+    keys = Counter(key for it in history.reference.values() for _, key in it.records)
+    counts["records doubled"] = sum(count > 1 for count in keys.values())
+    counts["transactions committed by Java"] = sum(
+        name.startswith("java") and it == "committed" for name, it in history.transactions.items()
+    )
     counts["records visible"] = sum(len(it.records) for it in history.reference.values())
     counts["records read again"] = sum(len(it.records) for it in history.readings)
     for line, event in LOGGED.items():
@@ -172,16 +229,18 @@ def totals(history: History) -> Counter[str]:
     return counts
 
 
-def main(seed: int, folder: Path) -> None:
+def main(seed: int, folder: Path, parts: list[str]) -> None:
     # Shows where a run hangs, before `run` breaks it off.
-    faulthandler.dump_traceback_later(3 * CALM_SECONDS)
+    faulthandler.dump_traceback_later(3 * HANG_SECONDS)
     storm = Storm(seed)
     try:
         storm.begin()
-        storm.rage()
+        storm.rage(parts)
         storm.drain()
-        storm.compare_gateways()
-    except Stalled as stalled:
+        if storm.is_ours:
+            storm.compare_gateways()
+    except (Stalled, TimeoutError) as stalled:
+        faulthandler.dump_traceback()
         storm.history.noticed.append(("stalled", str(stalled)))
     storm.end()
     # A copy, since clients that have stalled still run.
@@ -194,4 +253,4 @@ def main(seed: int, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]), Path(sys.argv[2]))
+    main(int(sys.argv[1]), Path(sys.argv[2]), sys.argv[3:])

@@ -2,8 +2,9 @@
 
 import unittest
 
-from checker import GROUP, check
-from history import History, Reading, Sent
+from checker import GROUP, NOTICE_SECONDS, check
+from history import History, Outage, Reading, Sent
+from timeouts import DELIVERY_SECONDS
 
 IN, LEFT, RIGHT = ("in", 0), ("out", 0), ("out", 1)
 
@@ -41,12 +42,14 @@ class Checker(unittest.TestCase):
     def test_only_an_acknowledged_record_must_be_there(self) -> None:
         self.history.sent["c"] = Sent("producer", 2, IN)
         self.finds()
+        self.history.sent["c"].is_acknowledged = True
+        self.finds("lost")
         self.history.sent["c"].offset = 2
         self.finds("lost")
 
     def test_a_record_twice(self) -> None:
         self.log[IN].append((2, "b"))
-        self.finds("doubled")
+        self.finds("doubled", "lost")
 
     def test_a_writers_records_swapped(self) -> None:
         self.log[IN][:] = [(0, "b"), (1, "a")]
@@ -114,6 +117,12 @@ class Checker(unittest.TestCase):
         self.history.digests.append(("one", 6, "aa"))
         self.finds("state")
 
+    def test_a_committed_offset_may_stay_but_not_fall(self) -> None:
+        self.history.commits += [("one", IN, 5), ("two", IN, 1), ("one", LEFT, 1), ("one", IN, 5)]
+        self.finds()
+        self.history.commits.append(("one", IN, 4))
+        self.finds("rewound")
+
     def test_lines_in_logs(self) -> None:
         self.history.logs["one"] = "thread 'main' panicked at\nthe store is damaged"
         self.finds("crashed", "damaged")
@@ -129,6 +138,113 @@ class Checker(unittest.TestCase):
 
     def test_an_empty_run(self) -> None:
         self.history = History(is_complete=True)
+        self.finds("stalled")
+
+
+class AfterAnOutage(unittest.TestCase):
+    """Three records were in flight. The first timed out, and the others were written again."""
+
+    BEGAN = 100.0
+
+    def setUp(self) -> None:
+        self.a = self.sent(0, -0.1, DELIVERY_SECONDS, failure="_MSG_TIMED_OUT")
+        self.b = self.sent(1, 1, DELIVERY_SECONDS + 0.5, is_acknowledged=True, offset=3)
+        self.c = self.sent(2, 2, DELIVERY_SECONDS + 0.5, is_acknowledged=True, offset=4)
+        self.outage = Outage(self.BEGAN, self.BEGAN + DELIVERY_SECONDS + 0.4)
+        self.keys, self.others = "abcbc", []
+        self.processed = None
+
+    def sent(self, number: int, sent: float, reported: float, **more: object) -> Sent:
+        times = {"sent_at": self.BEGAN + sent, "reported_at": self.BEGAN + reported}
+        return Sent("producer", number, IN, **times, **more)
+
+    def finds(self, *kinds: str) -> None:
+        sent = {"a": self.a, "b": self.b, "c": self.c}
+        history = History(sent, {"all": "committed"}, outages=[self.outage], is_complete=True)
+        history.failed += [it for it in sent.values() if it.failure]
+        sources = self.processed or self.keys
+        for number, source in enumerate(sources):
+            sent[f"out {number}"] = Sent("processor", number, LEFT, "all", source)
+        outputs = [f"out {number}" for number in range(len(sources))]
+        for partition, keys in [(IN, self.keys), (LEFT, outputs)]:
+            history.reference[partition] = Reading("reference", partition, [*enumerate(keys)])
+            history.readings.append(Reading(GROUP, partition, [*enumerate(keys)]))
+        history.readings += self.others
+        found = check(history)
+        self.assertEqual({kind for kind, _ in found}, set(kinds), found)
+
+    def test_what_was_in_flight_may_be_doubled(self) -> None:
+        self.finds()
+
+    def test_a_failed_record_may_be_missing(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "bc", 0, 1
+        self.finds()
+
+    def test_a_failed_record_keeps_its_place(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "bac", 0, 2
+        self.finds("reordered")
+
+    def test_the_first_record_to_fail_is_not_doubled(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "aabc", 2, 3
+        self.finds("doubled")
+
+    def test_no_third_copy(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "abcbbc", 4, 5
+        self.finds("doubled")
+
+    def test_no_copy_of_a_record_that_a_gateway_had_to_refuse(self) -> None:
+        self.c.sent_at = self.BEGAN + NOTICE_SECONDS
+        self.finds("doubled", "offsets")
+
+    def test_no_copy_of_a_record_that_was_answered_before_the_timeout(self) -> None:
+        self.b.reported_at = self.a.reported_at - 0.1
+        self.finds("doubled", "offsets")
+
+    def test_no_copy_if_nothing_has_timed_out(self) -> None:
+        self.a.failure = None
+        self.finds("doubled", "offsets")
+
+    def test_no_copy_for_the_timeout_of_another_producer(self) -> None:
+        self.a.writer = "other"
+        self.finds("doubled", "offsets")
+
+    def test_no_copy_for_a_timeout_before_the_outage(self) -> None:
+        self.outage.began_at = self.a.reported_at + 0.1
+        self.finds("doubled", "offsets", "stalled")
+
+    def test_the_second_copy_is_the_acknowledged_one(self) -> None:
+        self.b.offset = 1
+        self.finds("offsets")
+
+    def test_a_first_copy_does_not_replace_the_acknowledged_one(self) -> None:
+        self.keys = "abcb"
+        self.finds("lost")
+
+    def test_first_copies_are_in_order(self) -> None:
+        self.keys = "acbbc"
+        self.finds("reordered")
+
+    def test_acknowledged_copies_are_in_order(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "abccb", 4, 3
+        self.finds("reordered")
+
+    def test_a_reader_may_begin_between_the_copies(self) -> None:
+        self.others.append(Reading("other", IN, [(2, "c"), (3, "b"), (4, "c")]))
+        self.finds()
+
+    def test_each_copy_is_processed_once(self) -> None:
+        self.processed = "abcb"
+        self.finds("lost")
+        self.processed = "abcbcc"
+        self.finds("doubled")
+
+    def test_a_failure_before_the_timeout(self) -> None:
+        self.a.reported_at -= 1
+        self.finds("refused")
+
+    def test_a_failure_after_the_outage(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "bc", 0, 1
+        self.outage = Outage(0, self.a.sent_at - 0.1)
         self.finds("stalled")
 
 

@@ -1,8 +1,6 @@
 """Has checkpoints written, trims the log at their marks, and reads what gateways still have."""
 
-import http.client
 import json
-import subprocess
 from contextlib import closing, suppress
 
 from checker import GROUP
@@ -10,9 +8,8 @@ from cluster import Cluster, Gateway
 from history import History, Partition, Reading
 from probe import Probe, Refused
 from records import INPUTS, ORDINARY, PARTITIONS, checked_key
+from timeouts import NO_ANSWER
 from workload import PROCESSORS, Worker
-
-NO_ANSWER = (OSError, http.client.HTTPException, subprocess.TimeoutExpired)
 
 
 class Trimmer(Worker):
@@ -27,7 +24,7 @@ class Trimmer(Worker):
         self.patience = 1.0
 
     def work(self) -> None:
-        while not self.stopping.wait(self.random.uniform(0.3, 1.2)):
+        while self.goes_on(self.random.uniform(0.3, 1.2)):
             gateway = self.random.choice(self.cluster.gateways)
             with suppress(*NO_ANSWER):
                 # While readers stand still, more would only take processor time.
@@ -53,6 +50,12 @@ class Trimmer(Worker):
         self.history.digests.append((gateway.data.name, state["offset"], state["digest"]))
         return state["offset"]
 
+    def committed(self, probe: Probe, group: str, partition: Partition) -> int:
+        """The checker gets it, too."""
+        offset = probe.committed(group, partition)
+        self.history.commits.append((group, partition, offset))
+        return offset
+
     def checkpoint(self, gateway: Gateway) -> int:
         mark = self.ask(gateway, "/checkpoint", "POST")["offset"]
         self.history.note("checkpoints written", mark)
@@ -67,7 +70,7 @@ class Trimmer(Worker):
             for it in ORDINARY:
                 read = self.history.reference[it].records
                 groups = [GROUP, PROCESSORS] if it in INPUTS else [GROUP]
-                committed = [probe.committed(group, it) for group in groups]
+                committed = [self.committed(probe, group, it) for group in groups]
                 needed[it] = min(read[-1][0] + 1 if read else 0, *committed)
         return [
             mark

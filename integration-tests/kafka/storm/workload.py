@@ -1,40 +1,25 @@
-"""A storm's clients, each in a thread of its own. Their waits set the pace of the load."""
+"""A storm's clients, each in a thread of its own. Their waits set the pace of the load.
+
+They have their default settings, apart from what chooses a feature and from the scaled timeouts.
+"""
 
 import itertools
 import os
 import random
 import threading
+import time
 import traceback
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any
 
+import timeouts
 from checker import GROUP
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
 from history import History, Partition, Reading, Sent
 from records import INPUTS, OUTPUTS, PARTITIONS, TOPICS, checked_key, value_of
+from remote import JavaProducer, Jvm
 
 PROCESSORS = "processors"
-# Timeouts are short, so that faults outlast them.
-COMMON = {
-    "socket.timeout.ms": 2000,
-    "socket.connection.setup.timeout.ms": 2000,
-    "reconnect.backoff.ms": 30,
-    "reconnect.backoff.max.ms": 300,
-    "retry.backoff.max.ms": 300,
-    "topic.metadata.refresh.interval.ms": 3000,
-    "metadata.max.age.ms": 900_000,
-}
-CONSUMER = {
-    "isolation.level": "read_committed",
-    "auto.offset.reset": "earliest",
-    "check.crcs": True,
-    "session.timeout.ms": 4000,
-    "heartbeat.interval.ms": 400,
-    "max.poll.interval.ms": 6000,
-    "fetch.wait.max.ms": 300,
-    "fetch.error.backoff.ms": 200,
-}
 
 
 class Worker(threading.Thread):
@@ -44,6 +29,8 @@ class Worker(threading.Thread):
         super().__init__(name=name, daemon=True)
         self.random, self.history = random.Random(f"{seed} {name}"), history
         self.stopping = threading.Event()
+        # A factor for its waits.
+        self.slowness = 1.0
 
     def run(self) -> None:
         try:
@@ -55,30 +42,46 @@ class Worker(threading.Thread):
     def work(self) -> None:
         raise NotImplementedError
 
+    def goes_on(self, seconds: float) -> bool:
+        return not self.stopping.wait(seconds * self.slowness)
+
+    def finish(self) -> None:
+        self.stopping.set()
+        timeouts.wait_for(f"the end of {self.name}", lambda: not self.is_alive())
+
 
 class Client(Worker):
     def __init__(self, name: str, seed: int, history: History, bootstrap: str) -> None:
         super().__init__(name, seed, history)
-        self.settings = {**COMMON, "bootstrap.servers": bootstrap, "client.id": name}
+        self.identity = {"bootstrap.servers": bootstrap, "client.id": name}
+        self.settings = {**timeouts.COMMON, **self.identity}
         if contexts := os.environ.get("STORM_DEBUG"):
             self.settings["debug"] = contexts
+        # While this holds it sometimes starts a new instance, which would hide a hang later on.
+        self.is_restless = True
+
+    def restarts(self, chance: float) -> bool:
+        return self.is_restless and self.random.random() < chance
+
+    def new_consumer(self, group: str, more: dict[str, Any]) -> Consumer:
+        own = {"group.id": group, "auto.offset.reset": "earliest", "check.crcs": True}
+        return Consumer({**self.settings, **timeouts.CONSUMER, **own, **more})
+
+
+class Writer(Client):
+    partitions: list[Partition]
+
+    def __init__(self, name: str, seed: int, history: History, bootstrap: str) -> None:
+        super().__init__(name, seed, history, bootstrap)
         self.numbers = itertools.count()
-        self.is_calm = False
         # None is ever destroyed: with a fenced one that can hang, and stop all threads of Python.
         self.producers: list[Producer] = []
 
-    def dares(self, chance: float) -> bool:
-        return not self.is_calm and self.random.random() < chance
+    def compression(self) -> dict[str, str]:
+        return {"compression.type": self.random.choice(["none", "none", "gzip"])}
 
     def new_producer(self, more: dict[str, Any]) -> Producer:
-        own = {
-            "enable.idempotence": True,
-            "compression.type": self.random.choice(["none", "none", "gzip"]),
-            "request.timeout.ms": self.random.choice([1000, 30_000]),
-            # The backlog after a fault takes several batches, which are in flight together.
-            "batch.num.messages": 8,
-        }
-        self.producers.append(Producer({**self.settings, **own, **more}))
+        self.producers.append(Producer({**self.settings, **self.compression(), **more}))
         return self.producers[-1]
 
     def send(self, producer: Producer, partition: Partition, **origin: str | None) -> None:
@@ -87,13 +90,24 @@ class Client(Worker):
         self.history.sent[key] = sent
 
         def delivered(error: KafkaError | None, message: Message) -> None:
-            if error is None and message.offset() is not None:
-                sent.offset = message.offset()
+            sent.reported_at = time.monotonic()
+            if error is None:
+                sent.is_acknowledged, sent.offset = True, message.offset()
             elif not sent.transaction:
-                self.history.noticed.append(("error", f"{key} has got no offset: {error}"))
+                sent.failure = error.name()
+                self.history.failed.append(sent)
 
         topic, index = partition
         producer.produce(topic, value_of(key.encode()), key, index, on_delivery=delivered)
+
+    def has_written_since(self, then: float) -> bool:
+        """Whether each of its partitions has taken a record that it has sent since then."""
+        return set(self.partitions) == {
+            it.partition
+            for it in list(self.history.sent.values())
+            if it.writer == self.name and it.sent_at > then and it.is_acknowledged
+            if not it.transaction or self.history.transactions[it.transaction] == "committed"
+        }
 
 
 class Source:
@@ -101,7 +115,7 @@ class Source:
 
     def __init__(self, client: Client, group: str, more: dict[str, Any]) -> None:
         self.client, self.history, self.group = client, client.history, group
-        self.consumer = Consumer({**client.settings, **CONSUMER, "group.id": group, **more})
+        self.consumer = client.new_consumer(group, more)
         self.readings: dict[Partition, Reading] = {}
         self.taken: list[Message] = []
 
@@ -133,12 +147,10 @@ class Source:
             self.taken.append(message)
         return self.taken
 
-    def ends(self) -> list[TopicPartition]:
-        ends = {(it.topic(), it.partition()): it.offset() + 1 for it in self.taken}
-        return [TopicPartition(*partition, end) for partition, end in ends.items()]
-
     def send_offsets(self, producer: Producer) -> None:
-        offsets, member = self.ends(), self.consumer.consumer_group_metadata()
+        ends = {(it.topic(), it.partition()): it.offset() + 1 for it in self.taken}
+        offsets = [TopicPartition(*partition, end) for partition, end in ends.items()]
+        member = self.consumer.consumer_group_metadata()
         insist(lambda: producer.send_offsets_to_transaction(offsets, member))
 
     def rewind(self) -> None:
@@ -158,12 +170,19 @@ def insist(call: Callable[[], None]) -> None:
                 raise
 
 
-class Idempotent(Client):
-    """Writes the inputs. It never gives up, so each record must be acknowledged."""
+def name_of(failure: KafkaException) -> str:
+    error = failure.args[0]
+    return error.str() if error.code() == KafkaError._APPLICATION else error.name()
+
+
+class Idempotent(Writer):
+    """Writes the inputs, and does not repeat those that fail."""
+
+    partitions = INPUTS
 
     def work(self) -> None:
-        producer = self.new_producer({"message.timeout.ms": 0})
-        while not self.stopping.wait(self.random.uniform(0, 0.25)):
+        producer = self.new_producer({"enable.idempotence": True, **timeouts.IDEMPOTENT})
+        while self.goes_on(self.random.uniform(0, 0.3)):
             partition = self.random.choice(INPUTS)
             for _ in range(self.random.randint(1, 4)):
                 self.send(producer, partition)
@@ -171,23 +190,21 @@ class Idempotent(Client):
         producer.flush()
 
 
-class Transactor(Client):
+class Transactor(Writer):
     """Writes transactions without reading, so it goes on while groups rebalance."""
+
+    partitions = OUTPUTS
 
     def work(self) -> None:
         self.producer = self.new_instance()
-        while not self.stopping.wait(self.random.uniform(0, 0.15)):
+        while self.goes_on(self.random.uniform(0, 0.3)):
             self.transact(None)
 
+    def new_transactional(self) -> Producer:
+        return self.new_producer({"transactional.id": self.name, **timeouts.TRANSACTIONAL})
+
     def new_instance(self) -> Producer:
-        more = {
-            "transactional.id": self.name,
-            "transaction.timeout.ms": self.random.choice([3000, 8000]),
-            # librdkafka caches a group's coordinator even after it has dropped that broker. It
-            # then sends no offsets until one of its connections opens or closes.
-            "connections.max.idle.ms": 2200,
-        }
-        producer = self.new_producer(more)
+        producer = self.new_transactional()
         insist(producer.init_transactions)
         return producer
 
@@ -197,21 +214,24 @@ class Transactor(Client):
         try:
             try:
                 self.write(name, source)
-                if self.dares(0.025):
+                if self.restarts(0.03):
                     self.fence(name)
                     return False
-                if not self.dares(0.2):
+                if self.random.random() < 0.8:
                     self.history.transactions[name] = "unknown"
                     insist(producer.commit_transaction)
                     self.history.transactions[name] = "committed"
                     return True
             except KafkaException as failure:
-                self.history.note(f"transaction's error {failure.args[0].name()}", name)
+                self.history.note(f"transaction's error {name_of(failure)}", name)
                 if failure.args[0].fatal():
                     raise
             insist(producer.abort_transaction)
         except KafkaException as failure:
-            self.history.note("producers replaced after an error", f"{name} {failure}")
+            if not failure.args[0].fatal():
+                raise
+            event = f"producers replaced after the fatal {name_of(failure)}"
+            self.history.note(event, f"{name} {failure}")
             self.producer = self.new_instance()
             return False
         self.history.transactions[name] = "aborted"
@@ -243,6 +263,17 @@ class Transactor(Client):
             self.history.noticed.append(("aborted", f"{name} was committed by a fenced producer"))
 
 
+class JavaTransactor(Transactor):
+    def work(self) -> None:
+        self.jvm = Jvm(self.history)
+        super().work()
+        self.jvm.close()
+
+    def new_transactional(self) -> JavaProducer:
+        own = {"transactional.id": self.name, **self.compression()}
+        return JavaProducer(self.jvm, {**self.identity, **own})
+
+
 class Processor(Transactor):
     """Makes one output from each input, and commits its offsets in the same transaction."""
 
@@ -251,7 +282,7 @@ class Processor(Transactor):
         while not self.stopping.is_set():
             source = Source(self, PROCESSORS, {"enable.auto.commit": False})
             source.subscribe({topic for topic, _ in INPUTS})
-            while not self.stopping.wait(0.2) and not self.dares(0.005):
+            while self.goes_on(0.3) and not self.restarts(0.008):
                 if source.take() and not self.transact(source):
                     break
             source.consumer.close()
@@ -261,22 +292,38 @@ class Member(Client):
     """Reads all topics in a cooperative group, which it leaves and joins now and then."""
 
     def work(self) -> None:
-        more = {
-            "partition.assignment.strategy": "cooperative-sticky",
-            "auto.commit.interval.ms": 500,
-            "fetch.min.bytes": 10_000,
-            # While it closes, librdkafka drops records but stores the offsets of markers.
-            "enable.auto.offset.store": False,
-        }
         while not self.stopping.is_set():
-            source = Source(self, GROUP, more)
+            source = Source(self, GROUP, {"partition.assignment.strategy": "cooperative-sticky"})
             source.subscribe(set(TOPICS))
-            while not self.stopping.wait(0.2) and not self.dares(0.01):
-                if source.take():
-                    # It fails if the partitions are just being revoked.
-                    with suppress(KafkaException):
-                        source.consumer.store_offsets(offsets=source.ends())
+            while self.goes_on(0.2) and not self.restarts(0.01):
+                source.take()
+            # While it closes, librdkafka drops fetched records but stores the offsets of the
+            # markers among them, so its group skips records, also on Kafka. A pause drops both.
+            source.consumer.pause(source.consumer.assignment())
             source.consumer.close()
+
+
+class Committer(Client):
+    """Commits rising offsets without joining its group, so no generation voids a late commit."""
+
+    partition = INPUTS[0]
+    # When the last commit that has succeeded was begun.
+    committed_at = 0.0
+
+    def work(self) -> None:
+        consumer, offsets = self.new_consumer(self.name, {}), itertools.count(1)
+        while self.goes_on(0.2):
+            offset, began = next(offsets), time.monotonic()
+            try:
+                place = TopicPartition(*self.partition, offset)
+                if error := consumer.commit(offsets=[place], asynchronous=False)[0].error:
+                    raise KafkaException(error)
+            except KafkaException as failure:
+                self.history.note(f"commit's error {name_of(failure)}", offset)
+            else:
+                self.history.commits.append((self.name, self.partition, offset))
+                self.committed_at = began
+        consumer.close()
 
 
 class Reference(Client):
@@ -284,6 +331,6 @@ class Reference(Client):
         source = Source(self, self.name, {"enable.auto.commit": False})
         source.readings = self.history.reference
         source.consumer.assign([TopicPartition(*it, 0) for it in PARTITIONS])
-        while not self.stopping.wait(0.2):
+        while self.goes_on(0.2):
             source.take()
         source.consumer.close()
