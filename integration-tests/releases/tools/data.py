@@ -21,7 +21,10 @@ from programs import (
 )
 
 CONTROL = 3
-TRIM, MEMBERS = 1, 2
+TRIM, MEMBERS, SEAL = 1, 2, 5
+LEVEL_OF_SEALS = 3
+# A leader writes seals only if entries expire. These do not while a record is made.
+SEALING = {"keep.age_max": "1000 d"}
 # As in `write_objects.rs`: whether a pack has checksums and compression, and how many events.
 PACKS = [(False, False, 3), (True, False, 3), (False, True, 3), (True, True, 3), (True, False, 1)]
 PACK_EVENTS = ["hi", "", "x" * 130]
@@ -59,6 +62,7 @@ class Log:
         }
         if node.place.programs.has("names"):
             content["names"] = node.json("names list")
+            content["level"] = node.json("status --node")["level"]
         return content
 
 
@@ -79,14 +83,19 @@ def mark(folder: Path) -> int:
     return int(max(offset for magic, _, _, _, offset in pages if magic == b"LgMk"))
 
 
-def above_the_mark(folder: Path) -> list[int]:
-    """The first byte of each control entry that a node has, and does not know to be committed."""
+def controls(folder: Path, start: int = 0) -> list[int]:
+    """The first byte of each control entry that a node has from `start` on."""
     return [
         payload[0]
         for segment in sorted(folder.glob("*.seg"))
         for offset, kind, payload in entries(segment.read_bytes()[64:], int(segment.stem, 16))
-        if kind == CONTROL and offset >= mark(folder)
+        if kind == CONTROL and offset >= start
     ]
+
+
+def above_the_mark(folder: Path) -> list[int]:
+    """The control entries that a node does not know to be committed."""
+    return controls(folder, mark(folder))
 
 
 def save(place: Workplace, names: list[str], to: Path, expected: dict[str, Any]) -> None:
@@ -147,6 +156,23 @@ def single_node(programs: Programs, to: Path) -> None:
             save(place, ["1"], to / "node-backup", expected)
 
 
+def sealed_node(programs: Programs, to: Path) -> None:
+    """A killed node whose log was trimmed at one seal, and has others."""
+    with programs.workplace() as place:
+        log, node = Log(), Node(place, 1).start(SEALING).ready()
+        if log.content(node)["level"] < LEVEL_OF_SEALS:
+            return
+        for _ in range(3):
+            first = log.append(node)
+            node.loglog(f"names set reader {first}")
+        log.append(node)
+        node.loglog(f"trim --before {first}")
+        expected = {"nodes": [1], **log.content(node)}
+        place.kill(node.name)
+        assert expected["start"] > 0 and controls(place.folder / "1").count(SEAL) > 1
+        save(place, ["1"], to / "node-sealed", expected)
+
+
 def cluster(programs: Programs, to: Path, control: int) -> None:
     """Three voters that were killed with this control entry above each one's mark."""
     # Long enough that nobody notices the leader's death before all are dead.
@@ -195,13 +221,14 @@ def cluster(programs: Programs, to: Path, control: int) -> None:
 
 
 def archive(programs: Programs, to: Path) -> None:
-    """Sealed segments and a part, with the node that they came from."""
+    """Whole segments and a part, with the node that they came from. From level 3 on, a seal."""
     with programs.workplace() as place:
         log, node = Log(), Node(place, 1)
         for _ in range(2):
             log.append(node.start().ready())
             place.stop(node.name)
-        log.append(node.start().ready())
+        node.loglog(f"names set archive {log.append(node.start(SEALING).ready())}")
+        log.append(node)
         node.loglog("archive ./archive --cursor archive")
         expected = {"nodes": [1], **log.content(node)}
         place.stop(node.name)
@@ -299,6 +326,8 @@ def replica(programs: Programs, to: Path) -> None:
 
 def record(programs: Programs, to: Path) -> None:
     single_node(programs, to)
+    if programs.has("names"):
+        sealed_node(programs, to)
     cluster(programs, to, TRIM)
     cluster(programs, to, MEMBERS)
     if programs.has("archive"):

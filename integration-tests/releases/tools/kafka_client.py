@@ -68,6 +68,34 @@ def batch(value: str, producer: bytes | None, sequence: int) -> bytes:
     return i64(0) + sized(encode((-1, b"\2", crc32c(checked), checked)))
 
 
+def request(kind: tuple[int, int], *fields: object) -> bytes:
+    return encode((*map(i16, kind), CORRELATION, "recorder", fields))
+
+
+def exchange(address: str, asked: bytes) -> bytes:
+    host, port = address.split(":")
+    with socket.create_connection((host, int(port)), DEADLINE_S) as connection:
+        connection.sendall(sized(asked))
+        with connection.makefile("rb") as stream:
+            return stream.read(int.from_bytes(stream.read(4)))
+
+
+def traffic() -> dict[str, bytes]:
+    """Requests after which every report has a row, and every metric a sample."""
+    topic = "kept", 2, i16(1), [], [("retention.ms", "-1")]
+    records = [("kept", [(0, sized(batch("one", None, -1)))])]
+
+    def commit(topic: str) -> bytes:
+        return request(OFFSET_COMMIT, "group", -1, "", i64(-1), [(topic, [(0, i64(0), "")])])
+
+    return {
+        "CreateTopics": request(CREATE_TOPICS, [topic], TIMEOUT_MS, b"\0"),
+        "Produce": request(PRODUCE, i16(-1), i16(-1), TIMEOUT_MS, records),
+        "OffsetCommit": commit("kept"),
+        "OffsetCommit for an unknown topic": commit("unknown"),
+    }
+
+
 class Client:
     """It uses partition 0 of each topic."""
 
@@ -77,13 +105,9 @@ class Client:
         self.last: dict[str, str] = {}
 
     def ask(self, kind: tuple[int, int], *fields: object) -> bytes:
-        request = encode((*map(i16, kind), CORRELATION, "recorder", fields))
-        host, port = self.address.split(":")
-        with socket.create_connection((host, int(port)), DEADLINE_S) as connection:
-            connection.sendall(sized(request))
-            with connection.makefile("rb") as stream:
-                answer = stream.read(int.from_bytes(stream.read(4)))
-        self.last = {"request": request.hex(), "answer": answer.hex()}
+        asked = request(kind, *fields)
+        answer = exchange(self.address, asked)
+        self.last = {"request": asked.hex(), "answer": answer.hex()}
         return answer[4:]
 
     def do(self, kind: tuple[int, int], *fields: object) -> None:

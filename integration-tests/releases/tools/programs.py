@@ -18,6 +18,8 @@ from typing import Any, TypeVar
 T = TypeVar("T")
 
 CLUSTER = "10910910910910ab"
+# Not that of an earlier record, whose nodes call their old peers while tests run on this machine.
+NETWORK = f"127.{random.randrange(52, 255)}.{random.randrange(256)}"
 # For any one thing to happen, with unoptimised programs on a busy machine.
 DEADLINE_S = 60
 
@@ -174,7 +176,7 @@ class Node:
         self.place, self.id, self.name = place, id, str(id)
         # The data keeps these addresses. No test listens there, so the nodes that a test starts on
         # this data find nobody by them.
-        self.client, self.peer = f"127.51.0.{id}:9194", f"127.51.0.{id}:9195"
+        self.client, self.peer = f"{NETWORK}.{id}:9194", f"{NETWORK}.{id}:9195"
         self.admin = free_address()
 
     def start(self, more: Mapping[str, str] | None = None) -> "Node":

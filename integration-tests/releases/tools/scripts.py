@@ -7,6 +7,7 @@ import shlex
 from collections.abc import Iterator
 from typing import Any
 
+import kafka_client
 from programs import CLUSTER, Programs, needs_members_to_join, settings
 from sessions import Step
 
@@ -224,7 +225,7 @@ def secured() -> Iterator[Step]:
     yield loglog("status --node --json")
 
 
-def gateway() -> Iterator[Step]:
+def gateway(programs: Programs) -> Iterator[Step]:
     """Every route of a gateway."""
     at, text = ["{gateway}"], {"content-type": "text/plain"}
     producer = {**JSON, "producer-id": "p", "producer-epoch": "0", "producer-seq": "0"}
@@ -257,20 +258,31 @@ def gateway() -> Iterator[Step]:
     yield stream("GET a", 404)
     yield http(at, "GET /metrics", form="metrics")
     yield stop("gateway")
+    if "check" in (programs.help("loglog-streams") or "").partition("Options:")[0]:
+        yield run("loglog-streams check")
+        yield run("loglog-streams check --data missing", 1)
 
 
 def kafka() -> Iterator[Step]:
-    """The routes and commands of a Kafka gateway that has no topics."""
+    """The routes and commands of a Kafka gateway that has a topic and a group."""
     at = ["{kafka}"]
+    yield run("loglog-kafka --no-such-flag", 2)
+    yield run("loglog-kafka topics --gateway {kafka}", 1)
     yield from (node(1), ready(1))
     yield start("kafka", ["loglog-kafka", "--endpoints", "{client1}", "--listen", "{kafka}"])
     for path in ("/health/ready", "/health/live"):
         yield http(at, f"GET {path}", form="text")
-    for route in ("GET /topics", "GET /groups", "GET /state", "POST /checkpoint"):
+    for name, asked in kafka_client.traffic().items():
+        yield {"name": name, "do": "kafka", "at": at, "request": asked.hex()}
+    yield http(at, "GET /topics", wait_for={"json [].settings.retention.ms": "string"})
+    yield http(at, "GET /groups", wait_for={"json [].lag.kept": "integer"})
+    for route in ("GET /state", "POST /checkpoint"):
         yield http(at, route)
+    yield http(at, "GET /nothing", 404, form=None)
     for command in ("topics", "groups", "checkpoint"):
         yield run(f"loglog-kafka {command} --gateway {{kafka}} --json")
-    yield http(at, "GET /metrics", form="metrics")
+    errors = {"sample loglog_kafka_errors_total": "code"}
+    yield http(at, "GET /metrics", form="metrics", wait_for=errors)
     yield stop("kafka")
 
 
@@ -295,7 +307,7 @@ def all_for(programs: Programs) -> dict[str, list[Step]]:
     if programs.has("certs"):
         found["secured"] = secured()
     if programs.help("loglog-streams"):
-        found["gateway"] = gateway()
+        found["gateway"] = gateway(programs)
     if programs.help("loglog-kafka"):
         found["kafka"] = kafka()
     return {name: list(steps) for name, steps in found.items()}

@@ -4,6 +4,7 @@ The tests take the same steps with today's programs. In a step, {name} stands fo
 step has kept under this name, or else for a free address. The facts are:
 
     exit, status, stdout, body     as they were
+    answer                         that of a Kafka gateway, in hex
     header NAME                    its value, or "present"
     json PATH                      the types there, such as "integer|null"; [] is any element
     metric NAME                    its type
@@ -17,6 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import kafka_client
 from programs import Programs, Reply, Workplace, free_address, request, until, write_json
 
 Step = dict[str, Any]
@@ -100,6 +102,10 @@ class Session:
                 for address in addresses:
                     asked = step["method"], step["path"], step.get("headers"), step.get("body", "")
                     yield from facts_of(request(address, *asked), form)
+            case "kafka":
+                for address in addresses:
+                    answer = kafka_client.exchange(address, bytes.fromhex(step["request"]))
+                    yield "answer", answer.hex()
             case "actors":
                 for address in addresses:
                     listed = request(address, "GET", f"/api/actors?kind={step['kind']}")

@@ -56,6 +56,9 @@ fn assert_served(stored: &Stored, running: &Running, added: &[&str]) {
     // A client reads at least as far as it has been told that the log reaches.
     block_on(log.end()).unwrap();
     assert_eq!(to_hex(&Sha256::digest(raw(&log, start..end))), expected["sha256"]);
+    if let Some(then) = expected.get("level") {
+        assert_eq!(&json("status --node")["level"], then, "only `loglog upgrade` raises it");
+    }
     if let Some(then) = expected.get("names") {
         let now = json("names list");
         assert!(includes(&now, then), "the names {then} have become {now}");

@@ -30,9 +30,7 @@ fn assert_answers(stored: &Stored, gateway: &Kafka) {
 }
 
 fn assert_opens(folder: &str, is_trimmed: bool) {
-    let mut releases = Release::folders();
-    releases.retain(|it| it.has("data/kafka.hex"));
-    check_each(&releases, |release| {
+    check_each(&Release::with("data/kafka.hex"), |release| {
         let stored = Stored::unpack(release, "kafka");
         let running = stored.start();
         if is_trimmed {

@@ -18,8 +18,11 @@ use tempfile::TempDir;
 
 use super::excuses::more_arguments;
 use super::facts::{Facts, assert_none_lost};
-use super::{DEADLINE, Release, check_each, elements, header_lines, pairs, program, text};
+use super::{
+    DEADLINE, Release, check_each, elements, from_hex, header_lines, pairs, program, text, to_hex,
+};
 use crate::kit::gateway::{Http, Process, Response};
+use crate::kit::kafka::wire::Connection;
 
 /// Once a step has failed, the later ones only complete the report.
 const DEADLINE_AFTER_A_FAILURE: Duration = Duration::from_secs(3);
@@ -112,6 +115,13 @@ impl Session<'_> {
             "stop" => self.stop(step, &mut facts),
             "run" => self.run(step, &mut facts),
             "http" => addresses.iter().for_each(|address| observe_route(address, step, &mut facts)),
+            "kafka" => {
+                for address in &addresses {
+                    let asked = from_hex(text(&step["request"]));
+                    let answer = Connection::open(address).exchange(&asked);
+                    facts.add("answer", answer.map_or_else(|it| it.to_string(), |it| to_hex(&it)));
+                }
+            }
             "actors" => {
                 if step["kind"] == "UploadBuffer" {
                     // It lists messages once it has had one, and appends with payloads pass it by.

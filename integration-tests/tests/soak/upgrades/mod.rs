@@ -42,9 +42,8 @@ fn roll(first: &PathBuf, then: &[&PathBuf]) -> (Cluster, Load) {
     (cluster, load)
 }
 
-#[test]
-fn a_cluster_of_the_last_release_is_upgraded_node_by_node_under_load_and_back() {
-    let Some(before) = programs_of("a7ca1932").map(|it| it.join("loglogd")) else { return };
+fn assert_rolls_forth_and_back(commit: &str) {
+    let Some(before) = programs_of(commit).map(|it| it.join("loglogd")) else { return };
     let (cluster, load) = roll(&before, &[&PathBuf::from(LOGLOGD), &before]);
     load.progress(5000, DEADLINE);
     let mut finished = load.finish();
@@ -54,27 +53,49 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node_under_load_and_back() 
 }
 
 #[test]
-fn a_cluster_is_upgraded_node_by_node_under_load_and_back_until_its_level_is_raised() {
-    let Some(before) = programs_of("18eedb1").map(|it| it.join("loglogd")) else { return };
+fn a_cluster_of_the_second_release_is_upgraded_node_by_node_under_load_and_back() {
+    assert_rolls_forth_and_back("a7ca1932");
+}
+
+#[test]
+fn a_cluster_of_the_third_release_is_upgraded_node_by_node_under_load_and_back() {
+    assert_rolls_forth_and_back("8f9ea458");
+}
+
+/// `its_level` is the newest that the programs of `commit` know.
+fn assert_rolls_back_until_the_level_is_raised(commit: &str, its_level: u32) {
+    let Some(before) = programs_of(commit).map(|it| it.join("loglogd")) else { return };
     let this = PathBuf::from(LOGLOGD);
     let (mut cluster, load) = roll(&before, &[&this, &before, &this]);
     let level = |cluster: &Cluster| cluster.status(2).map(|status| status.level);
-    assert_eq!(level(&cluster), Some(LEVELS.oldest));
+    assert_eq!(level(&cluster), Some(its_level));
     let raised = cluster.manage(&Change::Upgrade).unwrap();
     assert_eq!(raised.level, LEVELS.newest, "{}", raised.message);
     until("all know the new level", DEADLINE, || level(&cluster) == Some(LEVELS.newest));
     load.progress(5000, DEADLINE);
 
-    // There is no way back, and trying changes nothing.
-    cluster.stop(2);
-    cluster.install(&before);
-    cluster.launch(2);
-    assert!(!cluster.ended(2).success());
-    assert!(cluster.text(2).contains("a newer LogLog wrote it"), "{}", cluster.text(2));
-    cluster.install(&this);
-    cluster.restart(2);
+    if its_level < LEVELS.newest {
+        // There is no way back, and trying changes nothing.
+        cluster.stop(2);
+        cluster.install(&before);
+        cluster.launch(2);
+        assert!(!cluster.ended(2).success());
+        assert!(cluster.text(2).contains("a newer LogLog wrote it"), "{}", cluster.text(2));
+        cluster.install(&this);
+        cluster.restart(2);
+    }
 
     let mut finished = load.finish();
     let (end, _) = cluster.converge();
     println!("{}", finished.check(same_logs(&cluster, end), &Enough::acks(6000)));
+}
+
+#[test]
+fn a_cluster_at_level_1_is_upgraded_under_load_and_back_until_its_level_is_raised() {
+    assert_rolls_back_until_the_level_is_raised("18eedb1", LEVELS.oldest);
+}
+
+#[test]
+fn a_cluster_at_level_3_is_upgraded_under_load_and_back_until_its_level_is_raised() {
+    assert_rolls_back_until_the_level_is_raised("8f9ea458", 3);
 }
