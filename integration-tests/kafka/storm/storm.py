@@ -67,7 +67,7 @@ class Storm:
 
     def __init__(self, seed: int) -> None:
         self.history = History(reference={it: Reading("reference", it) for it in PARTITIONS})
-        self.cluster = system_for(seed)
+        self.seed, self.cluster = seed, system_for(seed)
         self.is_ours = isinstance(self.cluster, Cluster)
         self.witness = self.cluster.gateways[seed // 3 % 3]
         self.faults = Faults(seed, self.history, self.cluster, self.witness)
@@ -101,7 +101,6 @@ class Storm:
                 client.start()
         if self.is_ours:
             self.trimmer.start()
-        self.wait_for_writers()
 
     def wait_for_writers(self) -> None:
         now = time.monotonic()
@@ -112,12 +111,16 @@ class Storm:
         if "mixed" in parts:
             self.faults.start()
             self.faults.join()
+        else:
+            self.wait_for_writers()
         self.cluster.wait_until_whole()
         for client in self.clients:
             client.is_restless = False
         # A finale is long, and what it tests needs few records.
         for worker in [*self.clients, self.trimmer]:
             worker.slowness = 3
+        # So a finale is the same without the mixed faults.
+        self.faults.random.seed(f"{self.seed} finale")
         if "outage" in parts:
             finales.outage(self.faults)
         if "rolling" in parts:
@@ -231,7 +234,7 @@ def totals(history: History) -> Counter[str]:
 
 def main(seed: int, folder: Path, parts: list[str]) -> None:
     # Shows where a run hangs, before `run` breaks it off.
-    faulthandler.dump_traceback_later(3 * HANG_SECONDS)
+    faulthandler.dump_traceback_later(9 * HANG_SECONDS)
     storm = Storm(seed)
     try:
         storm.begin()
