@@ -45,6 +45,7 @@ struct State {
     healed: u64,
     /// How long each chunk of bytes waits on its way to or from these nodes.
     distances: BTreeMap<u32, Duration>,
+    has_nagle: bool,
 }
 
 /// The proxies of a cluster.
@@ -99,6 +100,11 @@ impl Proxies {
         self.state.send_modify(|state| {
             state.distances.insert(node, delay);
         });
+    }
+
+    /// New connections hold small packets back until the last one is acknowledged, as socat's do.
+    pub fn use_nagle(&self) {
+        self.state.send_modify(|state| state.has_nagle = true);
     }
 
     /// Where node `from` reaches every other.
@@ -159,7 +165,8 @@ async fn accept(
                 return;
             }
             let Ok(theirs) = TcpStream::connect(peer).await else { return };
-            let _ = (ours.set_nodelay(true), theirs.set_nodelay(true));
+            let nodelay = !state.borrow().has_nagle;
+            let _ = (ours.set_nodelay(nodelay), theirs.set_nodelay(nodelay));
             let ((our_read, our_write), (their_read, their_write)) =
                 (ours.into_split(), theirs.into_split());
             // When one ends, so does the other: both sockets close.

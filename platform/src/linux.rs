@@ -46,10 +46,6 @@ pub(crate) fn limit_unsent(socket: impl AsFd, bytes: u32) -> io::Result<()> {
     socket2::SockRef::from(&socket).set_tcp_notsent_lowat(bytes)
 }
 
-pub(crate) fn delay_acknowledgements(socket: impl AsFd) -> io::Result<()> {
-    Ok(sockopt::set_tcp_quickack(socket, false)?)
-}
-
 /// Blocks that the calling thread has read from a disk, and not found in the page cache.
 #[must_use]
 pub fn blocks_read() -> u64 {

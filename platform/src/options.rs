@@ -30,15 +30,6 @@ impl ReceiveHalf {
         }
     }
 
-    /// Lets one TCP acknowledgement serve two small packets, until the connection falls silent for
-    /// 40 ms. If no data flows back, Linux otherwise sends one for each.
-    pub fn delay_acknowledgements(&self) -> io::Result<()> {
-        match self {
-            Self::Tcp(half) | Self::Tls(half, _) => system::delay_acknowledgements(half.as_ref()),
-            Self::Unix(_) | Self::Simulated(_) => Ok(()),
-        }
-    }
-
     /// Lets the kernel hold only about so many bytes that it cannot send yet. Bytes in flight do
     /// not count, so a far line stays busy. For TCP, this has an effect only on Linux.
     pub fn limit_unsent(&self, bytes: u32) -> io::Result<()> {

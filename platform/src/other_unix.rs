@@ -50,11 +50,6 @@ pub(crate) fn limit_unsent(_: impl AsFd, _: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Only Linux has such an option.
-pub(crate) fn delay_acknowledgements(_: impl AsFd) -> io::Result<()> {
-    Ok(())
-}
-
 /// Only Linux counts these for each thread.
 #[must_use]
 pub fn blocks_read() -> u64 {

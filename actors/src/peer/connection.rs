@@ -51,9 +51,6 @@ use crate::view::LogView;
 /// Read from the socket at a time, bytes.
 const READ_BYTES: usize = 256 << 10;
 
-/// After so many reads the kernel is asked again to delay acknowledgements, since it forgets that.
-const DELAY_ACKNOWLEDGEMENTS_EVERY: u64 = 64;
-
 /// A copy of fewer bytes is encoded on the network's thread.
 const ENCODED_HERE_MAX: usize = 64 << 10;
 
@@ -157,16 +154,12 @@ impl PeerConnection {
         socket.give_up_after(self.identity.patience)?;
         let (receive, send) = socket.into_split();
         self.send = Some(Arc::new(Mutex::new(send)));
-        let reader = (receive, BytesMut::new(), Arc::clone(&self.gate), 1_u64);
+        let reader = (receive, BytesMut::new(), Arc::clone(&self.gate));
         ctx.add_stream(futures_util::stream::unfold(
             reader,
-            |(mut receive, mut buffer, gate, reads)| async move {
+            |(mut receive, mut buffer, gate)| async move {
                 let messages = next(&mut receive, &mut buffer, &gate).await?;
-                if reads.is_multiple_of(DELAY_ACKNOWLEDGEMENTS_EVERY) {
-                    // If that fails, there are only more packets.
-                    let _ = receive.delay_acknowledgements();
-                }
-                Some((messages, (receive, buffer, gate, reads + 1)))
+                Some((messages, (receive, buffer, gate)))
             },
         ));
         Ok(())

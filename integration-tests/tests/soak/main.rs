@@ -15,6 +15,7 @@ mod bench;
 mod busy_poll;
 mod far_follower;
 mod floods;
+mod forwarders;
 mod gateway;
 mod hostile;
 mod kafka;
