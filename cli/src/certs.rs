@@ -243,11 +243,29 @@ impl Authority {
                     dir.display()
                 )));
             }
+            Err(error) if error.path.exists() => {
+                return Err(Stop::failed(format!("{error}: remove that file, or the folder")));
+            }
             Err(_) => write(&dir.join("ca.crt"), &self.certificate, 0o644)?,
         }
+        let replaced = replaced(dir);
         write(&dir.join("tls.key"), &key.serialize_pem(), 0o600)?;
         write(&dir.join("tls.crt"), &certificate.pem(), 0o644)?;
-        Ok(format!("{} is valid for {days} days", dir.display()))
+        Ok(format!("{} is valid for {days} days{replaced}", dir.display()))
+    }
+}
+
+/// Says what a folder holds that a new certificate replaces, or nothing.
+fn replaced(dir: &Path) -> String {
+    match describe(&dir.join("tls.crt")) {
+        Ok((until, names)) => format!(
+            ". This replaces the key and the certificate for '{names}', which was valid until \
+             {until}"
+        ),
+        Err(_) if dir.join("tls.crt").exists() || dir.join("tls.key").exists() => {
+            ". This replaces the tls.key or tls.crt that was there".to_owned()
+        }
+        Err(_) => String::new(),
     }
 }
 
@@ -327,19 +345,20 @@ fn show(files: Vec<PathBuf>) -> Outcome {
     let mut rows = vec![vec!["valid until".to_owned(), "names".to_owned(), "file".to_owned()]];
     for file in files {
         fs::File::open(&file).map_err(|error| at(&file, &error))?;
-        let read = pem::certificates(&file).map_err(|error| error.why);
-        let (until, names) = match read.and_then(|all| Certificate::read(&all[0])) {
-            Ok(says) => {
-                let until = DateTime::<Local>::from(says.not_after).format("%Y-%m-%d").to_string();
-                (until, says.names.join(" "))
-            }
-            Err(why) => ("?".to_owned(), why),
-        };
+        let (until, names) = describe(&file).unwrap_or_else(|why| ("?".to_owned(), why));
         rows.push(vec![until, names, file.display().to_string()]);
     }
     let mut output = Output::new();
     output.line(table(&rows).trim_end())?;
     output.flush()
+}
+
+/// The last day of the certificate in a file, and its names and addresses.
+fn describe(file: &Path) -> Result<(String, String), String> {
+    let all = pem::certificates(file).map_err(|error| error.why)?;
+    let Certificate { mut names, addresses, not_after, .. } = Certificate::read(&all[0])?;
+    names.extend(addresses.iter().map(IpAddr::to_string));
+    Ok((DateTime::<Local>::from(not_after).format("%Y-%m-%d").to_string(), names.join(" ")))
 }
 
 /// Puts a file in its place in one step, so that a node that reads it meanwhile finds it whole.

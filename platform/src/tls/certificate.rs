@@ -1,5 +1,6 @@
 //! What a certificate says of its owner.
 
+use std::net::IpAddr;
 use std::time::{Duration, SystemTime};
 
 use rustls::pki_types::{DnsName, ServerName};
@@ -15,6 +16,8 @@ const NAME_CHARS_MAX: usize = 64;
 pub struct Certificate {
     /// Its DNS names, in their order: at least one.
     pub names: Vec<String>,
+    /// Its IP addresses, in their order.
+    pub addresses: Vec<IpAddr>,
     pub not_after: SystemTime,
     /// Whether it has the extended key usage `clientAuth` (RFC 5280 §4.2.1.12).
     pub(super) is_for_clients: bool,
@@ -32,9 +35,9 @@ impl Certificate {
         let (_, found) =
             X509Certificate::from_der(der).map_err(|_| "this is no certificate".to_owned())?;
         let names = found.subject_alternative_name().map_err(|_| "its names cannot be read")?;
-        let names: Vec<String> = names
-            .iter()
-            .flat_map(|names| &names.value.general_names)
+        let all = || names.iter().flat_map(|names| &names.value.general_names);
+        let addresses = all().filter_map(address).collect();
+        let names: Vec<String> = all()
             .filter_map(|name| match name {
                 // Their case means nothing.
                 GeneralName::DNSName(name) => Some(name.to_ascii_lowercase()),
@@ -55,8 +58,19 @@ impl Certificate {
         }
         let not_after = system_time(found.validity().not_after);
         let usage = found.extended_key_usage().ok().flatten();
-        Ok(Self { names, not_after, is_for_clients: usage.is_some_and(|it| it.value.client_auth) })
+        Ok(Self {
+            names,
+            addresses,
+            not_after,
+            is_for_clients: usage.is_some_and(|it| it.value.client_auth),
+        })
     }
+}
+
+fn address(name: &GeneralName<'_>) -> Option<IpAddr> {
+    let GeneralName::IPAddress(bytes) = *name else { return None };
+    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
 /// Whether a certificate can be for `host`: an IP address, or a DNS name that may begin with `*.`.

@@ -162,3 +162,24 @@ fn files_that_windows_has_saved_work_for_nodes_clients_and_the_authority() {
     assert_says(printed(&shown), "node.loglog");
     certs.node(1);
 }
+
+#[test]
+fn certs_shows_addresses_and_says_what_it_replaces() {
+    let certs = Certs::new();
+    let command = |words: &str| {
+        let words = words.split(' ');
+        printed(&run(loglog().arg("certs").args(words).arg("--dir").arg(certs.0.path())))
+    };
+    for whose in ["client kafka", "node 1"] {
+        let first = command(&format!("{whose} log.example.com 127.0.0.2 ::1"));
+        assert!(!first.contains("replace"), "{first}");
+        let names = "log.example.com 127.0.0.2 ::1";
+        assert_says(&command("list"), names);
+        let second = command(whose);
+        assert!(second.contains("replace") && second.contains(names), "{second}");
+        assert!(!command("list").contains("127.0.0.2"));
+    }
+    command("client kafka 10.0.0.7");
+    let shown = run(loglog().args(["certs", "show"]).arg(certs.path("kafka/tls.crt")));
+    assert_says(printed(&shown), "kafka 10.0.0.7");
+}
