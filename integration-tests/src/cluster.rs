@@ -23,6 +23,7 @@ use tempfile::TempDir;
 use crate::daemon::signal;
 use crate::layout::{Layout, NodeLocation};
 use crate::raw::RawClient;
+use crate::socket_threads;
 use crate::wait::{until, within};
 
 pub use self::logs::final_log;
@@ -43,6 +44,7 @@ pub struct Cluster {
     dir: Option<TempDir>,
     nodes: BTreeMap<u32, Node>,
     segment_bytes_max: String,
+    socket_threads: Option<String>,
 }
 
 #[derive(Debug)]
@@ -103,6 +105,7 @@ impl Cluster {
             dir: Some(dir),
             nodes: nodes.collect(),
             segment_bytes_max,
+            socket_threads: socket_threads::choose(),
         };
         for (id, members) in members {
             cluster.configure(id, &format!("cluster.nodes = [\n{members}]"));
@@ -253,6 +256,7 @@ impl Cluster {
     pub fn launch_under(&mut self, id: u32, under: &[&str]) {
         let (log, config) = (self.log(id), self.path().join(format!("{id}.toml")));
         let mut command = self.nodes[&id].place.command(&self.program, under);
+        command.envs(self.socket_threads.iter().map(|it| (socket_threads::VARIABLE, it)));
         command.arg("--config").arg(config).stdin(Stdio::null()).stdout(Stdio::null());
         let log = File::options().create(true).append(true).open(log).expect("a log file");
         let life = log.metadata().expect("a file's length").len();

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::socket_threads;
 use crate::wait::{until, within};
 
 /// How long a start may take: ten times what a slow machine needs.
@@ -44,11 +45,12 @@ impl DaemonOptions {
     /// A daemon with its data in `data_dir`.
     pub fn new(program: impl Into<PathBuf>, data_dir: impl Into<PathBuf>) -> Self {
         let (program, data_dir) = (program.into(), data_dir.into());
+        let threads = socket_threads::choose().map(|threads| (socket_threads::VARIABLE, threads));
         Self {
             program,
             data_dir,
             settings: Vec::new(),
-            environment: Vec::new(),
+            environment: threads.into_iter().collect(),
             descriptors_max: None,
         }
     }

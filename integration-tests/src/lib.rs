@@ -24,6 +24,7 @@ pub mod openmetrics;
 pub mod power;
 pub mod proxy;
 pub mod raw;
+mod socket_threads;
 pub mod stand_in;
 pub mod storm;
 pub mod strace;
