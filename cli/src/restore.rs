@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::SystemTime;
 
 use bytes::Bytes;
@@ -17,8 +17,8 @@ use loglog_cli_common::tell;
 use loglog_proto::entry::{EntryRef, Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::seal::is_seal;
-use loglog_proto::versions::SEALS;
+use loglog_proto::seal::{clients_end, is_seal};
+use loglog_proto::versions::{LATE_SEALS, SEALS};
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Incarnation, Length, NodeId, Offset, RaftId};
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
@@ -68,7 +68,7 @@ struct Job {
     bar: ProgressBar,
     has_failed: AtomicBool,
     /// An archive's description does not tell the level that seals need.
-    has_seals: AtomicBool,
+    level: AtomicU32,
 }
 
 pub(crate) async fn run(args: Args) -> Outcome {
@@ -78,8 +78,8 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let (cluster, incarnation) = draw_identity(archive.description().cluster);
     let dir = Restore::begin(Arc::new(OsVfs::new(true)), &args.dir).map_err(failed)?;
     let bar = progress(Some((end - start).get()), false);
-    let (has_failed, has_seals) = (AtomicBool::new(false), AtomicBool::new(false));
-    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, has_seals });
+    let (has_failed, level) = (AtomicBool::new(false), AtomicU32::new(0));
+    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, level });
     let restored = job.restore(segments, incarnation).await;
     job.bar.finish_and_clear();
     // The first error says more than one of cleaning up.
@@ -195,7 +195,7 @@ impl Job {
             // At the mark, so that no old change of members is applied again.
             membership: Membership {
                 index: mark.index,
-                level: description.level.max(if self.has_seals.load(Relaxed) { SEALS } else { 0 }),
+                level: description.level.max(self.level.load(Relaxed)),
                 voters: vec![Member {
                     id,
                     peer_address: String::new(),
@@ -220,8 +220,10 @@ impl Job {
         while let Some(mut bytes) = scan.next().await? {
             if scanned.end == range.start
                 && let Ok(first) = EntryRef::decode(range.start, &bytes)
+                && is_seal(first.prefix.kind, first.payload)
             {
-                self.has_seals.fetch_or(is_seal(first.prefix.kind, first.payload), Relaxed);
+                let is_late = clients_end(first.prefix.kind, first.payload).is_some();
+                self.level.fetch_max(if is_late { LATE_SEALS } else { SEALS }, Relaxed);
             }
             scanned = scan.scanned();
             if scanned.end == range.end

@@ -1,7 +1,8 @@
-//! Whether a log still has what was read from it, or was put back from a copy since.
+//! Whether a log still has what was read from it, or was put back from a copy since, and whether a
+//! trim took anything that was not read.
 
 use loglog_proto::entry::{EntryError, PREFIX, Prefix};
-use loglog_proto::{Length, Offset, TermTag};
+use loglog_proto::{Length, Offset, TermTag, seal};
 
 use crate::error::Error;
 use crate::log::Log;
@@ -22,5 +23,19 @@ pub(crate) async fn has_entry(
         Ok(Err(EntryError::Short { .. })) | Err(Error::Trimmed { .. }) => Ok(true),
         Ok(Err(_)) => Ok(false),
         Err(error) => Err(error),
+    }
+}
+
+/// Whether only the cluster's own entries lay between `at` and the later `start` of the log. A late
+/// seal at the start tells that (S36).
+pub(crate) async fn has_missed_nothing(
+    log: &impl Log,
+    at: Offset,
+    start: Offset,
+) -> Result<bool, Error> {
+    match log.read_with(ReadOptions::at(start).limit(seal::LATE_BYTES)).await {
+        Ok(data) => Ok(seal::clients_end_at(start, &data.bytes).is_some_and(|end| end <= at)),
+        Err(error) if error.is_retryable() => Err(error),
+        Err(_) => Ok(false),
     }
 }

@@ -23,7 +23,7 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | --- | --- |
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 /// | 3 | [seals](crate::seal) |
-/// | 4 | version 2 of the gateways' commands |
+/// | 4 | version 2 of the gateways' commands, [late seals](crate::seal) |
 pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_2 };
 
 /// The level from which on leaders write times and names into the log.
@@ -34,6 +34,9 @@ pub const SEALS: u32 = 3;
 
 /// The level from which on gateways may switch to version 2 of their commands.
 pub const GATEWAYS_2: u32 = 4;
+
+/// The level from which on leaders also seal behind the cluster's own entries.
+pub const LATE_SEALS: u32 = 4;
 
 /// The newest level that archivers and readers of archives must know. They refuse a level that they
 /// do not know, so they are told no higher one.

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use loglog_client::Client;
+use loglog_client::{Client, Error};
 use loglog_sim::cluster::{SimulatedNode, client_machine, endpoints};
 use loglog_sim::{Detail, Seed, World, run};
 use loglog_storage::vfs::Survival;
@@ -60,29 +60,65 @@ fn s43_entries_of_a_quiet_log_go_on_time_under_any_leader() {
     run.result.expect("the story comes to its end");
 }
 
-#[test]
-fn s43_health_tells_of_entries_that_stay_and_its_advice_works() {
-    let save_and_watch = async || {
-        let log = Client::builder().endpoints(endpoints(1..=1)).connect().await.unwrap();
-        for _ in 0..40 {
-            let end = log.append("personal").await.unwrap().end;
-            log.set_cursor("worker", end).await.unwrap();
+/// More than a leader seals for in a row.
+const SAVES: usize = 40;
+
+/// A reader saves its cursor after each entry, and then nobody appends. With `restarts` the next
+/// leader inherits the open segment.
+fn save_and_watch(restarts: bool) {
+    let connect = async || Client::builder().endpoints(endpoints(1..=1)).connect().await.unwrap();
+    let save = move || async move {
+        let (log, mut ends) = (connect().await, Vec::new());
+        for _ in 0..SAVES {
+            ends.push(log.append("personal").await.unwrap().end);
+            log.set_cursor("worker", ends[ends.len() - 1]).await.unwrap();
         }
-        sleep(AGE_AT_MOST).await;
-        let trouble = log.status().await.unwrap().trouble.unwrap();
-        assert!(trouble.contains("stay beyond keep.age_max"), "{trouble}");
-        let end = log.append("").await.unwrap().end;
-        log.set_cursor("worker", end).await.unwrap();
-        sleep(AGE_AT_MOST).await;
-        assert_eq!(log.ends().await.unwrap().start, end);
+        (ends[SAVES - 2], ends[SAVES - 1])
+    };
+    let watch = move |(behind, end)| async move {
+        let log = connect().await;
+        sleep(AGE - 2 * STEP).await;
+        assert!(log.ends().await.unwrap().start < behind, "trimmed early");
+        sleep(AGE_AT_MOST - AGE).await;
+        let idle = log.ends().await.unwrap();
+        assert!(idle.start > end, "entries before {end} are still there: {idle:?}");
         assert_eq!(log.status().await.unwrap().trouble, None);
+        assert_eq!(log.cursor("worker").await.unwrap().at(), idle.start);
+        sleep(AGE_AT_MOST).await;
+        assert_eq!(log.ends().await.unwrap(), idle, "an idle log stays as it is");
+        log.set_cursor("worker", end).await.unwrap();
+        assert_eq!(log.cursor("worker").await.unwrap().at(), idle.start);
+
+        let next = log.append("next").await.unwrap().offset;
+        assert_eq!(log.follow(end).next().await.unwrap().unwrap().offset, next);
+        assert_eq!(log.entries(end..).next().await.unwrap().unwrap().offset, next);
+        let missed = Some(Err(Error::Trimmed { offset: behind, start: idle.start }));
+        assert_eq!(log.follow(behind).next().await, missed);
+        assert_eq!(log.entries(behind..).next().await, missed);
     };
     let run = run(Seed(1), Detail::Hash, move |world| async move {
         let mut node = SimulatedNode::new(&world, 1, 1, |it| it.settings.keep.age_max = Some(AGE));
+        node.set_tick(Duration::from_millis(400));
         node.start();
         sleep(STEP).await;
-        client_machine(&world, 1).run(save_and_watch()).await.expect("nobody killed it");
+        let ends = client_machine(&world, 1).run(save()).await.expect("nobody killed it");
+        if restarts {
+            node.cut_power(Survival::RandomSubset).await;
+            node.start();
+            sleep(STEP).await;
+        }
+        client_machine(&world, 2).run(watch(ends)).await.expect("nobody killed it");
     });
     assert!(run.panics.is_empty(), "{:?}", run.panics);
     run.result.expect("the story comes to its end");
+}
+
+#[test]
+fn s43_entries_before_saved_cursors_go_on_time_and_their_reader_goes_on() {
+    save_and_watch(false);
+}
+
+#[test]
+fn s43_a_new_leader_seals_the_entries_that_it_inherits() {
+    save_and_watch(true);
 }

@@ -74,7 +74,7 @@ fn lost_cursor(state: &NodeState) -> Option<(Severity, String)> {
 
 fn overdue(state: &NodeState) -> Option<(Severity, String)> {
     let why = "the last entries stay beyond keep.age_max, since readers continue inside their \
-        segment: append any entry, and they are trimmed when that one expires";
+        segment: run `loglog upgrade`, and they are trimmed after keep.age_max more";
     state.view.is_overdue().then(|| (Severity::Warning, why.to_owned()))
 }
 

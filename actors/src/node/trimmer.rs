@@ -122,7 +122,11 @@ async fn trim(
         warn!(log, "{NEEDS_UPGRADE}");
     }
     if let Some(order) = trim {
-        let trimmed = known.start..services.order(order).await?.start;
+        let passed = match order {
+            AdminRequest::Trim { clients_end, .. } => clients_end.get(),
+            _ => u64::MAX,
+        };
+        let trimmed = known.start..services.order(order).await?.start.min(passed);
         for lost in
             known.names.iter().filter(|it| it.offset.is_some_and(|at| trimmed.contains(&at)))
         {

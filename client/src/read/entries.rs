@@ -187,8 +187,15 @@ impl Reading {
                         address: "the client's own task".to_owned(),
                         why: stopped.to_string(),
                     })
-                })?,
-                None => self.client.read_from(self.options.read(wanted)).await?,
+                }),
+                None => self.client.read_from(self.options.read(wanted)).await,
+            };
+            let read = match read {
+                Ok(read) => read,
+                Err(error) => {
+                    self.client.pass_trim(&mut place.splitter, error).await?;
+                    continue;
+                }
             };
             match place.sources.continues(&mut place.splitter, &read).await {
                 Ok(true) => {}

@@ -116,7 +116,10 @@ impl Following {
                     Ok(false) => continue,
                     Err(error) => Err(error),
                 },
-                Err(error) => Err(error),
+                Err(error) => match self.client.pass_trim(&mut self.splitter, error).await {
+                    Ok(()) => continue,
+                    Err(error) => Err(error),
+                },
             };
             match read {
                 Ok((data, connection)) => {

@@ -27,6 +27,7 @@ pub use splitter::Splitter;
 use crate::client::Client;
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::history::has_missed_nothing;
 use crate::hub::Route;
 use crate::manage::managed;
 
@@ -110,6 +111,19 @@ impl Client {
             Err(Error::Trimmed { start, .. }) => Box::pin(self.read_archive(options, start)).await,
             answer => answer,
         }
+    }
+
+    /// Moves a reader of entries to the log's start, if the `error` of its read is a trim that took
+    /// none of its entries. Otherwise it returns an error.
+    async fn pass_trim(&self, splitter: &mut Splitter, error: Error) -> Result<(), Error> {
+        if let Error::Trimmed { start, .. } = error
+            && splitter.at() < start
+            && Box::pin(has_missed_nothing(self, splitter.at(), start)).await?
+        {
+            splitter.skip_to(start);
+            return Ok(());
+        }
+        Err(error)
     }
 
     /// Reads bytes that lie before the `start` of the nodes' log.

@@ -90,6 +90,11 @@ impl Splitter {
         stop
     }
 
+    /// Continues with the entry at `at`, without the bytes before it.
+    pub(crate) fn skip_to(&mut self, at: Offset) {
+        *self = Self::new(at, self.checked);
+    }
+
     /// Begins again after the last complete entry, because the bytes were damaged.
     pub(crate) fn restart(&mut self) {
         self.head.clear();

@@ -24,7 +24,7 @@ use super::file::SnapshotFile;
 use super::header::{Applied, StatePosition};
 use crate::client::Ends;
 use crate::error::Error;
-use crate::history::has_entry;
+use crate::history::{has_entry, has_missed_nothing};
 use crate::log::Log;
 use crate::read::{EntriesOptions, Entry, Follow};
 
@@ -402,7 +402,7 @@ async fn belongs(log: &impl Log, place: StatePosition) -> Result<Belongs, Replic
         // This node may lag.
         ends = log.ends().await?;
     }
-    if at < ends.start {
+    if at < ends.start && !has_missed_nothing(log, at, ends.start).await? {
         return Err(ReplicaError::Trimmed { at, start: ends.start });
     }
     let last = place.last.filter(|last| last.offset >= ends.start);

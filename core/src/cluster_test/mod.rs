@@ -411,7 +411,7 @@ impl Cluster {
             index: first.log_id.index,
             previous_term: before.log_id.term,
         };
-        self.request(at, AdminRequest::Trim { asked: to.offset, to });
+        self.request(at, AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset });
     }
 
     fn tick(&mut self, at: usize) {

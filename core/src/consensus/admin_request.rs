@@ -2,7 +2,7 @@
 
 use loglog_proto::entry::Kind;
 use loglog_proto::manage::NameChange;
-use loglog_proto::{Length, NodeId, Offset};
+use loglog_proto::{Length, NodeId, Offset, seal};
 use loglog_storage::{LogReader, LogStart, SegmentInfo};
 
 use crate::cluster::membership::MemberChange;
@@ -23,6 +23,8 @@ pub enum AdminRequest {
         asked: Offset,
         /// What that comes to.
         to: LogStart,
+        /// A reader from here on has missed nothing. It lies before `to` if a late seal is there.
+        clients_end: Offset,
     },
     /// Change the members.
     Members(MemberChange),
@@ -45,7 +47,8 @@ impl AdminRequest {
     ///
     /// The end of the last client's entry before that place stays, with its segment if others
     /// follow it there. A reader that has missed nothing goes on from there, and must not be told
-    /// that it is trimmed. Reads backwards to that entry.
+    /// that it is trimmed. Only a late seal can tell it to go on behind those others. Reads
+    /// backwards to that entry.
     #[must_use]
     pub fn trim(reader: &LogReader, before: Offset, committed: Offset) -> Self {
         let segments = reader.segments();
@@ -57,7 +60,18 @@ impl AdminRequest {
         let first =
             kept.and_then(|kept| segments.iter().rposition(|it| it.header.base_offset <= kept));
         let to = first.map_or(LogStart::GENESIS, |first| LogStart::of(&segments[first].header));
-        Self::Trim { asked: before, to }
+        if let Some(clients_end) = kept.filter(|kept| to.offset < *kept) {
+            let says_so = |it: &&SegmentInfo| {
+                let base = it.header.base_offset;
+                let first = reader.read(base, seal::LATE_BYTES.as_usize(), committed);
+                first.is_ok_and(|first| seal::clients_end_at(base, &first) == Some(clients_end))
+            };
+            let later = segments.iter().filter(|it| it.header.base_offset > clients_end);
+            if let Some(sealed) = later.filter(|it| is_before(it)).find(says_so) {
+                return Self::Trim { asked: before, to: LogStart::of(&sealed.header), clients_end };
+            }
+        }
+        Self::Trim { asked: before, to, clients_end: to.offset }
     }
 }
 

@@ -26,7 +26,7 @@ pub struct Append {
     /// Append only if no client's entry lies at or behind this offset.
     pub expect_end: Option<Offset>,
     /// Whether a client of the first release sent it. Then the entry must lie exactly at
-    /// `expect_end`, and a repeat is known by its sequence alone.
+    /// `expect_end`, and a refusal must have a code of that release.
     pub is_legacy: bool,
     /// The bytes.
     pub payload: Bytes,

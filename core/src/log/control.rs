@@ -9,6 +9,7 @@
 //!                                                  or 2 writer u64, last sequence u64
 //!                                                  or 3 cursor's offset u64
 //!     seal        5
+//!     late seal   5, end of the last client's entry u64
 //!     snapshot    start, end offset u64, segment limit u64, membership's index u64, level u32,
 //!                 members
 //!
@@ -62,6 +63,8 @@ pub enum Control {
     Names(Statement),
     /// A new segment begins with this entry (S35).
     Seal,
+    /// The same, and no client's entry lies between this offset and the seal (S36).
+    LateSeal(Offset),
 }
 
 /// What takes the place of a log that is no longer to be had from its beginning (S25): its bytes
@@ -105,6 +108,10 @@ impl Control {
                 put_members(&mut out, voters, learners);
             }
             Self::Seal => out.put_u8(SEAL),
+            Self::LateSeal(clients_end) => {
+                out.put_u8(SEAL);
+                out.put_u64_le(clients_end.get());
+            }
             Self::Time(time) => {
                 out.put_u8(marks::TIME);
                 out.put_u64_le(marks::millis(*time));
@@ -141,7 +148,8 @@ impl Control {
                 time.filter(|time| u128::from(marks::millis(*time)) == time.as_millis())
                     .map(Self::Time)
             }
-            Some(SEAL) => Some(Self::Seal),
+            Some(SEAL) if from.0.is_empty() => Some(Self::Seal),
+            Some(SEAL) => from.u64().map(Offset::new).map(Self::LateSeal),
             Some(NAMES) => from.statement().map(Self::Names),
             _ => None,
         };
@@ -376,7 +384,7 @@ mod tests {
         }
     }
 
-    fn controls() -> [Control; 6] {
+    fn controls() -> [Control; 7] {
         let start =
             LogStart { offset: Offset::new(77), index: Index::new(9), previous_term: Term::new(3) };
         [
@@ -393,6 +401,7 @@ mod tests {
             },
             Control::Time(Duration::from_millis(1234)),
             Control::Seal,
+            Control::LateSeal(Offset::new(4711)),
             Control::Names(Statement {
                 is_full: true,
                 names: vec![

@@ -3,6 +3,7 @@
 //! Keeps:  if an input such as the time is unknown, less is trimmed, never more.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use loglog_proto::limits::BATCH_BYTES;
@@ -94,7 +95,8 @@ pub struct Plan {
     pub hold: Option<Hold>,
     /// More is to be trimmed once the log is committed beyond this offset.
     pub full_at: Option<Offset>,
-    /// All entries are too old, but the last one's end lies inside a segment, which stays (S36).
+    /// All entries are too old, but the last one's end lies inside a segment, which stays until a
+    /// late seal follows (S36).
     pub is_overdue: bool,
 }
 
@@ -148,9 +150,13 @@ impl Retention {
         self.started = self.started.or(now.map(|now| now.saturating_sub(self.uptime)));
         let start = log.start();
         self.due_since = self.due_since.split_off(&start);
-        let due = self.due(log, now);
+        let Range { start: clients_end, end: due } = self.due(log, now);
+        // The trim moves a cursor that has passed all clients' entries. But one at the base of a
+        // segment may be an archiver's, which needs every byte.
+        let is_behind = |at: &Offset| *at < clients_end || log.bases.binary_search(at).is_ok();
         let cursors = names.iter().filter_map(|it| Some((Offset::new(it.offset?), &it.name)));
-        let mut cursors: Vec<_> = cursors.filter(|(at, _)| (start..due).contains(at)).collect();
+        let mut cursors: Vec<_> =
+            cursors.filter(|(at, _)| (start..due).contains(at) && is_behind(at)).collect();
         cursors.sort_unstable();
         let held = cursors.into_iter().filter(|_| !is_full).find_map(|(at, name)| {
             let left = now.map_or(self.keep.hold_max, |now| self.hold_left(at, log, now));
@@ -174,8 +180,9 @@ impl Retention {
         Plan { trim: (to > start).then_some(order), hold, full_at, is_overdue }
     }
 
-    /// Where the log would begin without cursors.
-    fn due(&mut self, log: &CommittedLog, now: Option<Duration>) -> Offset {
+    /// From the end of the last client's entry that is due, to where the log would begin without
+    /// cursors.
+    fn due(&mut self, log: &CommittedLog, now: Option<Duration>) -> Range<Offset> {
         let by_size = self.keep.bytes_max.map(|max| {
             log.bases.iter().copied().find(|base| log.end - *base <= max).unwrap_or(log.end)
         });
@@ -184,7 +191,10 @@ impl Retention {
         if let Some(age) = self.keep.never_before.filter(|_| due > log.start()) {
             due = due.min(self.unprotected.older_than(age, log, now));
         }
-        log.trim(due).1
+        match log.trim(due) {
+            (AdminRequest::Trim { clients_end, .. }, to) => clients_end..to,
+            (_, to) => to..to,
+        }
     }
 
     /// How much longer a cursor holds its segment, which is sealed and beyond the limits.

@@ -6,20 +6,25 @@
 //!
 //! Source: docs/reference/format.md#time-marks.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
 use loglog_proto::marks::{MARK_EVERY, VALID, told_by};
-use loglog_proto::seal::is_seal;
+use loglog_proto::seal::{clients_end, is_seal};
 
-/// The newest time in the log.
+/// The newest time in the log, and the newest seal.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Times {
     /// What the leader's clock said, since 1970.
     newest: Duration,
     /// Where the last time stands, unless that was truncated or no marks follow it.
     at: Option<Offset>,
+    /// Where the last seal stands, unless that was truncated.
+    sealed_at: Offset,
+    /// Where the last client's entry before that seal ends.
+    sealed_end: Offset,
 }
 
 impl Times {
@@ -27,16 +32,26 @@ impl Times {
     pub fn note(&mut self, offset: Offset, kind: Kind, payload: &[u8]) {
         if let Some(told) = told_by(kind, payload) {
             let at = told.marks_follow.then_some(offset);
-            *self = Self { newest: told.time.max(self.newest), at };
+            (self.newest, self.at) = (told.time.max(self.newest), at);
         } else if is_seal(kind, payload) {
             // The last mark may be trimmed before the entries that follow.
             self.at = None;
+            self.sealed_at = offset;
+            self.sealed_end = clients_end(kind, payload).unwrap_or(offset);
         }
     }
 
     /// What was added to the log from `end` on is gone.
     pub(crate) fn roll_back(&mut self, end: Offset) {
         self.at = self.at.filter(|at| *at < end);
+        if self.sealed_at >= end {
+            (self.sealed_at, self.sealed_end) = (Offset::ZERO, Offset::ZERO);
+        }
+    }
+
+    /// From the end of a client's entry to the last seal. Empty unless that seal is late.
+    pub(crate) const fn before_seal(&self) -> Range<Offset> {
+        self.sealed_end..self.sealed_at
     }
 
     /// What a mark says that is written now.

@@ -169,9 +169,14 @@ impl Writers {
         };
         if append.sequence <= last.sequence {
             return match listed(&writer.records, append.sequence, self.sequences_max, window) {
-                Some(record) if append.is_legacy || self.is_repeat(append, &record) => {
+                Some(record) if self.is_repeat(append, &record) => {
                     Decision::Repeat(record.appended())
                 }
+                // The first release knows no `SequenceTaken`, and repeats after `OutOfOrder`.
+                Some(_) if append.is_legacy => Decision::Refuse(Refusal {
+                    code: Code::BadRequest,
+                    ..Refusal::sequence_taken(append.sequence)
+                }),
                 // Whoever appends under the name, and however late, learns how far the log is.
                 _ if named().is_some() => {
                     Decision::Refuse(Refusal::out_of_order(Some(last.sequence)))
@@ -354,9 +359,14 @@ impl Writers {
         self.writers.get(&writer)?.records.back().map(|last| last.sequence)
     }
 
+    /// No client's entry lies behind this offset, the uncommitted tail included.
+    pub(crate) fn clients_end(&self) -> Offset {
+        self.tail.back().map_or(self.settled_end, |last| last.end)
+    }
+
     /// An expected end holds while only the cluster's own entries lie behind it.
     fn expected(&self, append: &Append, end: Offset) -> Decision {
-        let clients_end = self.tail.back().map_or(self.settled_end, |last| last.end);
+        let clients_end = self.clients_end();
         // What lies before the window may be forgotten on another node.
         let since = if append.is_legacy { end } else { clients_end.max(self.window(end)).min(end) };
         match append.expect_end {

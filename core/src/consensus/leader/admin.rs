@@ -92,7 +92,11 @@ impl<T> Leader<T> {
         let log_id = LogId { term: Term::new(local.raw.raft.term), index: last.index.next() };
         let payload = control.encode();
         let steps = match control {
-            Control::Trim(_) | Control::Time(_) | Control::Names(_) | Control::Seal => Vec::new(),
+            Control::Trim(_)
+            | Control::Time(_)
+            | Control::Names(_)
+            | Control::Seal
+            | Control::LateSeal(_) => Vec::new(),
             Control::Members { voters, learners, .. } => {
                 membership::steps(&local.meta.membership, voters, learners)
             }
@@ -165,6 +169,9 @@ impl<T> Consensus<T> {
                 }
                 Ok(Decided::Propose { control, message }) => {
                     self.seal_before(&control, turn);
+                    if let AdminRequest::Trim { to, clients_end, .. } = &request {
+                        self.move_cursors(*clients_end..to.offset, turn);
+                    }
                     if let Control::Trim(start) = &control
                         && self.writers.names.are_due_before_trim(
                             self.local.meta.start.offset..start.offset,
@@ -210,7 +217,7 @@ impl<T> Consensus<T> {
         }
         match request {
             AdminRequest::List => unreachable!("answered above"),
-            AdminRequest::Trim { asked, to } => {
+            AdminRequest::Trim { asked, to, .. } => {
                 let start = self.local.meta.start.offset;
                 if *asked > self.local.committed.offset {
                     return beyond_end(&self.local, *asked);
@@ -241,7 +248,7 @@ impl<T> Consensus<T> {
             AdminRequest::Upgrade(level) => self.decide_level(*level),
             AdminRequest::Names => self.list_names_once(names),
             AdminRequest::Cursors => self.list_names(),
-            AdminRequest::Name(change) => self.decide_name(change, names),
+            AdminRequest::Name(change) => self.decide_name(&self.moved_to_start(change), names),
             AdminRequest::Lead(node) => self.decide_lead(*node, dry_run).map(Decided::Told),
         }
     }
@@ -379,7 +386,9 @@ impl<T> Consensus<T> {
         let message = format!("it would be done: {message}");
         match control {
             Control::Trim(start) => Managed { start: start.offset.get(), ..self.managed(message) },
-            Control::Time(_) | Control::Names(_) | Control::Seal => self.managed(message),
+            Control::Time(_) | Control::Names(_) | Control::Seal | Control::LateSeal(_) => {
+                self.managed(message)
+            }
             Control::Members { level, voters, learners } => {
                 let index = self.local.raw.store().last().index.next();
                 Managed { level: *level, ..self.describe(message, index, voters, learners) }

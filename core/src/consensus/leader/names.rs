@@ -70,7 +70,7 @@ impl<T> Consensus<T> {
     }
 
     /// The names after all that is in the log.
-    fn names_at_end(&self) -> Names {
+    pub(super) fn names_at_end(&self) -> Names {
         let mut names = self.writers.names.clone();
         for (end, control) in self.local.raw.store().coming_controls() {
             if let Control::Names(statement) = control {

@@ -1,18 +1,22 @@
 //! Decides when a leader seals a segment that is not full, so that it can be trimmed by age (S43).
 //!
-//! A seal always follows a client's entry directly. A trim must keep the end of that entry (S36),
-//! so a segment with anything behind it could not go. And an idle log gets no further seal.
+//! A trim must keep the end of the last client's entry (S36), so a seal follows that entry directly
+//! if it can. Otherwise a late seal tells readers that they miss nothing, which those of earlier
+//! releases do not understand. An idle log gets no further seal.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use loglog_proto::LogId;
-use loglog_proto::versions::SEALS;
+use loglog_proto::manage::NameChange;
+use loglog_proto::versions::{LATE_SEALS, SEALS};
+use loglog_proto::{LogId, Offset};
 
 use super::Leader;
 use crate::consensus::members::Members;
 use crate::consensus::turn::Turn;
 use crate::consensus::{Consensus, Role};
 use crate::log::control::Control;
+use crate::log::names::{Named, Names, Statement};
 
 /// A reader may save its cursor after every entry, and each seal costs a file and several syncs.
 /// So clients cause only this many seals in a row,
@@ -40,17 +44,22 @@ impl<T> Leader<T> {
 }
 
 impl<T> Consensus<T> {
-    /// Seals once the oldest entry after the last seal has waited for the interval.
+    /// Seals once the oldest entry after the last seal has waited for the interval. Entries of an
+    /// earlier leader may have waited that long, so they are sealed at once.
     pub(in crate::consensus) fn seal_by_age(&mut self, turn: &mut Turn<T>) {
-        if let Some(interval) = self.local.settings.seal_interval
-            && self
-                .leader
-                .seals
-                .first_append_at
-                .is_some_and(|at| at + interval <= steady_time(&self.members))
-            && self.members.clocks().time().is_some()
+        let Some(interval) = self.local.settings.seal_interval else { return };
+        let waits = |at| steady_time(&self.members) < at + interval;
+        if self.leader.seals.first_append_at.is_some_and(waits)
+            || self.members.clocks().time().is_none()
         {
-            self.seal(self.local.meta.membership.level, turn);
+            return;
+        }
+        let level = self.local.meta.membership.level;
+        self.seal(level, turn);
+        let clients_end = self.writers.clients_end();
+        let is_open = clients_end > self.times.before_seal().end.max(self.local.meta.start.offset);
+        if is_open && level >= LATE_SEALS {
+            self.propose_seal(&Control::LateSeal(clients_end), turn);
         }
     }
 
@@ -73,14 +82,52 @@ impl<T> Consensus<T> {
         }
     }
 
+    /// Before a trim to a late seal, moves the cursors in `passed` to its end. They have missed
+    /// nothing, and this way readers of earlier releases go on, too.
+    pub(super) fn move_cursors(&mut self, passed: Range<Offset>, turn: &mut Turn<T>) {
+        if passed.is_empty() || self.members.disk_full(&self.local, 0) {
+            return;
+        }
+        let (names, mut moved) = (self.names_at_end(), Names::default());
+        let cursors = names.cursors().filter(|(at, _)| passed.contains(at));
+        let names = cursors.map(|(_, name)| (name.to_string(), Some(Named::Cursor(passed.end))));
+        moved.apply(passed.end, Statement { is_full: false, names: names.collect() });
+        if moved.is_empty() {
+            return;
+        }
+        for statement in moved.statements(|_| None) {
+            let control = Control::Names(Statement { is_full: false, ..statement });
+            if self.leader.propose_entry(&mut self.local, &control).is_err() {
+                return;
+            }
+            self.drain(turn);
+        }
+    }
+
+    /// As [`Self::move_cursors`], for a cursor that is saved after that trim.
+    pub(super) fn moved_to_start(&self, change: &NameChange) -> NameChange {
+        let (mut change, passed) = (change.clone(), self.times.before_seal());
+        if let NameChange::Cursor { offset, .. } = &mut change
+            && passed.end == self.local.meta.start.offset
+            && passed.contains(offset)
+        {
+            *offset = passed.end;
+        }
+        change
+    }
+
+    /// Seals if the log ends with a client's entry.
     fn seal(&mut self, level: u32, turn: &mut Turn<T>) {
+        if level >= SEALS && self.leader.seals.last_append == Some(self.local.raw.store().last()) {
+            self.propose_seal(&Control::Seal, turn);
+        }
+    }
+
+    fn propose_seal(&mut self, seal: &Control, turn: &mut Turn<T>) {
         let Some(interval) = self.local.settings.seal_interval else { return };
-        let may_seal = level >= SEALS
-            && self.local.role == Role::Leader
-            && self.leader.seals.last_append == Some(self.local.raw.store().last())
-            // What is left is for the entry that trims the log (S37).
-            && !self.members.disk_full(&self.local, 0);
-        if !may_seal || self.leader.propose_entry(&mut self.local, &Control::Seal).is_err() {
+        // What is left of a full disk is for the entry that trims the log (S37).
+        let may_seal = self.local.role == Role::Leader && !self.members.disk_full(&self.local, 0);
+        if !may_seal || self.leader.propose_entry(&mut self.local, seal).is_err() {
             return;
         }
         self.drain(turn);

@@ -36,8 +36,11 @@ fn s36_a_trim_up_to_what_is_not_committed_yet_is_refused_for_now() {
     shell.append(1, 7, None, 1);
     shell.turn();
     let end = shell.consensus.status().committed.offset;
-    let beyond =
-        |bytes| AdminRequest::Trim { asked: end + Length::new(bytes), to: LogStart::GENESIS };
+    let beyond = |bytes| AdminRequest::Trim {
+        asked: end + Length::new(bytes),
+        to: LogStart::GENESIS,
+        clients_end: Offset::ZERO,
+    };
     shell.consensus.manage(2, beyond(35), false);
     shell.consensus.manage(3, beyond(36), false);
     shell.turn();

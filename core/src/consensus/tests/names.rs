@@ -145,7 +145,11 @@ fn s41_many_names_stand_in_small_entries_of_which_none_releases_the_others() {
     shell.settle();
     let (saved, offset) = (shell.written.last().unwrap().log_id, shell.synced_end());
     let to = LogStart { offset, index: saved.index.next(), previous_term: saved.term };
-    shell.consensus.manage(0, AdminRequest::Trim { asked: offset, to }, false);
+    shell.consensus.manage(
+        0,
+        AdminRequest::Trim { asked: offset, to, clients_end: to.offset },
+        false,
+    );
     shell.settle();
     let mut rebuilt = Names::default();
     for batch in shell.written.iter().filter(|it| it.entries[0].kind == Kind::Control) {
@@ -173,7 +177,11 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
         previous_term: saved.term,
     };
     for token in [2, 3] {
-        shell.consensus.manage(token, AdminRequest::Trim { asked: to.offset, to }, false);
+        shell.consensus.manage(
+            token,
+            AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset },
+            false,
+        );
     }
     shell.settle();
     assert_eq!(shell.code(3), Some(Code::Busy), "the names are not written for each");
@@ -194,7 +202,11 @@ fn a_trim_that_is_under_way_holds_up_no_other_change() {
     let last = shell.written.last().unwrap().log_id;
     let to =
         LogStart { offset: shell.synced_end(), index: last.index.next(), previous_term: last.term };
-    shell.consensus.manage(1, AdminRequest::Trim { asked: to.offset, to }, false);
+    shell.consensus.manage(
+        1,
+        AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset },
+        false,
+    );
     for token in [2, 3] {
         shell.consensus.manage(token, AdminRequest::Upgrade(3), false);
     }

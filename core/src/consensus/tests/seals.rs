@@ -25,6 +25,7 @@ fn after(shell: &mut Shell, seconds: u64) -> String {
         entry if entry.kind == Kind::Data => 'd',
         entry => match Control::decode(&entry.payload).unwrap() {
             Control::Seal => '|',
+            Control::LateSeal(_) => '/',
             Control::Time(_) => 't',
             Control::Names(_) => 'n',
             Control::Members { .. } => 'm',
@@ -96,5 +97,23 @@ fn s36_a_trim_always_follows_a_seal_and_a_cursor_at_a_limited_rate() {
     append(shell, 0);
     let NewBatch { log_id, offset, .. } = shell.written[2];
     let to = LogStart { offset, index: log_id.index, previous_term: log_id.term };
-    assert_eq!(request(shell, AdminRequest::Trim { asked: offset, to }), "|tnx");
+    assert_eq!(
+        request(shell, AdminRequest::Trim { asked: offset, to, clients_end: to.offset }),
+        "|tnx"
+    );
+}
+
+#[test]
+fn s43_from_level_4_on_a_late_seal_follows_a_cursor_that_got_no_seal() {
+    let shell = &mut shell(3);
+    for _ in 0..32 {
+        assert_eq!([append(shell, 0), request(shell, save())][1], "|tn");
+    }
+    assert_eq!([append(shell, 0), request(shell, save())], ["d", "n"]);
+    let clients_end = shell.written.last().unwrap().offset;
+    assert_eq!(after(shell, 1000), "");
+    assert_eq!(request(shell, AdminRequest::Upgrade(4)), "m/t");
+    let seal = &shell.written[shell.written.len() - 2].entries[0];
+    assert_eq!(Control::decode(&seal.payload), Ok(Control::LateSeal(clients_end)));
+    assert_eq!([request(shell, save()), after(shell, 100_000)], ["n", ""]);
 }

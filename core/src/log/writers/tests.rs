@@ -324,3 +324,13 @@ fn s27_a_crowd_of_writers_is_forgotten_in_portions() {
     });
     assert_eq!(left, [10_000 - SWEPT_PER_COMMIT, 10_000 - 2 * SWEPT_PER_COMMIT, 0]);
 }
+
+#[test]
+fn s28_other_bytes_from_a_client_of_the_first_release_get_a_code_that_it_knows() {
+    let (mut table, end) = (table(), Offset::new(40));
+    record(&mut table, 7, 1, 0);
+    let same = Append { is_legacy: true, ..append(7, None, 1, Some(0)) };
+    let other = Append { payload: Bytes::from_static(&[1; 8]), ..same.clone() };
+    assert!(matches!(table.decide(&same, end), Decision::Repeat(_)));
+    assert_eq!(code(table.decide(&other, end)), Some(Code::BadRequest));
+}

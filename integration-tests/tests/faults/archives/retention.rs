@@ -1,6 +1,9 @@
 //! The leader trims by size and age, waits for cursors, and keeps what is protected.
 
-use loglog::{Offset, block_on};
+use std::io::{self, Read, Write};
+
+use loglog::state_machine::{ApplyError, Replica, ReplicaError, ReplicaOptions, StateMachine};
+use loglog::{Client, Entry, Offset, block_on};
 use loglog_integration_tests::{Tmpfs, until};
 
 use crate::kit::archives::retention::outlast_a_dead_reader;
@@ -115,4 +118,64 @@ fn s43_a_quiet_log_forgets_what_its_reader_and_its_archive_have() {
     assert_eq!(numbers(&log), [0, 1, 2]);
     let members = run!(0, "members list --json --endpoints {}", node.address());
     assert!(members.contains("\"level\": 3"), "{members}");
+}
+
+/// Counts entries, up to 255.
+struct Count(u8);
+
+impl StateMachine for Count {
+    fn apply(&mut self, _: &Entry) -> Result<(), ApplyError> {
+        self.0 += 1;
+        Ok(())
+    }
+
+    fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
+        to.write_all(&[self.0])
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        from.read_exact(std::slice::from_mut(&mut self.0))
+    }
+}
+
+#[test]
+fn s36_readers_that_missed_nothing_restart_after_a_trim_to_a_late_seal() {
+    let dir = Scratch::new();
+    let open = |log: &Client, name: &str| {
+        let options = ReplicaOptions::default().snapshot(dir.path(name));
+        block_on(Replica::open(log.clone(), Count(0), options))
+    };
+    let (archive, restored) = (dir.path("archive"), dir.path("restored"));
+    // Without a limit nothing is sealed, so the cursor lies in the segment of the entries.
+    let (node, log) = dir.node("data", &[]);
+    append(&log, 0..2);
+    open(&log, "behind").unwrap().snapshot().unwrap();
+    let end = append(&log, 2..3);
+    open(&log, "current").unwrap().snapshot().unwrap();
+    block_on(log.set_cursor("reader", end)).unwrap();
+    block_on(log.set_cursor("hold", Offset::ZERO)).unwrap();
+    node.stop();
+
+    let (node, log) = dir.node("data", &["keep.age_max=1 s"]);
+    until("the segment is sealed", DEADLINE, || files(dir.path("data"), ".seg").len() == 3);
+    run!(0, "archive {archive} --endpoints {}", node.address());
+    block_on(log.release("hold")).unwrap();
+    until("the entries have left the disk", DEADLINE, || {
+        start(&log) > end.get() && files(dir.path("data"), ".seg").len() == 1
+    });
+    node.stop();
+    run!(0, "verify {}", dir.path("data"));
+
+    let (node, log) = dir.node("data", &[]);
+    assert_eq!(open(&log, "current").unwrap().state().0, 3);
+    append(&log, 3..4);
+    assert_eq!(open(&log, "current").unwrap().state().0, 4);
+    assert!(matches!(open(&log, "behind").err(), Some(ReplicaError::Trimmed { .. })));
+    let mut entries = log.follow(block_on(log.cursor("reader")).unwrap().at());
+    assert_eq!(number(&block_on(entries.next()).unwrap().unwrap()), 3);
+    assert!(!run!(0, "names list --endpoints {}", node.address()).contains("lost"));
+
+    run!(0, "restore {archive} {restored}");
+    let (_node, log) = dir.node("restored", &[]);
+    assert_eq!((numbers(&log), block_on(log.status()).unwrap().level), (vec![0, 1, 2], 4));
 }
