@@ -43,5 +43,5 @@ pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
 pub use notice::on_notice;
 pub use scan::{Scanned, SegmentScan};
-pub use serve::connect;
+pub use serve::{connect, connect_lazily};
 pub use store::{Description, is_archive_url};

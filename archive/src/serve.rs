@@ -41,18 +41,50 @@ const READ_BYTES_MIN: u64 = 64 << 10;
 /// # Errors
 /// [`ArchiveError`] says which of them cannot be used.
 pub async fn connect(builder: ClientBuilder, endpoints: &str) -> Result<Client, ArchiveError> {
-    let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
-    let (archives, nodes): (Vec<&str>, Vec<&str>) = all.partition(|it| is_archive_url(it));
-    let builder = match archives[..] {
-        [] => builder,
-        [url] if nodes.is_empty() => return Ok(Archive::open(url).await?.client()),
-        [url] => builder.archive(&Archive::open(url).await?.client()),
-        [one, other, ..] => {
-            let why = format!("the endpoints name the archive {one}, too: remove one");
-            return Err(ArchiveError::Unusable { url: other.to_owned(), why });
-        }
-    };
-    Ok(builder.endpoints(nodes.join(",")).connect().await?)
+    match Source::open(builder, endpoints).await? {
+        Source::Archive(client) => Ok(client),
+        Source::Nodes(builder) => Ok(builder.connect().await?),
+    }
+}
+
+/// As [`connect`], but [without asking a node](ClientBuilder::connect_lazily).
+///
+/// # Errors
+/// [`ArchiveError`] if an address is invalid, or the archive cannot be opened.
+pub async fn connect_lazily(
+    builder: ClientBuilder,
+    endpoints: &str,
+) -> Result<Client, ArchiveError> {
+    match Source::open(builder, endpoints).await? {
+        Source::Archive(client) => Ok(client),
+        Source::Nodes(builder) => Ok(builder.connect_lazily()?),
+    }
+}
+
+/// What a list of endpoints names.
+enum Source {
+    Archive(Client),
+    /// With or without an archive.
+    Nodes(Box<ClientBuilder>),
+}
+
+impl Source {
+    async fn open(builder: ClientBuilder, endpoints: &str) -> Result<Self, ArchiveError> {
+        let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
+        let (archives, nodes): (Vec<&str>, Vec<&str>) = all.partition(|it| is_archive_url(it));
+        let builder = match archives[..] {
+            [] => builder,
+            [url] if nodes.is_empty() => {
+                return Ok(Self::Archive(Archive::open(url).await?.client()));
+            }
+            [url] => builder.archive(&Archive::open(url).await?.client()),
+            [one, other, ..] => {
+                let why = format!("the endpoints name the archive {one}, too: remove one");
+                return Err(ArchiveError::Unusable { url: other.to_owned(), why });
+            }
+        };
+        Ok(Self::Nodes(Box::new(builder.endpoints(nodes.join(",")))))
+    }
 }
 
 impl Archive {

@@ -132,19 +132,12 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     for node in futures_util::future::join_all(starts).await {
         started.push(node.map_err(|error| Stop::failed(error.to_string()))?);
     }
-    let streams = if args.streams { Some(streams(args).await?) } else { None };
+    let streams = if args.streams { Some(start_streams(args).await?) } else { None };
     #[cfg(feature = "kafka")]
     if args.kafka {
         start_kafka(args, logging).await?;
     }
-    tell(&started, streams.as_ref(), args);
-    if let Some(streams) = streams {
-        actix_rt::spawn(async {
-            if let Err(error) = streams.serve(std::future::pending()).await {
-                tell!("loglog: the streams have ended: {error}");
-            }
-        });
-    }
+    tell(&started, streams.as_deref(), args);
     signals::listen_without_limit();
     let (stop, stopped) = watch::channel(false);
     let serving = started.into_iter().map(|node| {
@@ -202,13 +195,25 @@ async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
     Ok(())
 }
 
-async fn streams(args: &Args) -> Outcome<Server> {
-    Server::start(connect(args).await?, args.streams_options())
-        .await
-        .map_err(|error| Stop::failed(error.to_string()))
+/// Returns the gateway's URL once it serves.
+async fn start_streams(args: &Args) -> Outcome<String> {
+    let failed = |error: loglog_streams::GatewayError| Stop::failed(error.to_string());
+    let server = Server::new(connect(args).await?, args.streams_options()).map_err(failed)?;
+    let (url, ready) = (server.url(), server.ready());
+    let mut serving = Box::pin(server.serve(std::future::pending()));
+    tokio::select! {
+        Err(error) = &mut serving => return Err(failed(error)),
+        () = ready => {}
+    }
+    actix_rt::spawn(async {
+        if let Err(error) = serving.await {
+            tell!("loglog: the streams have ended: {error}");
+        }
+    });
+    Ok(url)
 }
 
-fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
+fn tell(nodes: &[Node], streams: Option<&str>, args: &Args) {
     let endpoints: Vec<String> =
         nodes.iter().filter_map(Node::address).map(|address| address.to_string()).collect();
     let list = endpoints.join(",");
@@ -224,7 +229,7 @@ fn tell(nodes: &[Node], streams: Option<&Server>, args: &Args) {
         tell!("  node {}  {endpoint}{page}", number + 1);
     }
     if let Some(streams) = streams {
-        tell!("\n  streams, and an example for two windows: {}/", streams.url());
+        tell!("\n  streams, and an example for two windows: {streams}/");
     }
     if args.kafka {
         tell!("\n  for Kafka's clients: bootstrap.servers=127.0.0.1:9092");

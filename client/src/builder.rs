@@ -151,6 +151,19 @@ impl ClientBuilder {
     /// # Errors
     /// [`Error`] says which address failed, and why.
     pub async fn connect(self) -> Result<Client, Error> {
+        let client = self.connect_lazily()?;
+        let hub = client.hub();
+        hub.runtime().within(hub.connection(Route::Any)).await?;
+        client.archive().await?;
+        Ok(client)
+    }
+
+    /// A client that connects when it is first used, for a program that may start before the nodes.
+    /// Its requests then give the errors of [`ClientBuilder::connect`].
+    ///
+    /// # Errors
+    /// [`Error::Endpoint`] or [`Error::NoEndpoint`] if an address is invalid, or none was given.
+    pub fn connect_lazily(self) -> Result<Client, Error> {
         let parse = |address: &str| {
             Endpoint::parse(address)
                 .map_err(|why| Error::Endpoint { address: address.to_owned(), why })
@@ -159,11 +172,7 @@ impl ClientBuilder {
         if endpoints.is_empty() {
             return Err(Error::NoEndpoint);
         }
-        let client = self.over(endpoints);
-        let hub = client.hub();
-        hub.runtime().within(hub.connection(Route::Any)).await?;
-        client.archive().await?;
-        Ok(client)
+        Ok(self.over(endpoints))
     }
 
     /// A client of a node in this program. It connects when it is first used.

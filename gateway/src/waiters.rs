@@ -73,4 +73,9 @@ impl WaitLists {
         let list = self.hasher.hash_one(key) % u64::from(WAIT_LISTS);
         &self.lists[usize::try_from(list).expect("it has 16 bits")]
     }
+
+    /// Wakes the waiters for all keys.
+    pub fn notify_all(&self) {
+        self.lists.iter().for_each(Notify::notify_waiters);
+    }
 }

@@ -2,18 +2,21 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
+use std::io::{Write as _, stderr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::StreamExt as _;
 use hyper::StatusCode;
 use loglog_client::{Client, Entry, Length, Offset};
-use loglog_gateway::{APPLY_TIMEOUT, Outcomes, Progress, WaitLists, ready_entries};
+use loglog_gateway::{APPLY_TIMEOUT, LastEntry, Outcomes, Progress, WaitLists, ready_entries};
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use crate::appender::Appender;
 use crate::command::{Action, Command, RequestKey};
 use crate::connections::{Connection, Direction};
 use crate::error::{GatewayError, StoreError};
@@ -29,9 +32,14 @@ pub(crate) const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 const TOUCH_WAIT: Duration = Duration::from_millis(400);
 /// Each save of the cursor adds an entry to the log.
 const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
+/// The wait before another attempt to reach a node at the start.
+const START_RETRY_WAIT: Duration = Duration::from_millis(200);
+/// How often a gateway says that it still waits for one.
+const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) struct Gateway {
     pub(crate) log: Client,
+    appender: Appender,
     pub(crate) store: Store,
     /// The end of the last entry in the store. No entry is applied while this is locked.
     pub(crate) position: tokio::sync::Mutex<Offset>,
@@ -45,6 +53,7 @@ pub(crate) struct Gateway {
     pub(crate) readers: WaitLists,
     /// Streams whose time to live is being renewed.
     touched: Mutex<HashSet<u64>>,
+    is_stopping: AtomicBool,
 }
 
 pub(crate) fn now_ms() -> u64 {
@@ -58,24 +67,29 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
 }
 
 impl Gateway {
-    pub(crate) async fn open(log: Client, options: &Options) -> Result<Arc<Self>, GatewayError> {
-        let store = Store::open(&options.data)?;
+    /// Waits until a node answers, and checks that the log continues `store`.
+    pub(crate) async fn open(
+        log: Client,
+        store: Store,
+        options: &Options,
+    ) -> Result<Arc<Self>, GatewayError> {
         let state = store.state()?;
-        let last = state.last_entry();
-        if let Some(last) = last {
-            last.check(&log).await?;
-        }
-        let applied = match last {
-            Some(last) => last.end,
-            None if options.no_streams_trimmed => log.known_ends().await?.start,
-            None => Offset::ZERO,
+        let mut told_at = None::<Instant>;
+        let applied = loop {
+            match Self::find_start(&log, state.last_entry(), options).await {
+                Err(GatewayError::Log(error)) if error.is_retryable() => {
+                    if told_at.is_none_or(|at| at.elapsed() >= REMINDER_INTERVAL) {
+                        let _ = writeln!(stderr(), "loglog-streams: waiting for the log: {error}");
+                        told_at = Some(Instant::now());
+                    }
+                    sleep(START_RETRY_WAIT).await;
+                }
+                found => break found?,
+            }
         };
-        log.read(applied, Length::new(1)).await?;
-        if let Some(name) = &options.cursor {
-            log.set_cursor(name, applied).await?;
-        }
         Ok(Arc::new(Self {
             progress: Progress::new(log.clone(), applied),
+            appender: Appender::new(log.clone()),
             log,
             store,
             position: state.end().into(),
@@ -84,7 +98,43 @@ impl Gateway {
             outcomes: Outcomes::default(),
             readers: WaitLists::default(),
             touched: Mutex::default(),
+            is_stopping: AtomicBool::new(false),
         }))
+    }
+
+    /// The offset from which the log is to be applied. The cursor is set to it.
+    async fn find_start(
+        log: &Client,
+        last: Option<LastEntry>,
+        options: &Options,
+    ) -> Result<Offset, GatewayError> {
+        // Unlike a request, this fails at once if no node answers.
+        log.welcome().await?;
+        // This also refuses the archive of another log.
+        let start = log.known_ends().await?.start;
+        if let Some(last) = last {
+            last.check(log).await?;
+        }
+        let applied = match last {
+            Some(last) => last.end,
+            None if options.no_streams_trimmed => start,
+            None => Offset::ZERO,
+        };
+        log.read(applied, Length::new(1)).await?;
+        if let Some(name) = &options.cursor {
+            log.set_cursor(name, applied).await?;
+        }
+        Ok(applied)
+    }
+
+    /// Ends all live reads, also later ones, as soon as they have sent what they hold.
+    pub(crate) fn end_live_reads(&self) {
+        self.is_stopping.store(true, SeqCst);
+        self.readers.notify_all();
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(SeqCst)
     }
 
     /// Runs `work` on a thread that may wait for the disk.
@@ -182,7 +232,7 @@ impl Gateway {
     /// Appends a command to the log, and waits until the store has carried it out.
     async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
         let outcome = self.outcomes.expect(command.request);
-        self.log.append(command.encode(data)).await?;
+        self.appender.append(command.encode(data)).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
         let outcome = timeout(APPLY_TIMEOUT, outcome.get()).await.ok().flatten();
         outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
@@ -197,6 +247,7 @@ impl Gateway {
     ) -> Result<Outcome, Failure> {
         let bytes = command.work_bytes() + data.len() as u64;
         let credit = connection.credit(Direction::ToLog, bytes).await?;
+        self.appender.admit().await?;
         let (gateway, command) =
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
         let submitted = tokio::spawn(async move {

@@ -14,6 +14,7 @@
 #![warn(missing_docs)]
 
 mod access;
+mod appender;
 mod apply;
 mod body;
 mod check;

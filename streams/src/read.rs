@@ -154,7 +154,8 @@ impl Reader {
         }
     }
 
-    /// Waits until there is data, the stream is closed, or it is time for a keep-alive.
+    /// Waits until there is data, the stream is closed, the gateway stops, or it is time for a
+    /// keep-alive.
     async fn wait(&mut self) -> Result<(), Failure> {
         let until = Instant::now()
             + match self.stream.config.lifetime {
@@ -167,7 +168,8 @@ impl Reader {
         loop {
             let changed = self.gateway.readers.of(self.stream.id).notified();
             self.stream = alive(self.gateway.store.read(|view| view.stream(self.stream.id))?)?;
-            if self.at + self.held < self.stream.tail || self.stream.config.is_closed {
+            let has_news = self.at + self.held < self.stream.tail || self.stream.config.is_closed;
+            if has_news || self.gateway.is_stopping() {
                 return Ok(());
             }
             if timeout_at(until, changed).await.is_err() {
@@ -253,13 +255,13 @@ impl Reader {
         )))
     }
 
-    /// The events end at any failure: the client connects again, and gets its status.
+    /// The events end at a stop or a failure: the client connects again, and gets its status.
     async fn events(mut self, cursor: Option<u64>) -> Result<Reply, Failure> {
         let encoding = (self.stream.format() == Format::Binary).then_some("base64");
         let cursor = next_cursor(cursor);
         let first = self.event(cursor).await?;
         let later = unfold(self, move |mut reader| async move {
-            (!reader.is_done()).then_some(())?;
+            (!reader.is_done() && !reader.gateway.is_stopping()).then_some(())?;
             reader.wait().await.ok()?;
             Some((reader.event(cursor).await.ok()?, reader))
         });

@@ -14,7 +14,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_client::Client;
+use loglog_client::{Client, Offset};
 use loglog_gateway::{Port, metrics};
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::rights::Right;
@@ -23,8 +23,8 @@ use loglog_platform::Socket;
 use loglog_platform::tls::Certificate;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::task::{JoinSet, yield_now};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
 use crate::command::TEXT_BYTES_MAX;
@@ -35,10 +35,17 @@ use crate::headers;
 use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
+use crate::store::Store;
 use crate::{read, upkeep, write};
 
-/// How long requests may finish at a stop, a client may take to close, and a health check waits.
+/// How long a client may take to close, and a health check waits.
 const GRACE: Duration = Duration::from_secs(2);
+/// How long requests may take to finish at a stop. Docker kills a process after ten seconds.
+const DRAIN_MAX: Duration = Duration::from_secs(8);
+/// How long the port still accepts at a stop, since closing it resets its backlog.
+const BACKLOG_AT_STOP: Duration = Duration::from_millis(50);
+/// How long idle connections stay open at a stop, since a request may be on the wire.
+const IDLE_AT_STOP: Duration = Duration::from_millis(500);
 
 const METHODS: &str = "GET, HEAD, PUT, POST, DELETE, OPTIONS";
 const REQUEST_HEADERS: &str = "authorization, content-type, if-none-match, last-event-id, \
@@ -59,46 +66,50 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
 pub struct Server {
     incoming: IncomingConnections,
     address: SocketAddr,
-    cursor: Option<String>,
+    log: Client,
+    store: Store,
+    options: Options,
     routes: Arc<Routes>,
 }
 
 struct Routes {
     connections: Arc<Connections>,
-    gateway: Arc<Gateway>,
+    /// `None` until a node has answered.
+    gateway: watch::Sender<Option<Arc<Gateway>>>,
     access: Arc<Access>,
     metrics: Metrics,
     is_stopping: watch::Sender<bool>,
 }
 
 impl Server {
-    /// Prepares to serve the streams in `log`. It raises the process's limit of open files.
+    /// Prepares to serve the streams in `log`, in the current runtime. It asks no node yet. It
+    /// raises the process's limit of open files.
     ///
     /// # Errors
     /// [`GatewayError`] says what to change.
-    pub fn start(log: Client, options: Options) -> BoxFuture<'static, Result<Self, GatewayError>> {
-        Box::pin(Self::open(log, options))
-    }
-
-    async fn open(log: Client, options: Options) -> Result<Self, GatewayError> {
+    pub fn new(log: Client, options: Options) -> Result<Self, GatewayError> {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let port = Port::new(Arc::clone(&access.gate));
         let (incoming, address) = port.listen(options.listen).map_err(refused)?;
-        let gateway = Gateway::open(log, &options).await?;
-        let is_stopping = watch::Sender::new(false);
-        Ok(Self {
-            incoming,
-            address,
-            cursor: options.cursor,
-            routes: Arc::new(Routes {
-                connections: Connections::new(port),
-                gateway,
-                access,
-                metrics: Metrics::new(),
-                is_stopping,
-            }),
-        })
+        let routes = Arc::new(Routes {
+            connections: Connections::new(port),
+            gateway: watch::Sender::new(None),
+            access,
+            metrics: Metrics::new(),
+            is_stopping: watch::Sender::new(false),
+        });
+        Ok(Self { incoming, address, log, store: Store::open(&options.data)?, options, routes })
+    }
+
+    /// Waits until [`Self::serve`] has reached a node, and serves streams.
+    pub fn ready(&self) -> impl Future<Output = ()> + use<> {
+        let mut gateway = self.routes.gateway.subscribe();
+        async move {
+            if gateway.wait_for(Option::is_some).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
     }
 
     /// Where it answers, such as `http://127.0.0.1:4437`.
@@ -107,7 +118,7 @@ impl Server {
         format!("{}://{}", self.routes.access.scheme(), self.address)
     }
 
-    /// Serves until `stop` is done.
+    /// Waits for a node, and serves until `stop` is done. Then it drains its clients.
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
@@ -119,38 +130,102 @@ impl Server {
         Box::pin(self.serve_until(stop))
     }
 
-    async fn serve_until(mut self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let (gateway, port) = (&self.routes.gateway, &self.routes.connections.port);
+    async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
+        let Self { mut incoming, log, store, options, routes, .. } = self;
+        let port = &routes.connections.port;
         let serving = async {
             let mut connections = ConnectionTasks::new(port.table.clone());
             tokio::select! {
-                never = self.routes.accept(&mut self.incoming, &mut connections) => match never {},
-                () = stop => self.routes.is_stopping.send_replace(true),
-            };
-            let _ = timeout(GRACE, connections.ended()).await;
+                never = routes.accept(&mut incoming, &mut connections) => match never {},
+                () = stop => {}
+            }
+            let _ = timeout(BACKLOG_AT_STOP, routes.accept(&mut incoming, &mut connections)).await;
+            // A client that is refused knows that nothing was written.
+            drop(incoming);
+            routes.is_stopping.send_replace(true);
+            if let Ok(gateway) = routes.gateway() {
+                gateway.end_live_reads();
+            }
+            let _ = timeout(DRAIN_MAX, connections.ended()).await;
         };
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&port.scheduler).run());
         let tell = |why: &str| drop(writeln!(stderr(), "loglog-streams: {why}"));
         helpers.spawn(Arc::clone(&port.gate).watch(tell));
-        helpers.spawn(Arc::clone(&gateway.progress).run());
-        helpers.spawn(upkeep::run(Arc::clone(gateway)));
-        // In a task of its own, so that no flood of connections delays it.
-        let (mut following, follower) = (JoinSet::new(), Arc::clone(gateway));
-        following.spawn(async move { follower.follow().await });
         tokio::select! {
-            Some(followed) = following.join_next() => match followed {
-                Ok(Err(error)) => Err(error),
-                Err(panic) => std::panic::resume_unwind(panic.into_panic()),
-            },
-            Err(error) = gateway.expire() => Err(error),
-            never = gateway.hold(self.cursor.as_deref()) => match never {},
+            Err(error) = routes.run(log, store, &options) => Err(error),
             () = serving => Ok(()),
         }
     }
 }
 
 impl Routes {
+    /// Opens the gateway, and does its own work.
+    async fn run(
+        &self,
+        log: Client,
+        store: Store,
+        options: &Options,
+    ) -> Result<Infallible, GatewayError> {
+        let gateway = Gateway::open(log, store, options).await?;
+        if *self.is_stopping.borrow() {
+            return std::future::pending().await;
+        }
+        self.gateway.send_replace(Some(Arc::clone(&gateway)));
+        let mut helpers = JoinSet::new();
+        helpers.spawn(Arc::clone(&gateway.progress).run());
+        helpers.spawn(upkeep::run(Arc::clone(&gateway)));
+        // In a task of its own, so that no flood of connections delays it.
+        let (mut following, follower) = (JoinSet::new(), Arc::clone(&gateway));
+        following.spawn(async move { follower.follow().await });
+        tokio::select! {
+            Some(followed) = following.join_next() => {
+                followed.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
+            }
+            expired = gateway.expire() => expired,
+            never = gateway.hold(options.cursor.as_deref()) => match never {},
+        }
+    }
+
+    fn gateway(&self) -> Result<Arc<Gateway>, Failure> {
+        let waits =
+            || Failure::unavailable("the gateway waits for the log: its standard error says why");
+        self.gateway.borrow().clone().ok_or_else(waits)
+    }
+
+    async fn health(&self) -> Result<String, Failure> {
+        let gateway = self.gateway()?;
+        if gateway.is_stopping() {
+            return Err(Failure::unavailable("the gateway stops"));
+        }
+        if !gateway.store.damage().is_empty() {
+            return Err(Failure::unavailable(
+                "the store is damaged. The gateway mends it if the log, or an archive in \
+                 --endpoints, has the entries. Otherwise copy the folder of another gateway",
+            ));
+        }
+        let Ok(Ok(())) = timeout(GRACE, gateway.catch_up()).await else {
+            return Err(Failure::unavailable(
+                "the gateway lags behind the log, or reaches no leader",
+            ));
+        };
+        let but = self.access.gate.trouble().map(|why| format!(", but {why}"));
+        Ok(format!("ready{}", but.unwrap_or_default()))
+    }
+
+    fn metrics(&self) -> String {
+        let mut applied = Offset::ZERO;
+        if let Ok(gateway) = self.gateway() {
+            // Damage must not hide the metric that shows it.
+            if let Ok(count) = gateway.store.read(|view| view.paths.count()) {
+                self.metrics.streams.set(count);
+            }
+            self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
+            applied = gateway.progress.applied();
+        }
+        self.metrics.text(&self.connections.port, applied)
+    }
+
     async fn accept(
         self: &Arc<Self>,
         incoming: &mut IncomingConnections,
@@ -167,6 +242,9 @@ impl Routes {
     }
 
     async fn serve(&self, socket: Socket, slot: Slot) -> io::Result<()> {
+        // Tokio reads a new socket before it has polled its events. It would then miss that the
+        // client has hung up behind its request, and an abandoned write would be carried out.
+        yield_now().await;
         let mut socket = self.connections.port.prepare(socket, slot.owner()).await?;
         let connection = self.connections.connection(slot);
         let certificate = socket.certificate().cloned().map(Arc::new);
@@ -182,10 +260,17 @@ impl Routes {
                 .serve_connection(TokioIo::new(&mut socket), service),
         );
         let mut is_stopping = self.is_stopping.subscribe();
+        let stopped = async {
+            // The sender outlives the connection.
+            let _ = is_stopping.wait_for(|is_stopping| *is_stopping).await;
+            sleep(IDLE_AT_STOP).await;
+        };
         let served = connection.in_turns(async {
             tokio::select! {
+                // A request that has arrived is read before the connection counts as idle.
+                biased;
                 served = &mut serving => served,
-                _ = is_stopping.changed() => {
+                () = stopped => {
                     serving.as_mut().graceful_shutdown();
                     serving.as_mut().await
                 }
@@ -226,6 +311,9 @@ impl Routes {
         for (name, value) in DEFAULT_HEADERS {
             reply.0.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
         }
+        if *self.is_stopping.borrow() {
+            reply = reply.with("connection", "close");
+        }
         self.metrics.responses.get_or_create(&[("status", reply.0.status().as_u16())]).inc();
         reply
     }
@@ -237,7 +325,7 @@ impl Routes {
         certificate: Option<Arc<Certificate>>,
         connection: &Arc<Connection>,
     ) -> Result<Reply, Failure> {
-        let (gateway, path) = (&self.gateway, head.uri.path());
+        let path = head.uri.path();
         let permit =
             |needs| self.access.permit(needs, certificate.clone(), &head.headers, connection);
         let ok = Reply::new(StatusCode::OK);
@@ -254,55 +342,39 @@ impl Routes {
                 )
                 .body(include_str!("example.html"))),
             ("GET" | "HEAD", "/health/live") => Ok(ok.text("live")),
-            ("GET" | "HEAD", "/health/ready") if !gateway.store.damage().is_empty() => {
-                Err(Failure::unavailable(
-                    "the store is damaged. The gateway mends it if the log, or an archive in \
-                     --endpoints, has the entries. Otherwise copy the folder of another gateway",
-                ))
-            }
-            ("GET" | "HEAD", "/health/ready") => match timeout(GRACE, gateway.catch_up()).await {
-                Ok(Ok(())) => Ok(match self.access.gate.trouble() {
-                    Some(why) => ok.text(format!("ready, but {why}")),
-                    None => ok.text("ready"),
-                }),
-                _ => Err(Failure::unavailable(
-                    "the gateway lags behind the log, or reaches no leader",
-                )),
-            },
+            ("GET" | "HEAD", "/health/ready") => Ok(ok.text(self.health().await?)),
             ("GET" | "HEAD", "/metrics") => {
                 permit(None)?;
-                // Damage must not hide the metric that shows it.
-                if let Ok(count) = gateway.store.read(|view| view.paths.count()) {
-                    self.metrics.streams.set(count);
-                }
-                self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
-                let text = self.metrics.text(&self.connections.port, gateway.progress.applied());
-                Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(text))
+                Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics()))
             }
             _ if !path.starts_with("/v1/stream/") || path.len() > TEXT_BYTES_MAX => {
                 let message =
                     format!("streams lie at /v1/stream/NAME, with up to {TEXT_BYTES_MAX} bytes");
                 Err(Failure::new(StatusCode::NOT_FOUND, message))
             }
-            ("GET", _) => read::get(gateway, head, permit(Some(Right::Read))?).await,
-            ("HEAD", _) => read::head(gateway, path, &permit(None)?).await,
+            ("GET", _) => read::get(&self.gateway()?, head, permit(Some(Right::Read))?).await,
+            ("HEAD", _) => read::head(&self.gateway()?, path, &permit(None)?).await,
             ("PUT", _) => {
                 if head.headers.contains_key("stream-forked-from") {
                     permit(Some(Right::Read))?;
                 }
                 let location = headers::location(head, self.access.scheme())?;
                 let reply =
-                    write::create(gateway, head, permit(Some(Right::Append))?, body).await?;
+                    write::create(&self.gateway()?, head, permit(Some(Right::Append))?, body)
+                        .await?;
                 let is_new = reply.0.status() == StatusCode::CREATED;
                 Ok(reply.with_some("location", is_new.then_some(location)))
             }
             ("POST", _) => {
                 let began = Instant::now();
-                let reply = write::append(gateway, head, permit(Some(Right::Append))?, body).await;
+                let reply =
+                    write::append(&self.gateway()?, head, permit(Some(Right::Append))?, body).await;
                 self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
                 reply
             }
-            ("DELETE", _) => write::delete(gateway, head, permit(Some(Right::Trim))?).await,
+            ("DELETE", _) => {
+                write::delete(&self.gateway()?, head, permit(Some(Right::Trim))?).await
+            }
             _ => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED).with("allow", METHODS)),
         }
     }

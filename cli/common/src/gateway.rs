@@ -7,11 +7,14 @@ use std::time::Duration;
 
 use loglog_client::Client;
 use tokio::runtime::Builder;
+use tokio::time::sleep;
 
 use crate::tell;
 
 /// The store's threads never end: tokio panics if it has none left and cannot make one.
 const THREAD_KEEP_ALIVE: Duration = Duration::from_secs(u32::MAX as u64);
+/// The wait before another attempt to start. Object stores charge for each request.
+const RETRY_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 pub struct LogArgs {
@@ -35,12 +38,32 @@ pub struct LogArgs {
 }
 
 impl LogArgs {
-    pub async fn connect(&self) -> Result<Client, Box<dyn Error>> {
+    /// A client that has asked no node yet, so that the gateway listens while they start. It waits
+    /// for an archive's store, and says so behind the program's `name`.
+    pub async fn connect(&self, name: &str) -> Result<Client, Box<dyn Error>> {
         let builder =
             self.tls.iter().try_fold(Client::builder(), |builder, dir| builder.tls(dir))?;
         let builder =
             self.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
-        Ok(loglog_archive::connect(builder, &self.endpoints).await?)
+        loop {
+            match loglog_archive::connect_lazily(builder.clone(), &self.endpoints).await {
+                Err(error) if error.is_retryable() => tell!("{name}: {error}; trying again"),
+                connected => return Ok(connected?),
+            }
+            sleep(RETRY_WAIT).await;
+        }
+    }
+}
+
+/// Ends only if the first node that answers refuses this client, or has another log than the
+/// archive.
+pub async fn refusal(log: Client) -> loglog_client::Error {
+    loop {
+        match log.known_ends().await {
+            Ok(_) => return std::future::pending().await,
+            Err(error) if error.is_retryable() => sleep(RETRY_WAIT).await,
+            Err(error) => return error,
+        }
     }
 }
 

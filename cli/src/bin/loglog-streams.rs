@@ -52,9 +52,12 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         loglog_streams::check(data)?;
         return Ok(writeln!(stdout(), "the store in {} is sound", data.display())?);
     }
-    let log = cli.log.connect().await?;
-    let server = Server::start(log, cli.options).await?;
+    let server = Server::new(cli.log.connect("loglog-streams").await?, cli.options)?;
     signals::listen_without_limit();
-    let _ = writeln!(stdout(), "serving {}", server.url());
+    let (ready, url) = (server.ready(), server.url());
+    tokio::spawn(async move {
+        ready.await;
+        let _ = writeln!(stdout(), "serving {url}");
+    });
     Ok(server.serve(signals::asked()).await?)
 }

@@ -55,13 +55,17 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         return command.run().await;
     }
     let logging = Logging::start(LogFormat::Auto, &cli.log);
-    let log = cli.nodes.connect().await.map_err(|error| format!("the nodes: {error}"))?;
-    let server = Server::new(log, cli.options, logging.logger().clone())?;
+    let log =
+        cli.nodes.connect("loglog-kafka").await.map_err(|error| format!("the nodes: {error}"))?;
+    let server = Server::new(log.clone(), cli.options, logging.logger().clone())?;
     signals::listen_without_limit();
     let (ready, address) = (server.ready(), server.address());
     tokio::spawn(async move {
         ready.await;
         let _ = writeln!(stdout(), "serving {address}");
     });
-    Ok(server.serve(Box::pin(signals::asked())).await?)
+    tokio::select! {
+        served = server.serve(Box::pin(signals::asked())) => Ok(served?),
+        error = gateway::refusal(log) => Err(format!("the nodes: {error}").into()),
+    }
 }

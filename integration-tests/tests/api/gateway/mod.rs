@@ -5,3 +5,4 @@ mod bodies;
 mod crowds;
 mod paths;
 mod sharing;
+mod stopping;

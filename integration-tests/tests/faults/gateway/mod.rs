@@ -5,5 +5,6 @@ mod crowds;
 mod manual;
 mod nginx;
 mod others;
+mod outages;
 mod restarts;
 mod stores;
