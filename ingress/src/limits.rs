@@ -185,14 +185,17 @@ pub mod gateway {
 pub mod kafka {
     use std::time::Duration;
 
-    /// A request must fit into one entry, together with its command.
-    pub const REQUEST_BYTES_MAX: usize = 15 << 20;
+    /// Kafka's `socket.request.max.bytes`. Some clients put a batch of each partition into one
+    /// request, and rely on this.
+    pub const REQUEST_BYTES_MAX: usize = 100 << 20;
     /// A request or an answer of this size needs no quota. It is enough for a heartbeat or a login.
     pub const OWN_BYTES: usize = 4 << 10;
     /// Bytes of larger requests, until they are answered.
-    pub const FRAMES_QUOTA: usize = 64 << 20;
+    pub const FRAMES_QUOTA: usize = 128 << 20;
     /// Requests of one connection that wait for their answers.
     pub const IN_FLIGHT_MAX: usize = 64;
+    /// How long a connection may have no request: Kafka's `connections.max.idle.ms`.
+    pub const UNUSED_MAX: Duration = Duration::from_secs(600);
 
     /// The numbers and lengths in one request: enough to fetch from 10,000 topics. A field of one
     /// byte can take a hundred in memory, so the limit on bytes is not enough.

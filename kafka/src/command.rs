@@ -13,14 +13,16 @@ use crate::settings::Settings;
 
 /// Long enough that no foreign entry begins with it by chance.
 const MAGIC: &[u8] = b"\xffLLkafka";
-const VERSION: u8 = 1;
+/// Gateways write version 1 until the log has a `Switch`.
+pub(crate) const VERSION_NEWEST: u8 = 2;
 
 /// Something for each of several partitions, under the names of their topics.
 pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Command {
-    /// `time` is the newest time mark that the sender has read.
+    /// `time` is the newest time mark that the sender has read. The data is a byte with the newest
+    /// version that the sender knows, or nothing if that is 1.
     Alive {
         id: i32,
         address: Address,
@@ -118,7 +120,7 @@ pub(crate) enum Command {
         partitions: ByTopic<()>,
     },
 
-    /// Removes what was last used before these offsets of the log.
+    /// Removes what was last used before these offsets of the log. Version 2 writes `Expire`.
     Forget {
         producers_before: u64,
         groups_before: u64,
@@ -130,6 +132,23 @@ pub(crate) enum Command {
         mark: u64,
         total: Option<Total>,
     },
+
+    /// Apply follows version 2 from here on.
+    Switch,
+    Expire(Expiry),
+}
+
+/// Offsets of the log. What was last used before one of them is removed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Expiry {
+    /// For idempotent producers, and for the sequences of transactional ones.
+    pub(crate) sequences_before: u64,
+    /// For transactional ids.
+    pub(crate) ids_before: u64,
+    /// For groups without members, and for offsets of topics that a group has left.
+    pub(crate) offsets_before: u64,
+    /// For groups without members and offsets.
+    pub(crate) groups_before: u64,
 }
 
 /// The entry at `offset` was appended within a minute after `unix_ms`.
@@ -232,20 +251,28 @@ pub(crate) struct Decoded<'a> {
 }
 
 impl Command {
-    /// As a command that counts whenever it reaches the log.
-    pub(crate) fn encode(&self, request: u64, data: &[Bytes]) -> Bytes {
-        self.encode_within(None, request, data)
+    const fn first_version(&self) -> u8 {
+        if matches!(self, Self::Switch | Self::Expire(_)) { 2 } else { 1 }
     }
 
+    /// Encodes the command in its first version and without a tenure.
+    #[cfg(test)]
+    pub(crate) fn encode(&self, request: u64, data: &[Bytes]) -> Bytes {
+        self.encode_within(1, None, request, data)
+    }
+
+    /// `version` is that of the sender's state. Without a tenure, apply never drops the command as
+    /// late.
     pub(crate) fn encode_within(
         &self,
+        version: u8,
         tenure: Option<Tenure>,
         request: u64,
         data: &[Bytes],
     ) -> Bytes {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(MAGIC);
-        bytes.push(VERSION);
+        bytes.push(version.max(self.first_version()));
         rmp_serde::encode::write(&mut bytes, &(request, tenure, self)).expect("a vector takes all");
         bytes.reserve_exact(data.iter().map(Bytes::len).sum());
         data.iter().for_each(|part| bytes.extend_from_slice(part));
@@ -255,8 +282,10 @@ impl Command {
     /// `None` for a foreign entry. The error is the version of a later release.
     pub(crate) fn decode(payload: &[u8]) -> Result<Option<Decoded<'_>>, u8> {
         match payload.strip_prefix(MAGIC).and_then(<[u8]>::split_first) {
-            Some((&VERSION, mut data)) => {
-                let head = rmp_serde::from_read(&mut data).ok();
+            Some((&version @ 1..=VERSION_NEWEST, mut data)) => {
+                let head = rmp_serde::from_read::<_, (_, _, Self)>(&mut data).ok();
+                // A gateway that knows only this version skips such an entry, too.
+                let head = head.filter(|(.., command)| command.first_version() <= version);
                 Ok(head.map(|(request, tenure, command)| Decoded {
                     request,
                     tenure,
@@ -264,7 +293,7 @@ impl Command {
                     data,
                 }))
             }
-            Some((&version, _)) if version > VERSION => Err(version),
+            Some((&version, _)) if version > VERSION_NEWEST => Err(version),
             _ => Ok(None),
         }
     }

@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::http;
 use crate::requests::{self, Begun};
-use crate::service::Service;
+use crate::service::{Current, Service};
 use crate::session::{Close, Session};
 
 /// How long the requests that were read may go on when no more can come.
@@ -43,9 +43,16 @@ struct Queued<'a> {
     _done: Option<oneshot::Sender<()>>,
 }
 
-pub(crate) async fn serve(service: Arc<Service>, socket: Socket, slot: Slot) {
+/// `current` is the gateway that served when the connection was accepted, if one did.
+pub(crate) async fn serve(
+    service: Arc<Service>,
+    socket: Socket,
+    slot: Slot,
+    current: Option<Current>,
+) {
     let host = socket.peer_addr().map(|it| it.ip().to_canonical().to_string()).unwrap_or_default();
-    if let Err(Close::Because(why)) = choose_protocol(&service, socket, slot, &host).await {
+    if let Err(Close::Because(why)) = choose_protocol(&service, socket, slot, current, &host).await
+    {
         service.tell("closed a connection", &host, why);
     }
 }
@@ -54,6 +61,7 @@ async fn choose_protocol(
     service: &Arc<Service>,
     socket: Socket,
     slot: Slot,
+    current: Option<Current>,
     host: &str,
 ) -> Result<(), Close> {
     let owner = slot.owner();
@@ -67,7 +75,6 @@ async fn choose_protocol(
     let certificate = socket.certificate().cloned();
     let (reader, writer) = socket.into_split();
     let mut reader = BufReader::with_capacity(OWN_BYTES, reader);
-    let mut current = service.gateway.subscribe();
     // A request of Kafka's begins with its length, whose first byte is 0.
     let first = timeout(IDLE_MAX, reader.fill_buf()).await??.first().copied();
     match first.ok_or(Close::Quietly)? {
@@ -78,9 +85,10 @@ async fn choose_protocol(
         }
         TLS => Err(Close::because("the client speaks TLS: start the gateway with --serve-tls")),
         _ => {
-            let gateway = current.borrow_and_update().clone().ok_or(Close::Quietly)?;
-            let session =
-                Session::new(Arc::clone(service), gateway, slot, certificate, host.to_owned());
+            let mut current = current.unwrap_or_else(|| service.gateway.subscribe());
+            let (shared, host) = (Arc::clone(service), host.to_owned());
+            let session = Session::new(shared, current.clone(), slot, certificate, host)
+                .ok_or(Close::Quietly)?;
             let stop = async { drop(current.changed().await) };
             service
                 .port
@@ -98,7 +106,7 @@ async fn converse(
     stop: impl Future<Output = ()>,
 ) -> Result<(), Close> {
     let (queue, queued) = mpsc::channel(IN_FLIGHT_MAX);
-    let mut writing = pin!(write_answers(writer, queued));
+    let mut writing = pin!(write_answers(session, writer, queued));
     let (result, linger) = tokio::select! {
         biased;
         () = stop => (Ok(()), LINGER_AT_STOP),
@@ -172,10 +180,17 @@ async fn read_frame(
 }
 
 async fn write_answers(
+    session: &Session,
     writer: SendHalf,
     mut queued: mpsc::Receiver<Queued<'_>>,
 ) -> Result<(), Close> {
-    while let Some(Queued { begun, _frame, _done }) = queued.recv().await {
+    loop {
+        let next = tokio::select! {
+            biased;
+            next = queued.recv() => next,
+            () = session.idle_too_long() => None,
+        };
+        let Some(Queued { begun, _frame, _done }) = next else { break };
         let answer = begun.answer.await?;
         let mut pieces: Vec<_> = answer.pieces.iter().map(|piece| IoSlice::new(piece)).collect();
         let mut rest = &mut pieces[..];

@@ -1,4 +1,4 @@
-//! Version 1 of every command, and of every row that apply makes of it. Whole stores and
+//! Each version of every command, and of every row that apply makes of it. Whole stores and
 //! checkpoints are in `integration-tests/releases`.
 
 use std::collections::BTreeSet;
@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use loglog_client::{MemoryLog, Offset};
 use loglog_gateway::rows::{Field as _, Schema};
 
-use crate::command::{Command, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total};
+use crate::command::{Command, Expiry, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total};
 use crate::state::brokers::choose;
 use crate::state::{Data, Effects, State};
 use crate::store::Store;
@@ -14,7 +14,8 @@ use crate::testing::commands::*;
 use crate::testing::{Rig, hex};
 
 /// Once released, it never changes: other bytes need another version.
-const FROZEN: &str = include_str!("testing/version-1.txt");
+const VERSION_1: &str = include_str!("testing/version-1.txt");
+const VERSION_2: &str = include_str!("testing/version-2.txt");
 
 /// The entries at the offsets 1, 2, 3 and so on.
 fn story() -> Vec<Command> {
@@ -59,13 +60,33 @@ fn story() -> Vec<Command> {
     ]
 }
 
-#[test]
-fn version_1_keeps_its_bytes_and_their_meaning() {
+/// What version 2 adds.
+fn story_of_version_2() -> Vec<Command> {
+    let producer = |id| ProducerEpoch { id, epoch: 0 };
+    let expiry =
+        Expiry { sequences_before: 9, ids_before: 1, offsets_before: 2, groups_before: 11 };
+    vec![
+        Command::Switch,
+        create("t", 1, ""),
+        idempotent(),
+        init(None),
+        send(producer(3), 0, 1),
+        write(producer(4), 0, true),
+        end(producer(4), true, Some(7)),
+        join("a"),
+        leave("a", None),
+        Command::Expire(expiry),
+        send(producer(3), 1, 1),
+    ]
+}
+
+/// The bytes of each entry and of the rows that it changes, and the tags of those rows.
+fn tell(story: Vec<Command>) -> (Vec<String>, BTreeSet<u8>) {
     let (mut state, mut lines, mut tags) = (State::default(), Vec::new(), BTreeSet::new());
-    for (at, command) in (1..).zip(story()) {
+    for (at, command) in (1..).zip(story) {
         let tenure = (at % 2 == 0).then_some(Tenure { id: 7, since: 300 });
         let (bytes, mut effects, mut changes) =
-            (command.encode_within(tenure, at, &[]), Effects::default(), vec![]);
+            (command.encode_within(state.version(), tenure, at, &[]), Effects::default(), vec![]);
         lines.push(format!("entry {at} {}", hex(&bytes)));
         let decoded = Command::decode(&bytes).unwrap().unwrap();
         assert_eq!((decoded.request, decoded.tenure, &decoded.command), (at, tenure, &command));
@@ -85,24 +106,42 @@ fn version_1_keeps_its_bytes_and_their_meaning() {
         lines.extend(effects.rows.iter().map(|it| format!("  batch {}", hex(&it.encode()))));
         lines.extend(effects.aborts.iter().map(|it| format!("  abort {}", hex(&it.encode()))));
     }
-    assert_eq!(tags.len(), state.tables().len(), "the story leaves out a table");
+    (lines, tags)
+}
+
+#[test]
+fn version_1_keeps_its_bytes_and_their_meaning() {
+    let (mut lines, _) = tell(story());
     // Apply asks who coordinates a group.
     let chosen: Vec<_> = ('a'..='p').filter_map(|it| choose(1..6, &it.to_string(), 0)).collect();
     lines.push(format!("coordinators {chosen:?}"));
-    assert!(FROZEN.lines().eq(&lines), "version-1.txt differs from:\n{}", lines.join("\n"));
+    assert!(VERSION_1.lines().eq(&lines), "version-1.txt differs from:\n{}", lines.join("\n"));
+}
+
+#[test]
+fn version_2_keeps_its_bytes_and_their_meaning() {
+    let (lines, tags) = tell(story_of_version_2());
+    let tables = (&tags | &tell(story()).1).len();
+    assert_eq!(tables, State::default().tables().len(), "the stories leave out a table");
+    assert!(VERSION_2.lines().eq(&lines), "version-2.txt differs from:\n{}", lines.join("\n"));
 }
 
 #[tokio::test]
 async fn foreign_entries_are_skipped_and_later_commands_refused() {
     let log = MemoryLog::new();
-    for foreign in [&b"hello"[..], b"\xffLLkafka", b"\xffLLkafka\x01\xc1"] {
-        log.client().append(foreign).await.unwrap();
+    let mut early_switch = Command::Switch.encode(0, &[]).to_vec();
+    early_switch[8] = 1;
+    for foreign in [&b"hello"[..], b"\xffLLkafka", b"\xffLLkafka\x01\xc1", &early_switch] {
+        log.client().append(foreign.to_vec()).await.unwrap();
     }
-    let end: Offset = Rig::start(log.client()).await.unwrap().gateway.replica().end();
-    assert_eq!(log.client().append(&b"\xffLLkafka\x02"[..]).await.unwrap().offset, end);
+    let rig = Rig::start(log.client()).await.unwrap();
+    let end: Offset = rig.gateway.replica().end();
+    assert_eq!(rig.gateway.replica().state.version(), 1);
+    drop(rig);
+    assert_eq!(log.client().append(&b"\xffLLkafka\x03"[..]).await.unwrap().offset, end);
     log.client().trim(end).await.unwrap();
     let refusal = Rig::start(log.client()).await.err().unwrap().to_string();
-    assert!(refusal.contains("version 2, which a later release has written: upgrade"), "{refusal}");
+    assert!(refusal.contains("version 3, which a later release has written: upgrade"), "{refusal}");
 }
 
 #[test]
@@ -110,10 +149,10 @@ fn a_later_store_is_refused_and_not_replaced() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let database = redb::Database::create(file.path()).unwrap();
     let transaction = database.begin_write().unwrap();
-    Schema::new("version").write(&transaction).unwrap().insert(&(), &2_u64).unwrap();
+    Schema::new("version").write(&transaction).unwrap().insert(&(), &3_u64).unwrap();
     transaction.commit().unwrap();
     drop(database);
     let refusal = crate::GatewayError::from(Store::open(file.path()).err().unwrap());
-    assert!(refusal.to_string().contains("version 2, which a later release has written: use"));
+    assert!(refusal.to_string().contains("version 3, which a later release has written: use"));
     assert!(!refusal.needs_new_store());
 }

@@ -29,6 +29,9 @@ use crate::timers::Timers;
 
 /// How long a request waits for the log, unless it is a Produce. It is enough for an election.
 pub(crate) const LOG_WAIT: Duration = Duration::from_secs(10);
+/// How long the pipeline tries a command while the log stands still. Clients wait as long by
+/// default, and after that nobody wants the command any more.
+const APPEND_WAIT: Duration = Duration::from_secs(30);
 /// A gateway that was killed applies the entries of this time again.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 /// So many unsaved rows, by their memory, are saved at once.
@@ -117,7 +120,7 @@ impl Gateway {
         let (in_flight, failures) = (mpsc::unbounded_channel(), mpsc::channel(1));
         let gateway = Self {
             progress: Progress::new(log.clone(), replica.end()),
-            pipeline: log.pipeline(PipelineOptions::default().timeout(None)),
+            pipeline: log.pipeline(PipelineOptions::default().timeout(Some(APPEND_WAIT))),
             log,
             logger,
             store,
@@ -171,6 +174,17 @@ impl Gateway {
         look(&self.replica())
     }
 
+    fn encode(
+        &self,
+        tenure: Option<Tenure>,
+        request: u64,
+        command: &Command,
+        data: &[Bytes],
+    ) -> Bytes {
+        let version = self.replica().state.version();
+        command.encode_within(version, tenure, request, data)
+    }
+
     /// Waits only for space in the pipeline.
     pub(crate) async fn begin(
         &self,
@@ -180,7 +194,7 @@ impl Gateway {
     ) -> Verdict<Submitted<'_>> {
         let request = rand::random();
         let (payload, outcome) =
-            (command.encode_within(tenure, request, data), self.outcomes.expect(request));
+            (self.encode(tenure, request, command, data), self.outcomes.expect(request));
         let ticket = self.pipeline.append(payload.clone()).await;
         let ticket = ticket.map_err(|error| Refusal::new(Code::MessageTooLarge, error))?;
         self.in_flight.send(InFlight { request, payload, ticket }).map_err(|_| timed_out())?;
@@ -189,8 +203,8 @@ impl Gateway {
 
     /// Appends a command, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        let submitting =
-            async { self.begin(self.presence.tenure(), &command, &[]).await?.outcome().await };
+        let tenure = self.presence.admit()?;
+        let submitting = async { self.begin(tenure, &command, &[]).await?.outcome().await };
         timeout(LOG_WAIT, submitting).await.map_err(|_| timed_out())?
     }
 
@@ -202,7 +216,7 @@ impl Gateway {
     ) -> Result<Verdict<Outcome>, AppendError> {
         let request = rand::random();
         let submitted = Submitted(self.outcomes.expect(request));
-        self.log.append(command.encode(request, data)).await?;
+        self.log.append(self.encode(None, request, &command, data)).await?;
         Ok(submitted.outcome().await)
     }
 
@@ -211,7 +225,7 @@ impl Gateway {
         let (request, (waiter, snapshot)) = (rand::random(), oneshot::channel());
         self.marks.lock().retain(|(_, waiter)| !waiter.is_closed());
         self.marks.lock().push((request, waiter));
-        let appended = self.log.append(Command::Mark.encode(request, &[])).await;
+        let appended = self.log.append(self.encode(None, request, &Command::Mark, &[])).await;
         appended.map_err(|error| Refusal::new(Code::RequestTimedOut, error))?;
         snapshot.await.map_err(|_| timed_out())
     }
@@ -225,6 +239,7 @@ impl Gateway {
         while let Some(InFlight { request, payload, ticket }) = in_flight.recv().await {
             match ticket.await {
                 Ok(Appended { offset, end, term }) => {
+                    self.presence.note_answer();
                     if let Ok(_applying) = self.applying.try_lock()
                         && offset == self.progress.applied()
                         && self.replica().unsaved_bytes() < UNSAVED_BYTES_MAX
@@ -235,8 +250,12 @@ impl Gateway {
                 }
                 Err(AppendError::OtherHistory { .. }) => return Err(GatewayError::OtherLog),
                 Err(error) => {
-                    self.outcomes
-                        .deliver(request, Err(Refusal::new(Code::RequestTimedOut, &error)));
+                    let mut code = Code::NotEnoughReplicas;
+                    if error.may_have_happened() {
+                        code = Code::RequestTimedOut;
+                        self.presence.note_doubt();
+                    }
+                    self.outcomes.deliver(request, Err(Refusal::new(code, &error)));
                     if !matches!(error, AppendError::Skipped { .. }) {
                         // It returns the same error, and lets the pipeline take appends again.
                         let _ = self.pipeline.flush().await;
@@ -284,6 +303,9 @@ impl Gateway {
             self.save_is_due.notify_one();
         }
         let Some((request, outcome)) = applied else { return Ok(None) };
+        if let Ok(Outcome { leaver: Some((id, address)), .. }) = &outcome {
+            self.presence.note_drain(*id, address.clone());
+        }
         self.outcomes.deliver(request, outcome);
         Ok(Some(request))
     }

@@ -169,7 +169,7 @@ fn permit(
 }
 
 async fn ready(service: &Service) -> Result<Arc<Gateway>, Failure> {
-    let gateway = service.gateway.borrow().clone();
+    let gateway = service.gateway.borrow().clone().filter(|it| !it.presence.is_leaving());
     let gateway =
         gateway.ok_or_else(|| unavailable("the gateway is still reading the log, or stops"))?;
     match timeout(READY_WAIT, gateway.catch_up()).await {

@@ -12,12 +12,15 @@
 
 #![warn(missing_docs)]
 
+mod announcer;
 mod checkpoint;
 mod command;
 mod compaction;
 mod connection;
+mod directory;
 mod error;
 mod folder;
+mod forgetting;
 mod gateway;
 mod http;
 mod limits;
@@ -38,6 +41,7 @@ mod settings;
 mod state;
 mod store;
 mod timers;
+mod upgrade;
 
 pub use error::GatewayError;
 pub use options::{Address, Options};
@@ -49,9 +53,13 @@ mod checkpoint_test;
 #[cfg(test)]
 mod compaction_test;
 #[cfg(test)]
+mod forgetting_test;
+#[cfg(test)]
 mod formats_test;
 #[cfg(test)]
 mod groups_test;
+#[cfg(test)]
+mod outages_test;
 #[cfg(test)]
 mod presence_test;
 #[cfg(test)]

@@ -13,7 +13,11 @@ pub(crate) const GROUP_BYTES_MAX: usize = 16 << 20;
 pub(crate) const GROUPS_BYTES_MAX: usize = 128 << 20;
 /// The text beside a committed offset, as in Kafka.
 pub(crate) const METADATA_BYTES_MAX: usize = 4096;
+/// From version 2 on, transactional producers do not count.
 pub(crate) const PRODUCERS_MAX: usize = 100_000;
+/// The memory for transactional ids, from version 2 on. Flink takes a new one for each checkpoint
+/// and task, and a week of one in each second fits.
+pub(crate) const TRANSACTIONAL_BYTES_MAX: usize = 320 << 20;
 /// Pairs of a producer and a partition to which it has written: some 200 MB. Open transactions
 /// may name as many partitions.
 pub(crate) const SEQUENCES_MAX: usize = 1_000_000;
@@ -33,6 +37,10 @@ pub(crate) const PROTOCOLS_MAX: usize = 16;
 pub(crate) const INLINE_BYTES_MAX: usize = 4 << 10;
 /// The batches of all kept topics, which every checkpoint repeats.
 pub(crate) const KEPT_BYTES_MAX: u64 = 1 << 30;
+/// A batch must fit into one entry, together with its command.
+pub(crate) const BATCH_BYTES_MAX: usize = 15 << 20;
+/// Any request other than a Produce, whose batches can take several entries, must fit into one.
+pub(crate) const COMMAND_BYTES_MAX: usize = BATCH_BYTES_MAX;
 /// The records of one batch without compression.
 pub(crate) const UNPACKED_BYTES_MAX: usize = 64 << 20;
 /// A transaction delays `read_committed` while it is open. Flink asks for an hour.

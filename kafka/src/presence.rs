@@ -1,47 +1,60 @@
-//! Tells the other gateways that this one lives, and tells clients which gateways they can use.
+//! Whether this gateway is in touch with the log, and so may take its clients' commands.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use slog::warn;
-use tokio::time::{Instant, sleep};
+use tokio::sync::watch;
+use tokio::time::Instant;
 
-use crate::command::{Command, Tenure, TimeMark};
-use crate::error::GatewayError;
-use crate::gateway::Gateway;
+use crate::command::{Tenure, TimeMark};
+use crate::directory::Directory;
+use crate::error::{Verdict, require};
 use crate::options::Address;
-use crate::state::brokers::{Brokers, choose};
+use crate::state::brokers::Brokers;
 
 pub(crate) const ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) const GONE_AFTER: Duration = Duration::from_secs(6);
+/// How long a stopping gateway shows clients the way to the others. With the waits for the log and
+/// for the last answers, a stop stays below the ten seconds that Docker allows.
+pub(crate) const DRAIN: Duration = Duration::from_secs(3);
 
 pub(crate) struct Presence {
     pub(crate) id: i32,
-    address: Address,
-    /// When its last `Alive` was applied.
-    confirmed: Mutex<Instant>,
-    /// That of its last `Alive`, which may be over.
-    tenure: Mutex<Option<Tenure>>,
+    pub(crate) address: Address,
+    contact: Mutex<Contact>,
     time: Mutex<Option<TimeMark>>,
+    is_leaving: watch::Sender<bool>,
+    /// The gateways that have said that they stop, and when.
+    draining: Mutex<BTreeMap<i32, (Address, Instant)>>,
 }
 
-/// The gateways that clients should use. There is at least one.
-pub(crate) struct Directory {
-    all: BTreeMap<i32, Address>,
-    /// It leads nothing, but stays in the list: clients take a missing broker for gone for good.
-    cut_off: Option<i32>,
+struct Contact {
+    /// When this gateway's last `Alive` was applied.
+    confirmed: Instant,
+    /// The tenure of that `Alive`, which may be over.
+    tenure: Option<Tenure>,
+    /// When the log last acknowledged a command. Under load that shows sooner than an `Alive` that
+    /// the log works.
+    answered: Instant,
+    /// A tenure in which the pipeline has given up a command that may still reach the log.
+    in_doubt: Option<Tenure>,
+    /// When the process was last seen to run.
+    running: Option<Instant>,
 }
 
 impl Presence {
     pub(crate) fn new(id: i32, address: Address) -> Self {
+        let now = Instant::now();
+        let contact =
+            Contact { confirmed: now, tenure: None, answered: now, in_doubt: None, running: None };
         Self {
             id,
             address,
-            confirmed: Mutex::new(Instant::now()),
-            tenure: Mutex::default(),
+            contact: Mutex::new(contact),
             time: Mutex::default(),
+            is_leaving: watch::Sender::new(false),
+            draining: Mutex::default(),
         }
     }
 
@@ -49,17 +62,89 @@ impl Presence {
         *self.time.lock() = Some(time);
     }
 
+    pub(crate) fn time(&self) -> Option<TimeMark> {
+        *self.time.lock()
+    }
+
     pub(crate) fn tenure(&self) -> Option<Tenure> {
-        *self.tenure.lock()
+        self.contact.lock().tenure
+    }
+
+    pub(crate) fn confirm(&self, tenure: Tenure) {
+        let contact = &mut *self.contact.lock();
+        (contact.confirmed, contact.tenure) = (Instant::now(), Some(tenure));
     }
 
     pub(crate) fn unconfirmed_for(&self) -> Duration {
-        self.confirmed.lock().elapsed()
+        self.contact.lock().confirmed.elapsed()
     }
 
-    /// Whether other gateways may have gone on without this one. It then sends clients to them.
+    pub(crate) fn note_answer(&self) {
+        self.contact.lock().answered = Instant::now();
+    }
+
+    pub(crate) fn note_doubt(&self) {
+        let contact = &mut *self.contact.lock();
+        contact.in_doubt = contact.tenure;
+    }
+
+    /// Whether this tenure must end before the gateway takes more commands.
+    pub(crate) fn is_in_doubt(&self, tenure: Tenure) -> bool {
+        self.contact.lock().in_doubt == Some(tenure)
+    }
+
+    /// Whether the process has not run for so long that its clients may have moved on.
+    pub(crate) fn has_stood_still(&self) -> bool {
+        self.contact.lock().running.is_some_and(|at| at.elapsed() > GONE_AFTER)
+    }
+
+    pub(crate) fn note_running(&self) {
+        self.contact.lock().running = Some(Instant::now());
+    }
+
+    /// The tenure for a new command. Without the log it refuses: a queued command would be written
+    /// long after its client has repeated it, or has gone on.
+    pub(crate) fn admit(&self) -> Verdict<Option<Tenure>> {
+        require!(!self.is_leaving(), BrokerNotAvailable);
+        let Some(tenure) = self.tenure() else { return Ok(None) };
+        let unanswered_for = self.contact.lock().answered.elapsed();
+        require!(
+            self.unconfirmed_for().min(unanswered_for) <= GONE_AFTER
+                && !self.is_in_doubt(tenure)
+                && !self.has_stood_still(),
+            NotEnoughReplicas,
+            "the log takes no appends of this gateway: see `loglog status`. Nothing was changed"
+        );
+        Ok(Some(tenure))
+    }
+
+    pub(crate) fn leave(&self) {
+        self.is_leaving.send_replace(true);
+    }
+
+    pub(crate) fn is_leaving(&self) -> bool {
+        *self.is_leaving.borrow()
+    }
+
+    pub(crate) async fn leaving(&self) {
+        // The sender lives as long as `self`.
+        let _ = self.is_leaving.subscribe().wait_for(|it| *it).await;
+    }
+
+    /// Ignores what this gateway finds while it catches up, since that drain may be long over.
+    pub(crate) fn note_drain(&self, id: i32, address: Address) {
+        if self.tenure().is_some() {
+            self.draining.lock().insert(id, (address, Instant::now()));
+        }
+    }
+
+    pub(crate) fn has_others(&self, brokers: &Brokers) -> bool {
+        brokers.all().keys().any(|id| *id != self.id)
+    }
+
+    /// Whether it sends clients to other gateways, because it stops or has lost the log.
     pub(crate) fn is_cut_off(&self, brokers: &Brokers) -> bool {
-        self.unconfirmed_for() > GONE_AFTER && brokers.all().keys().any(|id| *id != self.id)
+        (self.unconfirmed_for() > GONE_AFTER || self.is_leaving()) && self.has_others(brokers)
     }
 
     pub(crate) fn coordinates(&self, brokers: &Brokers, name: &str) -> bool {
@@ -72,65 +157,15 @@ impl Presence {
     }
 
     pub(crate) fn directory(&self, brokers: &Brokers) -> Directory {
-        let mut all: BTreeMap<_, _> =
+        let mut serving: BTreeMap<_, _> =
             brokers.all().iter().map(|(id, it)| (*id, it.address.clone())).collect();
-        if all.is_empty() {
-            all.insert(self.id, self.address.clone());
+        if serving.is_empty() {
+            serving.insert(self.id, self.address.clone());
         }
-        Directory { all, cut_off: self.is_cut_off(brokers).then_some(self.id) }
-    }
-}
-
-impl Directory {
-    pub(crate) const fn all(&self) -> &BTreeMap<i32, Address> {
-        &self.all
-    }
-
-    pub(crate) fn leader(&self, topic: &str, partition: i32) -> i32 {
-        let usable = self.all.keys().copied().filter(|id| Some(*id) != self.cut_off);
-        choose(usable, topic, partition).expect("there is a gateway")
-    }
-
-    pub(crate) fn coordinator(&self, name: &str) -> i32 {
-        self.leader(name, 0)
-    }
-
-    pub(crate) fn controller(&self) -> i32 {
-        self.coordinator("")
-    }
-}
-
-/// Appends `Alive`. If its id has another address, that gateway must first prove to be gone.
-pub(crate) async fn announce(gateway: &Gateway) -> Result<(), GatewayError> {
-    let (presence, id) = (&gateway.presence, gateway.presence.id);
-    let mut has_waited = false;
-    loop {
-        let alive =
-            Command::Alive { id, address: presence.address.clone(), time: *presence.time.lock() };
-        if gateway.submit_apart(alive, &[]).await?.is_ok() {
-            let Some(tenure) = gateway.replica().state.brokers.tenure(id) else { continue };
-            *presence.tenure.lock() = Some(tenure);
-            *presence.confirmed.lock() = Instant::now();
-            return Ok(());
-        }
-        let Some(other) = gateway.replica().state.brokers.all().get(&id).cloned() else { continue };
-        if std::mem::replace(&mut has_waited, true) {
-            return Err(GatewayError::IdInUse { id, address: other.address.to_string() });
-        }
-        sleep(GONE_AFTER).await;
-        // The next `Alive` shows whether it was void.
-        let _ =
-            gateway.submit_apart(Command::Gone { id, alive_at: Some(other.alive_at) }, &[]).await?;
-    }
-}
-
-pub(crate) async fn keep_announcing(gateway: Arc<Gateway>) -> GatewayError {
-    loop {
-        sleep(ALIVE_INTERVAL).await;
-        match announce(&gateway).await {
-            Ok(()) => {}
-            Err(error @ GatewayError::Append(_)) => warn!(gateway.logger, "{}", error),
-            Err(error) => return error,
-        }
+        let mut draining = self.draining.lock();
+        draining.retain(|_, (_, since)| since.elapsed() < DRAIN);
+        let own = self.is_cut_off(brokers).then(|| serving.remove_entry(&self.id)).flatten();
+        let resting = draining.iter().map(|(id, (address, _))| (*id, address.clone())).chain(own);
+        Directory::new(serving, resting)
     }
 }

@@ -5,11 +5,17 @@ use std::time::Duration;
 
 use loglog_client::MemoryLog;
 
+use crate::announcer::Announcer;
 use crate::command::Command;
-use crate::error::Code::BrokerNotAvailable;
-use crate::presence::{GONE_AFTER, announce};
+use crate::error::Code::{BrokerNotAvailable, NotEnoughReplicas};
+use crate::gateway::Gateway;
+use crate::presence::GONE_AFTER;
 use crate::testing::Rig;
 use crate::testing::commands::*;
+
+async fn announce(gateway: &Gateway) -> Result<(), crate::GatewayError> {
+    Announcer::new(gateway, &|| {}).announce().await
+}
 
 #[tokio::test]
 async fn a_command_is_void_after_its_tenure_also_in_the_next() {
@@ -35,6 +41,23 @@ async fn a_command_is_void_after_its_tenure_also_in_the_next() {
         let topics: Vec<_> = it.gateway.replica().state.topics.all().keys().cloned().collect();
         assert_eq!(topics, ["first", "second", "timeless"]);
     }
+}
+
+#[tokio::test]
+async fn a_command_that_was_given_up_is_void_once_the_gateway_takes_new_ones() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let (gateway, end_connections) = (&rig.gateway, || panic!("no client has moved on"));
+    let mut announcer = Announcer::new(gateway, &end_connections);
+    announcer.announce().await.unwrap();
+    let given_up = gateway.presence.admit().unwrap();
+    gateway.presence.note_doubt();
+    assert_eq!(gateway.presence.admit().unwrap_err().code, NotEnoughReplicas);
+
+    announcer.announce().await.unwrap();
+    gateway.submit(create("new", 1, "")).await.unwrap();
+    let late = gateway.begin(given_up, &create("late", 1, ""), &[]).await.unwrap();
+    assert_eq!(late.outcome().await.unwrap_err().code, BrokerNotAvailable);
 }
 
 #[tokio::test]

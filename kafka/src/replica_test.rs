@@ -11,14 +11,14 @@ use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{Rng as _, SeedableRng as _};
 
 use crate::checkpoint;
-use crate::command::{Command, Decoded, ProducerEpoch, Summary, TimeMark, Timer, Total};
+use crate::command::{Command, Decoded, Expiry, ProducerEpoch, Summary, TimeMark, Timer, Total};
 use crate::http::digest;
 use crate::replica::Replica;
 use crate::state::{Data, Effects, State};
 use crate::testing::Rig;
 use crate::testing::commands::*;
 
-const KINDS: usize = 22;
+const KINDS: usize = 24;
 
 /// Makes commands that mostly fit the state.
 struct Dice {
@@ -92,7 +92,14 @@ impl Dice {
             27 => commit_within(producer, before, earlier.cast_signed()),
             28 => Command::DeleteGroup { group: "g".into() },
             29 => Command::DeleteOffsets { group: "g".into(), partitions: partitions(&[index]) },
-            30 => forget(earlier),
+            30 if flag => forget(earlier),
+            30 if at % 8 == 0 => Command::Switch,
+            30 => Command::Expire(Expiry {
+                sequences_before: earlier,
+                ids_before: self.offset(Some(at / 3)),
+                offsets_before: earlier,
+                groups_before: self.offset(Some(at)),
+            }),
             31 => Command::Mark,
             32 => Command::Piece {
                 mark: earlier,

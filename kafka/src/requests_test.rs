@@ -1,141 +1,24 @@
 //! Requests over a socket, to a whole gateway on a log in memory.
 
-use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::PermissionsExt;
+use std::io::Write as _;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, mpsc};
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ApiKey::*;
 use kafka_protocol::messages::*;
 use kafka_protocol::records::Record;
-use loglog_client::{MemoryLog, Offset, block_on};
+use loglog_client::block_on;
 use loglog_ingress::Owner;
 use loglog_ingress::limits::kafka::{FIELDS_MAX, OWN_BYTES, RECORDS_QUOTA, REQUEST_BYTES_MAX};
-use tokio::sync::oneshot;
 
+use crate::Options;
 use crate::command::Command;
 use crate::error::Code;
 use crate::limits::KEPT_BYTES_MAX;
-use crate::service::Service;
-use crate::testing::hex;
 use crate::testing::scene::{Scene, login, offered};
+use crate::testing::served::{Served, answer, assert_closed};
 use crate::testing::wire::{
-    Connection, DEADLINE, batch, decode, encode, errors, make, record, records, text, with_length,
+    Connection, batch, decode, encode, errors, make, record, records, text, with_length,
 };
-use crate::{Options, Server};
-
-const RIGHTS: [&str; 4] = ["read", "append", "trim", "manage"];
-
-#[derive(Clone, Default)]
-struct Told(Arc<Mutex<String>>);
-
-impl slog::Drain for Told {
-    type Ok = ();
-    type Err = slog::Never;
-
-    fn log(&self, record: &slog::Record<'_>, _: &slog::OwnedKVList) -> Result<(), slog::Never> {
-        *self.0.lock().unwrap() += &format!("{}\n", record.msg());
-        Ok(())
-    }
-}
-
-/// It knows the tokens `all`, and for each permission `only-…` and `no-…`.
-struct Served {
-    address: String,
-    log: MemoryLog,
-    service: Arc<Service>,
-    told: Told,
-    running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
-}
-
-fn access_file() -> String {
-    let client = |name: String, may: Vec<&str>| {
-        let hash = hex(&loglog_ingress::rights::hash(&name));
-        format!("[{name}]\nmay = {may:?}\ntoken = \"sha256:{hash}\"\n")
-    };
-    RIGHTS.into_iter().fold(client("all".into(), RIGHTS.into()), |file, right| {
-        let others = RIGHTS.into_iter().filter(|it| *it != right).collect();
-        file + &client(format!("only-{right}"), vec![right])
-            + &client(format!("no-{right}"), others)
-    })
-}
-
-impl Served {
-    fn start() -> Self {
-        let (log, told) = (MemoryLog::new(), Told::default());
-        let (client, logger) = (log.client().clone(), slog::Logger::root(told.clone(), slog::o!()));
-        let ((stop, stopped), (tell, started)) = (oneshot::channel(), mpsc::channel());
-        let serving = async move {
-            let folder = tempfile::tempdir().unwrap();
-            let (data, access) = (folder.path().join("data"), folder.path().join("access.toml"));
-            std::fs::write(&access, access_file()).unwrap();
-            std::fs::set_permissions(&access, PermissionsExt::from_mode(0o600)).unwrap();
-            let listen = "127.0.0.1:0".parse().unwrap();
-            let options = Options { listen, data, access: Some(access), ..Options::default() };
-            let server = Server::new(client, options, logger).unwrap();
-            let (ready, address, service) = (server.ready(), server.address(), server.service());
-            let until = async move {
-                ready.await;
-                tell.send((address.to_string(), service)).unwrap();
-                let _ = stopped.await;
-            };
-            server.serve(Box::pin(until)).await.unwrap();
-        };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let running = Some((stop, thread::spawn(move || runtime.block_on(serving))));
-        let (address, service) = started.recv_timeout(DEADLINE).unwrap();
-        Self { address, log, service, told, running }
-    }
-
-    fn connect(&self, token: &str) -> Connection {
-        let mut connection = Connection::open(&self.address);
-        assert_eq!(connection.ask(2, &login(token)).error_code, 0);
-        connection
-    }
-
-    /// The commands in the log that a client has caused.
-    fn commands(&self) -> Vec<Command> {
-        let (log, mut all) = (self.log.client(), Vec::new());
-        let mut entries = log.entries(Offset::ZERO..block_on(log.end()).unwrap());
-        while let Some(entry) = block_on(entries.next()) {
-            all.push(Command::decode(&entry.unwrap().payload).unwrap().unwrap().command);
-        }
-        all.retain(|it| {
-            !matches!(it, Command::Alive { .. } | Command::Mark | Command::Piece { .. })
-        });
-        all
-    }
-
-    fn assert_told(&self, cause: &str) {
-        let (began, told) = (Instant::now(), || self.told.0.lock().unwrap().clone());
-        while !told().contains(cause) {
-            assert!(began.elapsed() < DEADLINE, "'{cause}' is not in:\n{}", told());
-            thread::sleep(Duration::from_millis(5));
-        }
-    }
-}
-
-impl Drop for Served {
-    fn drop(&mut self) {
-        let (stop, thread) = self.running.take().unwrap();
-        drop(stop);
-        assert!(thread.join().is_ok() || thread::panicking());
-    }
-}
-
-#[track_caller]
-fn assert_closed(mut connection: Connection) {
-    let kind = connection.receive().unwrap_err().kind();
-    assert!(matches!(kind, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset), "{kind}");
-}
-
-fn answer(connection: &mut Connection, scene: &Scene, (key, version): (ApiKey, i16)) -> String {
-    let sample = scene.sample(key, version);
-    let answer = connection.exchange(&sample.request);
-    (sample.describe)(version, answer.unwrap_or_else(|it| panic!("{key:?} {version}: {it}")))
-}
 
 /// The permissions that a sample needs, and the refusal without each.
 const fn needs(key: ApiKey) -> &'static [(&'static str, Code)] {
@@ -282,7 +165,7 @@ fn a_bad_request_closes_its_connection_and_the_log_says_why() {
         (with_length(&valid[..40]), "Produce version 3 of client 'tester': it is malformed"),
         (with_length(&encode(0, &many)), "more than 131072 fields"),
         (with_length(&encode(3, &unanswered)), "acks=0"),
-        (too_long.into(), "15728641 bytes, and the limit is 15728640"),
+        (too_long.into(), "104857601 bytes, and the limit is 104857600"),
     ]) {
         let mut connection = served.connect("all");
         let produced = decode::<ProduceRequest>(3, connection.exchange(&valid).unwrap());
@@ -449,18 +332,58 @@ fn the_limit_of_kept_topics_spares_the_others() {
 #[test]
 fn the_client_of_a_void_command_is_sent_to_another_gateway() {
     let served = Served::start();
-    let mut client = served.connect("all");
-    let scene = Scene::set_up(&mut client, "t");
+    let scene = Scene::set_up(&mut served.connect("all"), "t");
     let gone = Command::Gone { id: Options::default().id, alive_at: None }.encode(0, &[]);
-    let give_up = || {
-        block_on(served.log.client().append(gone.clone())).unwrap();
-    };
-    for (request, code) in [
-        ((InitProducerId, 4), Code::CoordinatorNotAvailable),
-        ((Produce, 9), Code::NotLeaderOrFollower),
-    ] {
-        assert_eq!(refusal(&mut client, &scene, request, give_up), Some(code.code()));
+    for ((key, version), code) in
+        [((InitProducerId, 4), Code::NotCoordinator), ((Produce, 9), Code::NotLeaderOrFollower)]
+    {
+        let sample = scene.sample(key, version);
+        // The gateway's next `Alive` may come first, and close the connection.
+        let refusal = (0..20).find_map(|_| {
+            let mut client = Connection::open(&served.address);
+            client.exchange(&encode(2, &login("all"))).ok()?;
+            block_on(served.log.client().append(gone.clone())).unwrap();
+            errors(&(sample.describe)(version, client.exchange(&sample.request).ok()?)).pop()
+        });
+        assert_eq!(refusal, Some(code.code()));
     }
-    // Later batches must not overtake the one that it repeats.
-    assert_closed(client);
+}
+
+#[test]
+fn a_produce_as_large_as_kafka_takes_is_appended_in_several_entries() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    client.ask(7, &scene.create("delete"));
+    let large = batch([record("k", &"x".repeat(1_000_000))]);
+    let mut request = scene.produce(0, large.clone());
+    // Partition 2 does not exist.
+    request
+        .topic_data
+        .extend((1..104).flat_map(|it| scene.produce(it % 3, large.clone()).topic_data));
+    let topics = client.ask(9, &request).responses;
+    let offsets: Vec<_> = topics.iter().map(|it| it.partition_responses[0].base_offset).collect();
+    assert_eq!(offsets, Vec::from_iter((0..104).map(|it| if it % 3 == 2 { -1 } else { it / 3 })));
+    let last = client.ask(12, &scene.fetch(1, 34)).responses.remove(0).partitions.remove(0);
+    assert_eq!(records(last.records.unwrap())[0].value.as_ref().unwrap().len(), 1_000_000);
+}
+
+#[test]
+fn what_no_entry_can_hold_gets_a_final_error_and_no_setting_promises_it() {
+    let served = Served::start();
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    let mut create = scene.create("delete");
+    let limit = &mut create.topics[0].configs[0];
+    (limit.name, limit.value) = (text("max.message.bytes"), Some(text("50000000")));
+    client.ask(7, &create);
+    let described = answer(&mut client, &scene, (DescribeConfigs, 4));
+    assert!(described.contains(r#""max.message.bytes", value: Some("15728640")"#), "{described}");
+    let sized = |bytes: usize| batch([record("k", &"x".repeat(bytes - 75))]);
+    assert_eq!(sized(15 << 20).len(), 15 << 20);
+    for (bytes, code) in [(15 << 20, 0), ((15 << 20) + 1, Code::MessageTooLarge.code())] {
+        let produced = client.ask(9, &scene.produce(0, sized(bytes)));
+        assert_eq!(produced.responses[0].partition_responses[0].error_code, code);
+    }
+    let mut join = scene.join(text(""));
+    join.protocols[0].metadata = vec![0; 20 << 20].into();
+    assert_eq!(client.ask(3, &join).error_code, Code::InvalidRequest.code());
 }

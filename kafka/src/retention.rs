@@ -16,17 +16,14 @@ use crate::compaction::Compactor;
 use crate::error::Verdict;
 use crate::gateway::{Gateway, timed_out};
 use crate::replica::Replica;
-use crate::state::State;
 use crate::state::topics::PartitionId;
 use crate::store::RowChanges;
+use crate::{forgetting, upgrade};
 
 /// A Fetch of trimmed records fails until the trim is noticed.
 const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 /// Each look searches all partitions that have a limit.
 const LIMIT_INTERVAL: Duration = Duration::from_secs(5);
-const FORGET_AFTER_MS: u64 = 7 * 24 * 3_600_000;
-/// The same for producers when there is little room for new ones. No client retries for so long.
-const FORGET_EARLY_AFTER_MS: u64 = 3_600_000;
 
 /// The rows to drop from a partition: those whose entry lies before `at`, and those within the
 /// first `bytes` that it has ever had.
@@ -52,6 +49,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
         loop {
             sleep(LIMIT_INTERVAL).await;
             if gateway.presence.is_controller(&gateway.replica().state.brokers) {
+                let _ = upgrade::switch_if_due(&gateway).await;
                 let _ = enforce_limits(&gateway).await;
             }
         }
@@ -146,7 +144,7 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
             cuts.extend(own.map(|cut| Cut { compacted_bytes, ..cut }));
             topics.insert(topic.id, (name.clone(), topic.configured_at));
         }
-        forget(&replica.state)
+        forgetting::due(&replica.state, replica.end().get())
     };
     for starts in search(gateway, cuts).await?.chunk_by(|a, b| a.0.topic == b.0.topic) {
         let (name, configured_at) = topics[&starts[0].0.topic].clone();
@@ -157,16 +155,6 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
         gateway.submit(forget).await?;
     }
     Ok(())
-}
-
-fn forget(state: &State) -> Option<Command> {
-    let State { clock, producers, groups, .. } = state;
-    let age = if producers.is_nearly_full() { FORGET_EARLY_AFTER_MS } else { FORGET_AFTER_MS };
-    let (producers_before, groups_before) =
-        (clock.older_than(age), clock.older_than(FORGET_AFTER_MS));
-    let is_due = !state.idle_producers(producers_before, groups_before).is_empty()
-        || groups.all().values().any(|group| group.is_unused_since(groups_before));
-    is_due.then_some(Command::Forget { producers_before, groups_before })
 }
 
 /// Removes the rows that no consumer can ask for, and counts what kept topics take.

@@ -58,7 +58,7 @@ async fn a_deleted_topic_frees_its_rows() {
 }
 
 #[tokio::test]
-async fn idle_producers_and_groups_go_after_a_week() {
+async fn in_version_1_idle_producers_and_groups_go_after_a_week() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
     for command in [create("t", 1, ""), idempotent(), commit(who("", -1), 0)] {

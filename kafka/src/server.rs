@@ -5,21 +5,24 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use loglog_client::Client;
 use loglog_gateway::{Gate, Port};
+use loglog_ingress::limits::BACKLOG;
 use loglog_ingress::{ConnectionTasks, Incoming};
 use redb::Durability;
 use slog::{Logger, info, warn};
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 
+use crate::announcer::Announcer;
 use crate::command::Command;
 use crate::error::GatewayError;
 use crate::folder::Folder;
 use crate::gateway::Gateway;
 use crate::options::{Address, Options};
-use crate::presence::{self, Presence};
+use crate::presence::{DRAIN, Presence};
 use crate::service::Service;
 use crate::{checkpoint, connection, retention, timers};
 
@@ -116,31 +119,80 @@ impl Server {
         helpers.spawn(Arc::clone(&service.port.scheduler).run());
         helpers.spawn(Arc::clone(&service.port.gate).watch(move |why| warn!(logger, "{}", why)));
         let mut connections = ConnectionTasks::new(service.port.table.clone());
-        let accepting = async {
-            loop {
-                let Ok(socket) = incoming.next().await else { continue };
-                connections.spawn(socket, |socket, slot| {
-                    connection::serve(Arc::clone(service), socket, slot)
-                });
-            }
-        };
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
-        tokio::select! {
-            () = accepting => {}
-            error = runner.run(&mut applying) => return Err(error),
-            () = stop => {}
-        }
-        let Some(gateway) = service.gateway.borrow().clone() else { return Ok(()) };
-        // If this fails, the others notice the silence.
-        let gone = Command::Gone { id: runner.options.id, alive_at: None };
-        let _ = timeout(GRACE, gateway.submit_apart(gone, &[])).await;
+        let serving = async {
+            tokio::select! {
+                error = runner.run(&mut applying) => return Err(error),
+                () = stop => {}
+            }
+            let gateway = service.gateway.borrow().clone();
+            if let Some(gateway) = &gateway {
+                drain(service, gateway).await;
+            }
+            Ok(gateway)
+        };
+        let gateway = tokio::select! {
+            never = accept(service, &mut incoming, &mut connections) => match never {},
+            gateway = serving => gateway?,
+        };
+        let Some(gateway) = gateway else { return Ok(()) };
         drop(incoming);
         service.gateway.send_replace(None);
         let _ = timeout(GRACE, connections.ended()).await;
         // If this fails, the next start applies a little more.
         let _ = gateway.save(Durability::Immediate).await;
         Ok(())
+    }
+}
+
+async fn accept(
+    service: &Arc<Service>,
+    incoming: &mut Incoming,
+    connections: &mut ConnectionTasks,
+) -> Infallible {
+    let (mut current, mut is_serving) = (service.gateway.subscribe(), false);
+    loop {
+        let accepted = tokio::select! {
+            biased;
+            _ = current.changed() => None,
+            accepted = incoming.next() => Some(accepted),
+        };
+        match accepted {
+            Some(Ok(socket)) => connections.spawn(socket, |socket, slot| {
+                let current = is_serving.then(|| current.clone());
+                connection::serve(Arc::clone(service), socket, slot, current)
+            }),
+            Some(Err(_)) => {}
+            None if std::mem::replace(&mut is_serving, current.borrow().is_some()) => {
+                close_waiting(incoming);
+            }
+            None => {}
+        }
+    }
+}
+
+/// Closes the connections that the system has accepted for a tenure that is over.
+fn close_waiting(incoming: &mut Incoming) {
+    let mut next = || unconstrained(incoming.next()).now_or_never();
+    for _ in 0..BACKLOG {
+        // `Incoming` also pauses once between two portions.
+        if !matches!(next().or_else(&mut next), Some(Ok(_))) {
+            break;
+        }
+    }
+}
+
+/// Tells the other gateways of the stop, and gives clients the time to learn of those.
+async fn drain(service: &Service, gateway: &Gateway) {
+    // If this fails, the others notice the silence.
+    let gone = Command::Gone { id: gateway.presence.id, alive_at: None };
+    let _ = timeout(GRACE, gateway.submit_apart(gone, &[])).await;
+    gateway.presence.leave();
+    let has_others = gateway.presence.has_others(&gateway.replica().state.brokers);
+    if has_others && service.port.table.count() > 0 {
+        info!(gateway.logger, "stopping: sending clients to the other gateways");
+        sleep(DRAIN).await;
     }
 }
 
@@ -199,12 +251,14 @@ impl Runner {
 
     /// Catches up, and then does this gateway's share of the work.
     async fn take_part(&self, gateway: Arc<Gateway>) -> GatewayError {
+        let end_connections = || self.service.gateway.send_modify(|_| {});
+        let mut announcer = Announcer::new(&gateway, &end_connections);
         loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
                     // If this fails, it is tried again while the gateway serves.
                     let _ = retention::follow_trims(&gateway, &mut (0, 0)).await;
-                    match presence::announce(&gateway).await {
+                    match announcer.announce().await {
                         Ok(()) => break,
                         Err(GatewayError::Append(error)) if error.is_retryable() => {
                             error.to_string()
@@ -224,7 +278,7 @@ impl Runner {
             std::future::pending().await
         };
         tokio::select! {
-            error = presence::keep_announcing(own()) => error,
+            error = announcer.run() => error,
             error = duties => error,
         }
     }

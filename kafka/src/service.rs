@@ -17,12 +17,15 @@ use crate::options::Options;
 /// Clients repeat a refused request at once, which must not fill a disk.
 const REFUSALS_LOGGED_PER_SECOND: u32 = 20;
 
+/// It has changed once a connection must end.
+pub(crate) type Current = watch::Receiver<Option<Arc<Gateway>>>;
+
 pub(crate) struct Service {
     pub(crate) port: Port,
     pub(crate) quotas: Quotas,
     pub(crate) metrics: Metrics,
     pub(crate) logger: Logger,
-    /// `None` while it catches up or stops.
+    /// `None` while it catches up, and after the drain. Each change ends Kafka's connections.
     pub(crate) gateway: watch::Sender<Option<Arc<Gateway>>>,
     pub(crate) default_partitions: i32,
     pub(crate) is_open: bool,

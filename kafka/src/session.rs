@@ -3,19 +3,30 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
+use loglog_ingress::limits::kafka::UNUSED_MAX;
 use loglog_ingress::rights::Rights;
 use loglog_ingress::{Owner, Slot};
 use loglog_platform::clock::now_us;
 use loglog_platform::tls::Certificate;
 use parking_lot::Mutex;
+use tokio::time::sleep;
 
-use crate::command::ProducerEpoch;
+use crate::command::{Command, ProducerEpoch, Tenure};
+use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
-use crate::service::Service;
+use crate::service::{Current, Service};
+use crate::state::Outcome;
 
 /// Several consumers may share a connection, and join at the same time.
 const OFFERED_IDS_MAX: usize = 64;
+/// How long a connection may have no request while the gateway drains. Its client takes the close
+/// as a reason to ask for Metadata, which the gateway still answers.
+const UNUSED_IN_DRAIN: Duration = Duration::from_secs(1);
+/// How long a transaction's offsets may follow their announcement. librdkafka looks for another
+/// coordinator at most once a second.
+const OFFSETS_WAIT: Duration = Duration::from_secs(2);
 
 /// Why a connection ends.
 #[derive(Debug)]
@@ -29,6 +40,9 @@ pub(crate) struct Session {
     pub(crate) service: Arc<Service>,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) host: String,
+    /// How far the gateway had applied the log when the connection began.
+    pub(crate) began_at: u64,
+    current: Current,
     slot: Slot,
     certificate: Option<Certificate>,
     memory: Mutex<Memory>,
@@ -41,6 +55,8 @@ struct Memory {
     offered_ids: VecDeque<String>,
     /// The entry with which this connection last added to a transaction.
     added_at: Option<(ProducerEpoch, u64)>,
+    /// The producer whose last request here has announced offsets.
+    announced_offsets: Option<i64>,
     is_closed: bool,
 }
 
@@ -62,15 +78,61 @@ impl From<tokio::time::error::Elapsed> for Close {
     }
 }
 
+fn is_unchanged(current: &Current) -> bool {
+    matches!(current.has_changed(), Ok(false))
+}
+
 impl Session {
+    /// `None` unless the gateway in `current` still serves.
     pub(crate) fn new(
         service: Arc<Service>,
-        gateway: Arc<Gateway>,
+        current: Current,
         slot: Slot,
         certificate: Option<Certificate>,
         host: String,
-    ) -> Self {
-        Self { service, gateway, host, slot, certificate, memory: Mutex::default() }
+    ) -> Option<Self> {
+        let gateway = current.borrow().clone().filter(|_| is_unchanged(&current))?;
+        let (began_at, memory) = (gateway.progress.applied().get(), Mutex::default());
+        Some(Self { service, gateway, host, began_at, current, slot, certificate, memory })
+    }
+
+    /// The tenure for a command of this connection. A connection has no command in a later tenure
+    /// than its first, since its client may have moved on in between.
+    pub(crate) fn admit(&self) -> Verdict<Option<Tenure>> {
+        require!(is_unchanged(&self.current), BrokerNotAvailable);
+        self.gateway.presence.admit()
+    }
+
+    /// Appends a command of this connection, and waits until it is applied.
+    pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
+        self.admit()?;
+        self.gateway.submit(command).await
+    }
+
+    /// To be awaited while no request is open. The connection is closed when this is done.
+    pub(crate) async fn idle_too_long(&self) {
+        let in_drain = async {
+            self.gateway.presence.leaving().await;
+            sleep(UNUSED_IN_DRAIN).await;
+        };
+        tokio::select! {
+            () = sleep(UNUSED_MAX) => {}
+            () = in_drain => {}
+            true = self.misses_offsets() => {}
+        }
+    }
+
+    /// librdkafka remembers a group's coordinator even after that broker has left the Metadata. It
+    /// then sends no offsets until one of its connections opens or closes.
+    async fn misses_offsets(&self) -> bool {
+        let Some(producer) = self.memory.lock().announced_offsets.take() else { return false };
+        sleep(OFFSETS_WAIT).await;
+        let state = &self.gateway.replica().state;
+        state.transactions.is_open(producer) && !state.offsets.has_pending(producer)
+    }
+
+    pub(crate) fn expect_offsets(&self, producer: Option<i64>) {
+        self.memory.lock().announced_offsets = producer;
     }
 
     pub(crate) fn owner(&self) -> Owner {

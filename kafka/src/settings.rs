@@ -1,10 +1,12 @@
 //! The settings of a topic, under Kafka's names.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Code, Refusal, Verdict, require};
+use crate::limits::BATCH_BYTES_MAX;
 
 /// More than any sensible value needs.
 const VALUE_BYTES_MAX: usize = 128;
@@ -134,8 +136,14 @@ impl Settings {
         KNOWN.iter().map(|(name, ..)| (*name, self.get(name), self.0.contains_key(*name)))
     }
 
+    /// The value in effect. Programs set `max.message.bytes` far above what they send, so a value
+    /// that cannot be kept is lowered and not refused.
     fn get(&self, name: &str) -> &str {
-        self.0.get(name).map_or_else(|| default_of(name), String::as_str)
+        static LARGEST: LazyLock<String> = LazyLock::new(|| BATCH_BYTES_MAX.to_string());
+        let value = self.0.get(name).map_or_else(|| default_of(name), String::as_str);
+        let is_too_large =
+            name == BATCH_BYTES && value.parse().is_ok_and(|it: usize| it > BATCH_BYTES_MAX);
+        if is_too_large { &LARGEST } else { value }
     }
 
     /// `None` if the value means that there is no limit.

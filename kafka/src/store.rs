@@ -9,10 +9,14 @@ use loglog_gateway::{Damage, StoreError};
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _};
 
 use crate::rows::{Abort, Row};
+use crate::state::VERSION_TAG;
 use crate::state::table::Change;
 use crate::state::topics::PartitionId;
 
-const VERSION: u64 = 1;
+/// A store has the version of its state. So an earlier release opens it until the log's `Switch`,
+/// and refuses it afterwards.
+const VERSION_FIRST: u64 = 1;
+const VERSION_NEWEST: u64 = crate::command::VERSION_NEWEST as u64;
 /// Later versions must keep this table as it is.
 const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 const STATE: Schema<Vec<u8>, Vec<u8>> = Schema::new("state");
@@ -66,7 +70,7 @@ impl Store {
     pub(crate) fn create(file: &Path) -> StoreResult<Self> {
         let database = Database::builder().set_cache_size(CACHE_BYTES).create(file)?;
         let transaction = database.begin_write()?;
-        VERSION_ROW.write(&transaction)?.insert(&(), &VERSION)?;
+        VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_FIRST)?;
         transaction.commit()?;
         let store = Self(database);
         store.write(&Changes::default(), Durability::None).map(|()| store)
@@ -76,7 +80,7 @@ impl Store {
         let database = Database::builder().set_cache_size(CACHE_BYTES).open(file)?;
         let transaction = database.begin_read()?;
         match VERSION_ROW.read(&transaction)?.get(&())?.ok_or(Damage::Index)? {
-            VERSION => {}
+            VERSION_FIRST..=VERSION_NEWEST => {}
             later => return Err(StoreError::Later(later)),
         }
         // A write would take a table whose name is damaged for an empty one.
@@ -102,6 +106,9 @@ impl Store {
             match value {
                 Some(value) => state.insert(key, value)?,
                 None => state.remove(key)?,
+            }
+            if key.first() == Some(&VERSION_TAG) {
+                VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_NEWEST)?;
             }
         }
         for (id, changes) in &changes.partitions {

@@ -131,7 +131,8 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
     loop {
         sleep(LOOK_INTERVAL).await;
         // Only a gateway that has applied the whole log knows who is silent.
-        if !due().is_empty() && gateway.catch_up().await.is_ok() {
+        if !due().is_empty() && gateway.presence.admit().is_ok() && gateway.catch_up().await.is_ok()
+        {
             let commands = due().into_iter().inspect(|command| tell(&gateway, command));
             // What fails is due again.
             join_all(commands.map(|command| gateway.submit(command))).await;

@@ -1,6 +1,7 @@
 //! One request: who sends it in which version, and how its errors and its answer are written.
 
 use std::fmt::{self, Display};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::ApiKey;
@@ -9,9 +10,11 @@ use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{OWN_BYTES, OWN_FIELDS};
 use loglog_ingress::rights::{Right, Rights};
 
+use super::codes;
 use super::decode::decode;
 use crate::command::Command;
-use crate::error::{Code, Refusal, Verdict};
+use crate::error::{Code, Refusal, Verdict, require};
+use crate::limits::COMMAND_BYTES_MAX;
 use crate::session::{Close, Session};
 use crate::state::Outcome;
 
@@ -25,6 +28,10 @@ pub(super) struct Call<'a> {
     /// Its name in the access file.
     pub(super) name: String,
     pub(super) rights: Rights,
+    /// The length of its body.
+    pub(super) bytes: usize,
+    /// Whether the answer has a code after which a client asks the same gateway again.
+    pub(super) repeats_here: AtomicBool,
 }
 
 /// The bytes of an answer, with its length.
@@ -36,13 +43,6 @@ pub(crate) struct Answer {
     pub(super) _permit: Option<Permit>,
 }
 
-/// What a request is about. Clients expect other error codes for each.
-enum Subject {
-    Topic,
-    Group,
-    Transaction,
-}
-
 impl Display for Call<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?} version {} of client '{}'", self.key, self.version, self.client)
@@ -50,25 +50,17 @@ impl Display for Call<'_> {
 }
 
 impl Call<'_> {
-    const fn subject(&self) -> Subject {
-        use ApiKey::*;
-        match self.key {
-            JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
-            | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Subject::Group,
-            InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn => {
-                Subject::Transaction
-            }
-            _ => Subject::Topic,
-        }
-    }
-
+    /// Checks the permission, and that the request is not too large for a command.
     pub(super) fn may(&self, right: Right) -> Verdict {
-        let code = match self.subject() {
-            Subject::Topic => Code::TopicAuthorizationFailed,
-            Subject::Group => Code::GroupAuthorizationFailed,
-            Subject::Transaction => Code::TransactionalIdAuthorizationFailed,
-        };
-        self.rights.check_right(&self.name, right).map_err(|it| Refusal::new(code, it.message))
+        let code = codes::not_allowed(self.key);
+        self.rights.check_right(&self.name, right).map_err(|it| Refusal::new(code, it.message))?;
+        require!(
+            self.bytes <= COMMAND_BYTES_MAX || self.key == ApiKey::Produce,
+            InvalidRequest,
+            "it has {} bytes, and only a Produce may have more than {COMMAND_BYTES_MAX}",
+            self.bytes
+        );
+        Ok(())
     }
 
     /// Checks the permission, and catches up with the log.
@@ -79,7 +71,7 @@ impl Call<'_> {
 
     pub(super) async fn submit(&self, right: Right, command: Command) -> Verdict<Outcome> {
         self.may(right)?;
-        self.session.gateway.submit(command).await
+        self.session.submit(command).await
     }
 
     /// The error code for the answer. It counts a refusal, and logs its cause.
@@ -89,43 +81,18 @@ impl Call<'_> {
 
     fn refuse(&self, refusal: &Refusal) -> i16 {
         let Session { service, host, .. } = self.session;
-        // Many programs create their topics at each start.
+        // Many programs create their topics at each start, and an outage is logged once.
         if let Some(why) = &refusal.why
-            && refusal.code != Code::TopicAlreadyExists
+            && !matches!(refusal.code, Code::TopicAlreadyExists | Code::NotEnoughReplicas)
         {
             service.tell("refused a request", host, format_args!("{self}: {why}"));
         }
-        let code = self.as_understood(refusal.code);
+        let code = codes::as_understood(self.key, self.version, refusal.code);
+        if matches!(code, Code::NotEnoughReplicas | Code::CoordinatorLoadInProgress) {
+            self.repeats_here.store(true, Relaxed);
+        }
         service.metrics.errors.get_or_create(&[("code", code.to_string())]).inc();
         code.code()
-    }
-
-    /// Clients give up on a code that they do not expect for a request, or in its version.
-    const fn as_understood(&self, code: Code) -> Code {
-        match code {
-            // The command was void, so its client can safely send it to another gateway.
-            Code::BrokerNotAvailable => match self.key {
-                ApiKey::Produce | ApiKey::DeleteRecords => Code::NotLeaderOrFollower,
-                ApiKey::CreateTopics | ApiKey::CreatePartitions | ApiKey::DeleteTopics => {
-                    Code::NotController
-                }
-                _ => self.as_understood(Code::RequestTimedOut),
-            },
-            Code::RequestTimedOut | Code::KafkaStorageError => match (self.key, self.subject()) {
-                (ApiKey::Fetch | ApiKey::ListOffsets, _) => Code::NotLeaderOrFollower,
-                (ApiKey::Metadata, _) => Code::LeaderNotAvailable,
-                (ApiKey::OffsetFetch, _) => Code::NotCoordinator,
-                (_, Subject::Group | Subject::Transaction) => Code::CoordinatorNotAvailable,
-                (_, Subject::Topic) => code,
-            },
-            Code::ProducerFenced => match (self.key, self.version) {
-                (ApiKey::TxnOffsetCommit, _) | (ApiKey::InitProducerId, ..4) | (_, ..2) => {
-                    Code::InvalidProducerEpoch
-                }
-                _ => code,
-            },
-            _ => code,
-        }
     }
 
     pub(super) fn close(&self, why: impl Display) -> Close {
@@ -185,6 +152,10 @@ impl Call<'_> {
         let mut bytes = self.header(length);
         bytes.reserve(length);
         response.encode(&mut bytes, self.version).map_err(failed)?;
-        Ok(Answer { pieces: vec![bytes.freeze()], is_last: false, _permit: Some(permit) })
+        // A closed connection makes the client look for another gateway.
+        let gateway = &self.session.gateway;
+        let is_last = self.repeats_here.load(Relaxed)
+            && gateway.presence.is_cut_off(&gateway.replica().state.brokers);
+        Ok(Answer { pieces: vec![bytes.freeze()], is_last, _permit: Some(permit) })
     }
 }

@@ -12,9 +12,9 @@ use uuid::Uuid;
 
 use super::{Call, distinct, text, why};
 use crate::command::Command;
+use crate::directory::Directory;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
-use crate::presence::Directory;
 use crate::settings::Settings;
 use crate::state::topics::{Topic, check_name};
 
@@ -115,7 +115,7 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
     );
     let command =
         Command::CreateTopic { name: name.to_owned(), partitions, settings: Settings::default() };
-    timeout_at(until, gateway.submit(command))
+    timeout_at(until, call.session.submit(command))
         .await
         .map_err(|_| Code::LeaderNotAvailable)?
         .map(drop)

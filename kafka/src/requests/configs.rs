@@ -190,7 +190,7 @@ async fn change(
             configured_at: topic.configured_at,
             settings,
         };
-        match gateway.submit(command).await {
+        match call.session.submit(command).await {
             // Another change came first.
             Err(refusal) if refusal.code == Code::NotLeaderOrFollower => {}
             outcome => return outcome.map(drop),

@@ -12,13 +12,13 @@ use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch_answer::{self, Fetched};
-use super::{Answer, Call};
+use super::{Answer, Call, check_not_moved};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
 use crate::log_reads;
 use crate::replica::{Bounds, Replica, Watched};
 use crate::rows::{Body, Row};
-use crate::session::Close;
+use crate::session::{Close, Session};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
 use crate::timers::duration;
@@ -66,6 +66,7 @@ pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> 
 async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Permit)> {
     call.may(Right::Read)?;
     let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
+    require!(!gateway.presence.is_leaving(), NotLeaderOrFollower);
     let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
     let (mut needed, mut is_fresh) = (0, false);
     loop {
@@ -78,7 +79,7 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
         let mut permit = quota.take(call.session.owner(), needed).await;
         // Answers get smaller while many are unread, so that slow consumers do not stop the others.
         let bytes_max = permit.grow_modestly(size(request.max_bytes)).min(size(request.max_bytes));
-        let plan = plan(gateway, request, bytes_max).await?;
+        let plan = plan(call.session, request, bytes_max).await?;
         // The first batch may be larger than that.
         if !permit.resize(plan.bytes) {
             needed = plan.bytes;
@@ -103,16 +104,18 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
 }
 
 async fn plan(
-    gateway: &Arc<Gateway>,
+    Session { gateway, began_at, .. }: &Session,
     request: &Arc<FetchRequest>,
     bytes_max: usize,
 ) -> Verdict<Plan> {
-    if let Ok(Some(plan)) = Plan::make(gateway, request, bytes_max, false) {
+    let began_at = *began_at;
+    if let Ok(Some(plan)) = Plan::make(gateway, began_at, request, bytes_max, false) {
         return Ok(plan);
     }
     let request = Arc::clone(request);
-    let plan =
-        gateway.with_store(move |gateway| Plan::make(gateway, &request, bytes_max, true)).await?;
+    let plan = gateway
+        .with_store(move |gateway| Plan::make(gateway, began_at, &request, bytes_max, true))
+        .await?;
     Ok(plan.expect("it may use the store"))
 }
 
@@ -120,6 +123,7 @@ impl Plan {
     /// `None` if it needs the store and may not use it.
     fn make(
         gateway: &Gateway,
+        began_at: u64,
         request: &FetchRequest,
         bytes_max: usize,
         may_use_store: bool,
@@ -128,7 +132,8 @@ impl Plan {
             (Self::default(), request.isolation_level == READ_COMMITTED);
         for (topic, wanted) in wanted(request) {
             let replica = gateway.replica();
-            let (id, bounds) = match find(&replica, topic, wanted) {
+            let stays = check_not_moved(gateway, &replica, began_at, topic, wanted.partition);
+            let (id, bounds) = match stays.and_then(|()| find(&replica, topic, wanted)) {
                 Ok(found) => found,
                 Err(refusal) => {
                     plan.partitions.push(Err(refusal));

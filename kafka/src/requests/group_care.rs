@@ -80,7 +80,7 @@ pub(super) async fn delete(call: &Call<'_>, request: DeleteGroupsRequest) -> Del
         let deleting = async {
             prepared.clone()?;
             require!(gateway.replica().state.groups.get(&name).is_some(), GroupIdNotFound);
-            gateway.submit(Command::DeleteGroup { group: name.to_string() }).await
+            call.session.submit(Command::DeleteGroup { group: name.to_string() }).await
         };
         let deleted = deleting.await;
         results.push(message!(DeletableGroupResult {

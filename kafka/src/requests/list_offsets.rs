@@ -11,6 +11,7 @@ use redb::Durability;
 use super::Call;
 use super::fetch::READ_COMMITTED;
 use crate::error::{Code, Refusal, Verdict};
+use crate::limits::BATCH_BYTES_MAX;
 use crate::log_reads;
 use crate::records::Batch;
 use crate::rows::{Body, Row};
@@ -107,8 +108,7 @@ async fn find_from(
 ) -> Verdict<Option<Matches>> {
     let (gateway, quotas, owner) =
         (&call.session.gateway, &call.session.service.quotas, call.session.owner());
-    let _permit =
-        quotas.records.take(owner, loglog_ingress::limits::kafka::REQUEST_BYTES_MAX).await;
+    let _permit = quotas.records.take(owner, BATCH_BYTES_MAX).await;
     if gateway.replica().unsaved(id).is_some_and(|it| it.rows[0].base < offsets.end) {
         gateway.save(Durability::None).await?;
     }

@@ -81,6 +81,7 @@ async fn join_as(
     request: &JoinGroupRequest,
     id: &str,
 ) -> Verdict<JoinGroupResponse> {
+    call.may(Right::Read)?;
     let (session, name, offer) = (call.session, request.group_id.as_str(), offer(call, request)?);
     enter(call, name).await?;
     if request.member_id.is_empty() && offer.instance.is_none() && call.version >= ASKS_FOR_ID {
@@ -96,7 +97,7 @@ async fn join_as(
             protocol_type: request.protocol_type.to_string(),
             offer: offer.clone(),
         };
-        session.gateway.submit(join).await?;
+        session.submit(join).await?;
         let closed = wait(&session.gateway, name, |replica| {
             let group = replica.state.groups.get(name).ok_or(Code::UnknownMemberId)?;
             let is_open = group.member(id, offer.instance.as_ref())?.is_joining;
@@ -168,7 +169,7 @@ pub(super) async fn sync(call: &Call<'_>, request: SyncGroupRequest) -> SyncGrou
                 .iter()
                 .map(|it| (it.member_id.to_string(), it.assignment.to_vec().into()))
                 .collect();
-            gateway.submit(Command::Sync { who: who.clone(), assignments }).await?;
+            call.session.submit(Command::Sync { who: who.clone(), assignments }).await?;
         }
         wait(gateway, &who.group, |replica| assignment(replica.state.groups.of(&who)?, &who)).await
     };
@@ -191,7 +192,7 @@ fn assignment(group: &Group, who: &Membership) -> Verdict<Option<SyncGroupRespon
 }
 
 /// Renews a member's session. Returns its group's phase, and whether it is the leader.
-async fn hear(call: &Call<'_>, who: &Membership) -> Verdict<(Phase, bool)> {
+pub(super) async fn hear(call: &Call<'_>, who: &Membership) -> Verdict<(Phase, bool)> {
     enter(call, &who.group).await?;
     let gateway = &call.session.gateway;
     let looking = gateway.look(|replica| {
@@ -220,7 +221,7 @@ pub(super) async fn leave(call: &Call<'_>, request: LeaveGroupRequest) -> LeaveG
     let (gateway, prepared) = (&call.session.gateway, call.prepare(Right::Read).await);
     let leave = |who: Membership| async move {
         require!(gateway.replica().state.groups.get(&who.group).is_some(), UnknownMemberId);
-        gateway.submit(Command::Leave { who, timer: None }).await
+        call.session.submit(Command::Leave { who, timer: None }).await
     };
     if prepared.is_err() {
         return message!(LeaveGroupResponse { error_code: call.code(&prepared) });

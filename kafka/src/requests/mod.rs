@@ -11,6 +11,7 @@ macro_rules! message {
 
 mod call;
 mod cluster;
+mod codes;
 mod configs;
 mod decode;
 mod fetch;
@@ -27,6 +28,7 @@ mod transactions;
 use std::collections::HashSet;
 use std::hash::Hash;
 use std::ops::RangeInclusive;
+use std::sync::atomic::AtomicBool;
 
 use bytes::{Buf as _, Bytes};
 use futures_util::future::BoxFuture;
@@ -35,7 +37,9 @@ use kafka_protocol::protocol::StrBytes;
 use loglog_ingress::rights::Rights;
 
 use self::call::{Answer, Call};
-use crate::error::Verdict;
+use crate::error::{Verdict, require};
+use crate::gateway::Gateway;
+use crate::replica::Replica;
 use crate::session::{Close, Session};
 use crate::state::Outcome;
 
@@ -142,7 +146,8 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
         Close::because(format!("request {number} of client '{client}' is not known"))
     })?;
     let (correlation, name, rights) = (header.correlation_id, String::new(), Rights::NONE);
-    Ok(Call { session, key, version, correlation, client, name, rights })
+    let (bytes, repeats_here) = (frame.len(), AtomicBool::new(false));
+    Ok(Call { session, key, version, correlation, client, name, rights, bytes, repeats_here })
 }
 
 fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
@@ -184,6 +189,20 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::IncrementalAlterConfigs => by!(configs::edit),
         _ => return Err(call.close("this request is not supported")),
     })
+}
+
+/// Refuses a partition that has gone to a gateway that joined after the connection `began_at`.
+/// Nothing else would tell the client of that gateway.
+fn check_not_moved(
+    gateway: &Gateway,
+    replica: &Replica,
+    began_at: u64,
+    topic: &str,
+    index: i32,
+) -> Verdict {
+    let has_moved = replica.state.brokers.has_moved(gateway.presence.id, began_at, topic, index);
+    require!(!has_moved, NotLeaderOrFollower);
+    Ok(())
 }
 
 fn text(text: &str) -> StrBytes {

@@ -9,7 +9,7 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
 use loglog_ingress::rights::Right;
 
-use super::membership::membership;
+use super::membership::{hear, membership};
 use super::{Call, each_of, text};
 use crate::command::{Command, Position};
 use crate::error::require;
@@ -31,8 +31,15 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
         });
         (topic.name.to_string(), partitions.collect())
     });
-    let command = Command::Commit { who, within: None, offsets: offsets.collect() };
-    let mut next = each_of(call.submit(Right::Read, command).await);
+    let committing = async {
+        call.may(Right::Read)?;
+        // A member's commits all pass through its coordinator, which also keeps them in order.
+        if who.generation >= 0 {
+            hear(call, &who).await?;
+        }
+        call.session.submit(Command::Commit { who, within: None, offsets: offsets.collect() }).await
+    };
+    let mut next = each_of(committing.await);
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             message!(OffsetCommitResponsePartition {

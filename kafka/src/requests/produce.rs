@@ -1,4 +1,4 @@
-//! Produce: checks each batch, and appends those that pass as one entry.
+//! Produce: checks each batch, and appends those that pass.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -9,14 +9,13 @@ use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Answer, Begun, Call, each_of, why};
-use crate::command::{ByTopic, Command, Produced, Tenure};
+use super::{Answer, Begun, Call, check_not_moved, each_of, why};
+use crate::command::{ByTopic, Command, Produced};
 use crate::error::{Code, Verdict, require};
-use crate::gateway::{Gateway, Submitted, timed_out};
-use crate::limits::KEPT_BYTES_MAX;
+use crate::gateway::{Submitted, timed_out};
+use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
 use crate::records::{self, Batch, Inspected};
-use crate::session::Close;
-use crate::state::Outcome;
+use crate::session::{Close, Session};
 use crate::timers::duration;
 
 /// A batch without compression up to this size is checked on the network's thread, which takes
@@ -26,6 +25,11 @@ const CHECKED_AT_ONCE_BYTES: usize = 256 << 10;
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// From this version on, a transactional batch adds its partition to the transaction.
 const ADDS_PARTITIONS: i16 = 12;
+/// A request is cut into entries of this size, unless a single batch is larger. Other clients'
+/// commands then wait behind no more than this.
+const ENTRY_BYTES: usize = 4 << 20;
+/// What a batch takes in its command, beside its topic's name.
+const SUMMARY_BYTES: usize = 64;
 
 /// One partition's batch.
 struct Part {
@@ -35,15 +39,23 @@ struct Part {
     admitted: Verdict<bool>,
 }
 
+/// The batches of one entry.
+#[derive(Default)]
+struct Draft {
+    batches: Vec<Produced>,
+    data: Vec<Bytes>,
+    bytes: usize,
+}
+
+/// An entry, and the number of its batches.
+type Sent<'a> = (Verdict<Submitted<'a>>, usize);
+
 pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
     let began = Instant::now();
     let (request, permit) = call.decode::<ProduceRequest>(&body).await?;
     let (acks, mut parts) = (request.acks, ByTopic::new());
     // A producer that gets no answers would not repeat its request.
-    let (timeout_ms, tenure) = match acks {
-        0 => (i32::MAX, None),
-        _ => (request.timeout_ms, call.session.gateway.presence.tenure()),
-    };
+    let timeout_ms = if acks == 0 { i32::MAX } else { request.timeout_ms };
     let until = began + duration(timeout_ms).max(TIMEOUT_MIN);
     for topic in request.topic_data {
         let mut partitions = Vec::new();
@@ -54,25 +66,26 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         }
         parts.push((topic.name.to_string(), partitions));
     }
-    let submitted = timeout_at(until, submit(&call, tenure, &mut parts))
-        .await
-        .unwrap_or_else(|_| Err(timed_out()));
+    let drafts = draft(&call, acks, until, &mut parts).await;
+    let sent = submit(&call, acks, until, drafts).await;
     // Otherwise later batches of this connection could overtake those that it has to repeat.
-    let runs_alone = submitted.is_err();
+    let runs_alone = sent.iter().any(|(submitted, _)| submitted.is_err());
     let answer = async move {
         let _permit = permit;
-        let outcome = match submitted {
-            Ok(Some(it)) => {
-                timeout_at(until, it.outcome()).await.unwrap_or_else(|_| Err(timed_out()))
-            }
-            nothing => nothing.map(|_| Outcome::default()),
-        };
+        let mut offsets = Vec::new();
+        for (submitted, count) in sent {
+            let outcome = timeout_at(until, async { submitted?.outcome().await }).await;
+            let next = each_of(outcome.unwrap_or_else(|_| Err(timed_out())));
+            offsets.extend(std::iter::repeat_with(next).take(count));
+        }
         call.session.service.metrics.produce_seconds.observe(began.elapsed().as_secs_f64());
         // A closed connection makes the client look for another gateway.
-        let is_last = outcome.is_err();
-        let response = respond(&call, parts, outcome);
+        let is_in_doubt =
+            offsets.iter().any(|it| it.as_ref().is_err_and(|it| it.code == Code::RequestTimedOut));
+        let response = respond(&call, parts, offsets);
         if acks != 0 {
-            return Ok(Answer { is_last, ..call.answer(&response)? });
+            let answer = call.answer(&response)?;
+            return Ok(Answer { is_last: answer.is_last || is_in_doubt, ..answer });
         }
         let mut partitions = response.responses.iter().flat_map(|it| &it.partition_responses);
         match partitions.find_map(|it| Code::try_from_code(it.error_code)) {
@@ -92,14 +105,25 @@ async fn inspect(call: &Call<'_>, acks: i16, bytes: Bytes) -> Verdict<Inspected>
 }
 
 /// Whether the topic is kept, if its settings allow the batch.
-fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<bool> {
-    let topics = &gateway.replica().state.topics;
+fn admit(
+    session: &Session,
+    acks: i16,
+    topic: &str,
+    index: i32,
+    batch: &Inspected,
+) -> Verdict<bool> {
+    let (gateway, replica) = (&session.gateway, session.gateway.replica());
+    let topics = &replica.state.topics;
     let (is_kept, settings) = (topics.find(topic, index)?.1.is_kept, &topics.get(topic)?.settings);
+    if acks != 0 {
+        check_not_moved(gateway, &replica, session.began_at, topic, index)?;
+    }
     let (length, max) = (batch.summary.length as u64, settings.batch_bytes_max());
     require!(
         length <= max,
         MessageTooLarge,
-        "a batch has {length} bytes, and '{topic}' allows {max}: raise its max.message.bytes"
+        "a batch has {length} bytes, and '{topic}' allows {max}: raise its max.message.bytes, \
+         which can be at most {BATCH_BYTES_MAX}"
     );
     require!(
         batch.keyless.is_empty() || !settings.is_compacted(),
@@ -116,48 +140,80 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
     Ok(is_kept)
 }
 
-/// `None` if no batch is admitted.
-async fn submit<'a>(
-    call: &Call<'a>,
-    tenure: Option<Tenure>,
+/// Decides which batches are admitted, and shares these out among entries.
+async fn draft(
+    call: &Call<'_>,
+    acks: i16,
+    until: Instant,
     parts: &mut ByTopic<Part>,
-) -> Verdict<Option<Submitted<'a>>> {
-    let gateway = &call.session.gateway;
-    let (mut batches, mut data, mut is_fresh) = (Vec::new(), Vec::new(), false);
+) -> Vec<Draft> {
+    let (session, gateway) = (call.session, &call.session.gateway);
+    let serves = if acks == 0 { Ok(None) } else { session.admit() };
+    let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
     for (topic, partitions) in parts {
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
             let Ok(batch) = &part.inspected else { continue };
-            let mut admitted = admit(gateway, topic, *index, batch);
-            if admitted.is_err() && !std::mem::replace(&mut is_fresh, true) {
-                gateway.catch_up().await?;
-                admitted = admit(gateway, topic, *index, batch);
+            let admit = || serves.clone().and_then(|_| admit(session, acks, topic, *index, batch));
+            part.admitted = admit();
+            if part.admitted.is_err() && serves.is_ok() && fresh.is_none() {
+                let caught_up = timeout_at(until, gateway.catch_up()).await;
+                fresh = Some(caught_up.unwrap_or_else(|_| Err(timed_out())));
+                part.admitted = admit();
             }
-            part.admitted = admitted;
+            if let (Err(_), Some(Err(stale))) = (&part.admitted, &fresh) {
+                part.admitted = Err(stale.clone());
+            }
             let Ok(is_kept) = part.admitted else { continue };
             if is_kept {
                 gateway.kept_bytes.fetch_add(bytes.len() as u64, Relaxed);
             }
-            call.session.service.metrics.produced_bytes.inc_by(bytes.len() as u64);
-            batches.push(Produced {
+            session.service.metrics.produced_bytes.inc_by(bytes.len() as u64);
+            let size = bytes.len() + topic.len() + SUMMARY_BYTES;
+            let draft = match drafts.last_mut() {
+                Some(last) if last.bytes + size <= ENTRY_BYTES => last,
+                _ => drafts.push_mut(Draft::default()),
+            };
+            draft.bytes += size;
+            draft.batches.push(Produced {
                 topic: topic.clone(),
                 partition: *index,
                 batch: batch.summary,
             });
-            data.push(bytes);
+            draft.data.push(bytes);
         }
     }
-    if batches.is_empty() {
-        return Ok(None);
-    }
-    gateway
-        .begin(tenure, &Command::Produce { batches, adds: call.version >= ADDS_PARTITIONS }, &data)
-        .await
-        .map(Some)
+    drafts
 }
 
-fn respond(call: &Call<'_>, parts: ByTopic<Part>, outcome: Verdict<Outcome>) -> ProduceResponse {
-    let (mut next, mut namable) = (each_of(outcome), records::KEYLESS_NAMED_MAX);
+/// Gives the entries their places in the pipeline. None follows one that was refused.
+async fn submit<'a>(
+    call: &Call<'a>,
+    acks: i16,
+    until: Instant,
+    drafts: Vec<Draft>,
+) -> Vec<Sent<'a>> {
+    let (session, mut sent) = (call.session, Vec::<Sent<'a>>::new());
+    for Draft { batches, data, .. } in drafts {
+        let count = batches.len();
+        let command = Command::Produce { batches, adds: call.version >= ADDS_PARTITIONS };
+        let submitting = async {
+            if let Some((Err(refusal), _)) = sent.last() {
+                return Err(refusal.clone());
+            }
+            // Without answers nothing is repeated, so such a batch is never late.
+            let tenure = if acks == 0 { None } else { session.admit()? };
+            session.gateway.begin(tenure, &command, &data).await
+        };
+        let submitted = timeout_at(until, submitting).await.unwrap_or_else(|_| Err(timed_out()));
+        sent.push((submitted, count));
+    }
+    sent
+}
+
+fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) -> ProduceResponse {
+    let (mut offsets, mut namable) = (offsets.into_iter(), records::KEYLESS_NAMED_MAX);
+    let mut next = || offsets.next().expect("each admitted batch has a verdict");
     let mut respond = |topic: &str, index, part: Part| {
         let keyless = match (&part.inspected, &part.admitted) {
             (Ok(batch), Err(refusal)) if refusal.code == Code::InvalidRecord => &batch.keyless[..],

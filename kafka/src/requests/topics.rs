@@ -69,8 +69,9 @@ async fn create_one(
         configs: Some(configs.collect())
     });
     if !only_validates {
-        result.topic_id =
-            uuid(gateway.submit(Command::CreateTopic { name, partitions, settings }).await?.at);
+        result.topic_id = uuid(
+            call.session.submit(Command::CreateTopic { name, partitions, settings }).await?.at,
+        );
     }
     Ok(result)
 }
@@ -87,7 +88,7 @@ pub(super) async fn grow(
             .clone()
             .and_then(|()| gateway.replica().state.topics.check_growth(&name, total));
         if grown.is_ok() && !request.validate_only {
-            grown = gateway.submit(Command::AddPartitions { name, total }).await.map(drop);
+            grown = call.session.submit(Command::AddPartitions { name, total }).await.map(drop);
         }
         results.push(message!(CreatePartitionsTopicResult {
             name: topic.name,
@@ -105,7 +106,7 @@ pub(super) async fn delete(call: &Call<'_>, request: DeleteTopicsRequest) -> Del
         let deleting = async {
             prepared.clone()?;
             let id = gateway.replica().state.topics.get(&name)?.id;
-            gateway.submit(Command::DeleteTopic { name: name.to_string(), id }).await
+            call.session.submit(Command::DeleteTopic { name: name.to_string(), id }).await
         };
         let deleted = deleting.await;
         results.push(message!(DeletableTopicResult {
@@ -126,7 +127,7 @@ pub(super) async fn delete_records(
     for topic in request.topics {
         let command =
             prepared.clone().and_then(|()| deletion(&gateway.replica().state.topics, &topic));
-        let mut next = each_of(async { gateway.submit(command?).await }.await);
+        let mut next = each_of(async { call.session.submit(command?).await }.await);
         let partitions = topic.partitions.iter().map(|partition| {
             let start = next();
             message!(DeleteRecordsPartitionResult {

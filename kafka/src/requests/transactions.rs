@@ -59,7 +59,9 @@ pub(super) async fn init(
 fn without_coordinator(refusal: Refusal) -> Refusal {
     let code = match refusal.code {
         Code::TransactionalIdAuthorizationFailed => Code::ClusterAuthorizationFailed,
-        Code::RequestTimedOut | Code::BrokerNotAvailable => Code::CoordinatorLoadInProgress,
+        Code::RequestTimedOut | Code::BrokerNotAvailable | Code::NotEnoughReplicas => {
+            Code::CoordinatorLoadInProgress
+        }
         code => code,
     };
     Refusal { code, ..refusal }
@@ -109,13 +111,16 @@ pub(super) async fn add_offsets(
 ) -> AddOffsetsToTxnResponse {
     let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
     let added = add(call, who, Vec::new()).await;
+    call.session.expect_offsets(added.is_ok().then_some(request.producer_id.0));
     message!(AddOffsetsToTxnResponse { error_code: call.code(&added) })
 }
 
 /// Returns an end of the log at which the client still waited for this request. A client that gives
 /// up on a request closes its connection.
 async fn check_awaited(call: &Call<'_>) -> Verdict<u64> {
-    call.prepare(Right::Append).await?;
+    call.may(Right::Append)?;
+    call.session.admit()?;
+    call.session.gateway.catch_up().await?;
     let end = call.session.gateway.progress.applied().get();
     require!(!call.session.is_closed(), CoordinatorNotAvailable);
     Ok(end)

@@ -10,7 +10,12 @@ use crate::command::Tenure;
 use crate::error::{Verdict, require};
 use crate::options::Address;
 
-pub(crate) struct Brokers(Table<i32, Broker>);
+pub(crate) struct Brokers {
+    living: Table<i32, Broker>,
+    /// The version that each has announced since this process began. It is not stored, so apply
+    /// must not read it.
+    versions: BTreeMap<i32, u8>,
+}
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Broker {
@@ -21,7 +26,7 @@ pub(crate) struct Broker {
 
 impl Default for Brokers {
     fn default() -> Self {
-        Self(Table::new(b'B'))
+        Self { living: Table::new(b'B'), versions: BTreeMap::new() }
     }
 }
 
@@ -41,35 +46,55 @@ const fn mix(mut bits: u64) -> u64 {
 
 impl Brokers {
     pub(super) fn table(&mut self) -> &mut dyn Stored {
-        &mut self.0
+        &mut self.living
     }
 
     pub(crate) fn all(&self) -> &BTreeMap<i32, Broker> {
-        &self.0
+        &self.living
     }
 
     pub(crate) fn tenure(&self, id: i32) -> Option<Tenure> {
-        self.0.get(&id).map(|it| Tenure { id, since: it.first_alive_at })
+        self.living.get(&id).map(|it| Tenure { id, since: it.first_alive_at })
     }
 
     /// Whether this gateway runs the timers of a group or a transactional producer.
     pub(crate) fn coordinates(&self, id: i32, name: &str) -> bool {
-        choose(self.0.keys().copied(), name, 0) == Some(id)
+        choose(self.living.keys().copied(), name, 0) == Some(id)
     }
 
-    pub(super) fn alive(&mut self, at: u64, id: i32, address: Address) -> Verdict {
-        require!(
-            self.0.get(&id).is_none_or(|it| it.address == address),
-            DuplicateBrokerRegistration
-        );
-        let first_alive_at = self.tenure(id).map_or(at, |it| it.since);
-        self.0.insert(id, Broker { address, alive_at: at, first_alive_at });
-        Ok(())
+    /// Whether another gateway than `id` has joined at offset `since` or later, and leads this
+    /// partition.
+    pub(crate) fn has_moved(&self, id: i32, since: u64, topic: &str, index: i32) -> bool {
+        let mut new =
+            self.living.iter().filter(|(it, of)| **it != id && of.first_alive_at >= since);
+        new.any(|(it, _)| choose(self.living.keys().copied(), topic, index) == Some(*it))
     }
 
-    pub(super) fn gone(&mut self, id: i32, alive_at: Option<u64>) {
-        if alive_at.is_none() || alive_at == self.0.get(&id).map(|it| it.alive_at) {
-            self.0.remove(&id);
-        }
+    pub(crate) fn all_know(&self, version: u8) -> bool {
+        self.living.keys().all(|id| self.versions.get(id).is_some_and(|it| *it >= version))
+    }
+
+    /// Returns the offset of the previous `Alive` in this tenure.
+    pub(super) fn alive(
+        &mut self,
+        at: u64,
+        id: i32,
+        address: Address,
+        version: u8,
+    ) -> Verdict<Option<u64>> {
+        let before = self.living.get(&id);
+        require!(before.is_none_or(|it| it.address == address), DuplicateBrokerRegistration);
+        let (first_alive_at, before) =
+            (before.map_or(at, |it| it.first_alive_at), before.map(|it| it.alive_at));
+        self.living.insert(id, Broker { address, alive_at: at, first_alive_at });
+        self.versions.insert(id, version);
+        Ok(before)
+    }
+
+    /// Returns the gateway's address, unless the command is void.
+    pub(super) fn gone(&mut self, id: i32, alive_at: Option<u64>) -> Option<Address> {
+        self.living.get(&id).filter(|it| alive_at.is_none_or(|at| at == it.alive_at))?;
+        self.versions.remove(&id);
+        self.living.remove(&id).map(|it| it.address)
     }
 }

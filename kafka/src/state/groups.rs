@@ -1,6 +1,6 @@
 //! Which groups exist, and how much they may hold.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::group::{Group, Phase};
 use super::table::{Stored, Table};
@@ -23,6 +23,11 @@ impl Groups {
 
     pub(crate) fn all(&self) -> &BTreeMap<String, Group> {
         &self.0
+    }
+
+    /// Whether nine tenths of the limit are reached.
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.0.len() >= GROUPS_MAX / 10 * 9
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Group> {
@@ -103,5 +108,9 @@ impl Groups {
 
     pub(super) fn forget(&mut self, before: u64) {
         self.0.remove_where(|_, group| group.is_unused_since(before));
+    }
+
+    pub(super) fn forget_named(&mut self, names: &BTreeSet<String>) {
+        self.0.remove_where(|name, _| names.contains(name));
     }
 }

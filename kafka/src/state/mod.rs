@@ -6,6 +6,7 @@
 
 pub(crate) mod brokers;
 mod clock;
+mod expiry;
 pub(crate) mod group;
 mod groups;
 mod offsets;
@@ -19,7 +20,7 @@ use self::clock::Clock;
 use self::groups::Groups;
 use self::offsets::Offsets;
 use self::producers::Producers;
-use self::table::Stored;
+use self::table::{Stored, Table};
 use self::topics::{PartitionId, Topics};
 use self::transactions::{Ended, Transactions};
 use crate::command::{
@@ -27,11 +28,25 @@ use crate::command::{
 };
 use crate::error::{Code, Verdict, require};
 use crate::limits::PRODUCERS_MAX;
+use crate::options::Address;
 use crate::records::crc_of_records;
 use crate::rows::{Abort, Row};
 
+/// The stored key of the state's version begins with this byte.
+pub(crate) const VERSION_TAG: u8 = b'V';
+
+/// The version of the commands that apply follows. Version 1 has no row.
+struct Version(Table<(), u8>);
+
+impl Default for Version {
+    fn default() -> Self {
+        Self(Table::new(VERSION_TAG))
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct State {
+    version: Version,
     pub(crate) brokers: Brokers,
     pub(crate) clock: Clock,
     pub(crate) topics: Topics,
@@ -57,6 +72,10 @@ pub(crate) struct Outcome {
     pub(crate) each: Vec<Verdict<i64>>,
     /// How the producer goes on.
     pub(crate) producer: Option<ProducerEpoch>,
+    /// For an `Alive`: the offset of the previous one in its tenure.
+    pub(crate) alive_before: Option<u64>,
+    /// For a `Gone` by which a gateway says that it stops: its id and address.
+    pub(crate) leaver: Option<(i32, Address)>,
 }
 
 /// What commands have done outside the state.
@@ -75,7 +94,21 @@ impl State {
         tables.extend(self.producers.tables());
         tables.extend(self.transactions.tables());
         tables.extend(self.offsets.tables());
+        tables.push(&mut self.version.0);
         tables
+    }
+
+    pub(crate) fn version(&self) -> u8 {
+        self.version.0.get(&()).copied().unwrap_or(1)
+    }
+
+    /// How many producers do not count towards their limit, since they have one of their own.
+    fn exempt_producers(&self) -> usize {
+        if self.version() > 1 { self.transactions.count() } else { 0 }
+    }
+
+    pub(crate) fn is_nearly_full_of_producers(&self) -> bool {
+        self.producers.is_nearly_full(self.exempt_producers())
     }
 
     /// Carries out the command of the entry at offset `at`.
@@ -89,10 +122,14 @@ impl State {
         let mut outcome = Outcome { at, ..Outcome::default() };
         match command {
             Command::Alive { id, address, time } => {
-                self.brokers.alive(at, id, address)?;
+                let known = data.bytes.first().copied().unwrap_or(1);
+                outcome.alive_before = self.brokers.alive(at, id, address, known)?;
                 time.into_iter().filter(|it| it.offset < at).for_each(|it| self.clock.note(it));
             }
-            Command::Gone { id, alive_at } => self.brokers.gone(id, alive_at),
+            Command::Gone { id, alive_at } => {
+                let address = self.brokers.gone(id, alive_at);
+                outcome.leaver = address.filter(|_| alive_at.is_none()).map(|it| (id, it));
+            }
             Command::CreateTopic { name, partitions, settings } => {
                 self.topics.create(at, name, partitions, settings)?;
             }
@@ -124,14 +161,17 @@ impl State {
                 }
             }
             Command::InitProducer { name: None, .. } => {
-                self.producers.check_room()?;
+                self.producers.check_room(self.exempt_producers())?;
                 let producer = ProducerEpoch { id: at.cast_signed(), epoch: 0 };
                 self.producers.note_use(at, producer.id);
                 outcome.producer = Some(producer);
             }
             Command::InitProducer { name: Some(name), timeout_ms, current } => {
                 if !self.transactions.knows(&name) {
-                    self.producers.check_room()?;
+                    match self.version() {
+                        1 => self.producers.check_room(0)?,
+                        _ => self.transactions.check_room()?,
+                    }
                 }
                 let (producer, ended) = self.transactions.init(at, name, timeout_ms, current)?;
                 outcome.producer = Some(self.conclude(at, producer, ended, effects));
@@ -189,6 +229,8 @@ impl State {
                 self.offsets.remove_where(|name, _| self.groups.get(name).is_none());
             }
             Command::Mark | Command::Piece { .. } => {}
+            Command::Switch => self.version.0.insert((), 2),
+            Command::Expire(expiry) => self.expire(expiry),
         }
         Ok(outcome)
     }
@@ -222,7 +264,8 @@ impl State {
         if let Some(producer) = batch.producer {
             self.transactions.check_writer(producer, batch.is_transactional)?;
             let crc = if batch.is_transactional { crc_of_records(data.bytes) } else { 0 };
-            if let Some((first, first_crc)) = self.producers.check(at, id, producer, batch)? {
+            let repeated = self.producers.check(at, id, producer, batch, self.version())?;
+            if let Some((first, first_crc)) = repeated {
                 // After an abort, librdkafka uses the sequence of an unanswered batch for other
                 // records. That batch may lie in the aborted transaction, or have come late into
                 // this one. With this code the client aborts again, and takes a new epoch.
@@ -233,6 +276,9 @@ impl State {
                     "the batch has the sequence of one in an ended transaction: abort this one"
                 );
                 return Ok(first);
+            }
+            if !self.producers.knows(producer.id) {
+                self.producers.check_room(self.exempt_producers())?;
             }
             if batch.is_transactional {
                 if adds {

@@ -44,10 +44,31 @@ impl Offsets {
         [&mut self.committed, &mut self.pending]
     }
 
-    pub(crate) fn of(&self, group: &str) -> impl Iterator<Item = (PartitionId, &Position)> {
+    fn rows_of(&self, group: &str) -> impl Iterator<Item = (PartitionId, &Committed)> {
         let rows = self.committed.range((group.to_owned(), PartitionId::default())..);
-        rows.take_while(move |((name, _), _)| name == group)
-            .map(|((_, id), it)| (*id, &it.position))
+        rows.take_while(move |((name, _), _)| name == group).map(|((_, id), it)| (*id, it))
+    }
+
+    pub(crate) fn of(&self, group: &str) -> impl Iterator<Item = (PartitionId, &Position)> {
+        self.rows_of(group).map(|(id, it)| (id, &it.position))
+    }
+
+    /// The partitions in which the group's last commit lies before this offset of the log.
+    pub(super) fn committed_before(
+        &self,
+        group: &str,
+        before: u64,
+    ) -> impl Iterator<Item = PartitionId> {
+        self.rows_of(group).filter(move |(_, it)| it.at < before).map(|(id, _)| id)
+    }
+
+    /// Whether the producer's open transaction has offsets.
+    pub(crate) fn has_pending(&self, producer: i64) -> bool {
+        self.pending.range((producer, Key::default())..).next().is_some_and(|it| it.0.0 == producer)
+    }
+
+    pub(super) fn groups_with_pending(&self) -> BTreeSet<&str> {
+        self.pending.keys().map(|(_, (name, _))| name.as_str()).collect()
     }
 
     /// The partitions in which an open transaction may still move the group.

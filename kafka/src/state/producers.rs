@@ -16,7 +16,7 @@ pub(crate) struct Producers {
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Producer {
     used_at: u64,
-    /// It has come back after `Forget`, so its sequences in other partitions may be missing.
+    /// Its sequences were forgotten once, so those of some partitions may be missing.
     was_forgotten: bool,
     /// When a topic was first deleted to which it had written.
     lost_topic_at: Option<u64>,
@@ -53,13 +53,14 @@ impl Producers {
         self.producers.len()
     }
 
-    /// Whether nine tenths of a limit are reached.
-    pub(crate) fn is_nearly_full(&self) -> bool {
-        self.count() >= PRODUCERS_MAX / 10 * 9 || self.sequences.len() >= SEQUENCES_MAX / 10 * 9
+    /// Whether nine tenths of a limit are reached. So many producers are `exempt` from theirs.
+    pub(super) fn is_nearly_full(&self, exempt: usize) -> bool {
+        self.count() >= PRODUCERS_MAX / 10 * 9 + exempt
+            || self.sequences.len() >= SEQUENCES_MAX / 10 * 9
     }
 
     /// Each producer, and the entry of its last use.
-    pub(super) fn uses(&self) -> impl Iterator<Item = (i64, u64)> {
+    pub(crate) fn uses(&self) -> impl Iterator<Item = (i64, u64)> {
         self.producers.iter().map(|(id, it)| (*id, it.used_at))
     }
 
@@ -67,9 +68,18 @@ impl Producers {
         self.producers.contains_key(&id)
     }
 
-    pub(super) fn check_room(&self) -> Verdict {
+    fn partitions_of(&self, producer: i64) -> impl Iterator<Item = PartitionId> {
+        let keys = self.sequences.range((producer, PartitionId::default())..).map(|(key, _)| key);
+        keys.take_while(move |key| key.0 == producer).map(|key| key.1)
+    }
+
+    pub(super) fn has_sequences(&self, producer: i64) -> bool {
+        self.partitions_of(producer).next().is_some()
+    }
+
+    pub(super) fn check_room(&self, exempt: usize) -> Verdict {
         require!(
-            self.count() < PRODUCERS_MAX,
+            self.count() < PRODUCERS_MAX + exempt,
             PolicyViolation,
             "there are {PRODUCERS_MAX} producers: use each for many records"
         );
@@ -90,9 +100,10 @@ impl Producers {
         id: PartitionId,
         producer: ProducerEpoch,
         batch: &Summary,
+        version: u8,
     ) -> Verdict<Option<(i64, u32)>> {
         let Some(known) = self.sequences.get(&(producer.id, id)) else {
-            return self.check_first(at, id, producer.id, batch.sequence).map(|()| None);
+            return self.check_first(at, id, producer.id, batch.sequence, version).map(|()| None);
         };
         require!(producer.epoch >= known.epoch, InvalidProducerEpoch);
         let batches = if producer.epoch == known.epoch { &known.batches[..] } else { &[] };
@@ -106,7 +117,14 @@ impl Producers {
     }
 
     /// Checks a producer's first batch in a partition.
-    fn check_first(&self, at: u64, id: PartitionId, producer: i64, sequence: i32) -> Verdict {
+    fn check_first(
+        &self,
+        at: u64,
+        id: PartitionId,
+        producer: i64,
+        sequence: i32,
+        version: u8,
+    ) -> Verdict {
         // A later entry could give out a higher id.
         require!(producer.cast_unsigned() < at, UnknownProducerId);
         match self.producers.get(&producer) {
@@ -116,11 +134,8 @@ impl Producers {
             Some(known) if !known.was_forgotten => {
                 require!(sequence == 0, OutOfOrderSequenceNumber)
             }
-            Some(_) => require!(sequence == 0, UnknownProducerId),
-            None => {
-                require!(sequence == 0, UnknownProducerId);
-                self.check_room()?;
-            }
+            // Kafka lets a forgotten producer count on, and some clients rely on that.
+            _ => require!(sequence == 0 || version > 1, UnknownProducerId),
         }
         require!(
             self.sequences.len() < SEQUENCES_MAX,
@@ -158,6 +173,13 @@ impl Producers {
             self.producers.update(id, |it| it.lost_topic_at = it.lost_topic_at.or(Some(at)));
         }
         self.sequences.remove_where(|(_, partition), _| partition.topic == topic);
+    }
+
+    pub(super) fn forget_sequences(&mut self, producer: i64) {
+        for id in self.partitions_of(producer).collect::<Vec<_>>() {
+            self.sequences.remove(&(producer, id));
+        }
+        self.producers.update(&producer, |it| it.was_forgotten = true);
     }
 
     pub(super) fn forget(&mut self, ids: &[i64]) {

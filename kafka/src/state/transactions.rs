@@ -8,10 +8,12 @@ use super::table::{Stored, Table};
 use super::topics::PartitionId;
 use crate::command::{ProducerEpoch, Transactional};
 use crate::error::{Code, Verdict, require};
-use crate::limits::{NAME_BYTES_MAX, SEQUENCES_MAX};
+use crate::limits::{NAME_BYTES_MAX, SEQUENCES_MAX, TRANSACTIONAL_BYTES_MAX};
 
 /// Kafka reserves the highest epoch, and clients may rely on that.
 const EPOCH_MAX: i16 = i16::MAX - 1;
+/// What a transactional id takes in memory beside two copies of its name.
+const ID_BYTES: usize = 320;
 
 pub(crate) struct Transactions {
     /// The present producer of each `transactional.id`.
@@ -59,7 +61,8 @@ type Step = (ProducerEpoch, Option<Ended>);
 impl Default for Transactions {
     fn default() -> Self {
         let open = Table::weighed(b'X', |_, open: &Open| open.partitions.len());
-        Self { ids: Table::new(b'N'), holders: Table::new(b'H'), open }
+        let ids = Table::weighed(b'N', |name: &String, _| ID_BYTES + 2 * name.len());
+        Self { ids, holders: Table::new(b'H'), open }
     }
 }
 
@@ -87,11 +90,26 @@ impl Transactions {
         self.ids.len()
     }
 
-    pub(super) fn is_holder(&self, producer: i64) -> bool {
+    /// Whether nine tenths of the memory for ids are used.
+    pub(crate) const fn is_nearly_full(&self) -> bool {
+        self.ids.weight() >= TRANSACTIONAL_BYTES_MAX / 10 * 9
+    }
+
+    pub(super) fn check_room(&self) -> Verdict {
+        require!(
+            self.ids.weight() < TRANSACTIONAL_BYTES_MAX,
+            PolicyViolation,
+            "the transactional ids of the last hour take {} MiB: use each for many transactions",
+            TRANSACTIONAL_BYTES_MAX >> 20
+        );
+        Ok(())
+    }
+
+    pub(crate) fn is_holder(&self, producer: i64) -> bool {
         self.holders.contains_key(&producer)
     }
 
-    pub(super) fn is_open(&self, producer: i64) -> bool {
+    pub(crate) fn is_open(&self, producer: i64) -> bool {
         self.open.contains_key(&producer)
     }
 

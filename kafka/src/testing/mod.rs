@@ -2,6 +2,7 @@
 
 pub(crate) mod commands;
 pub(crate) mod scene;
+pub(crate) mod served;
 pub(crate) mod wire;
 
 use std::sync::Arc;

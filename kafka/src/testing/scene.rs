@@ -133,7 +133,7 @@ impl Scene {
         })
     }
 
-    fn commit(&self) -> OffsetCommitRequest {
+    pub(crate) fn commit(&self) -> OffsetCommitRequest {
         use offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
         let partition = make!(OffsetCommitRequestPartition { committed_offset: 2 });
         let topic = make!(OffsetCommitRequestTopic { name: self.name(), partitions: [partition] });

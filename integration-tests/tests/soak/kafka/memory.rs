@@ -68,7 +68,7 @@ fn tiny_elements(trial: &Trial, scene: &Scene) {
     let (mut names, count) = (encode(0, &MetadataRequest::default()), REQUEST_BYTES_MAX / 2 - 20);
     names.splice(names.len() - 4.., (count as u32).to_be_bytes());
     names.extend(vec![0; 2 * count]);
-    assert_eq!(crowd(trial, "15 MiB of empty names", 96, &names), 0);
+    assert_eq!(crowd(trial, "100 MiB of empty names", 24, &names), 0);
 
     let repeated = |batch, times| {
         let mut request = scene.produce(0, batch);
@@ -87,6 +87,7 @@ fn tiny_elements(trial: &Trial, scene: &Scene) {
         ("records without keys", 4, repeated(keyless, 19_000)),
         ("topics with all their settings", 8, encode(7, &topics)),
         ("fetches that wait", 32, encode(4, &waiting)),
+        ("large batches", 4, repeated(batch([record("k", &"v".repeat(1_000_000))]), 104)),
         ("small batches", 8, repeated(batch([record("k", &"v".repeat(4000))]), 3800)),
     ] {
         // The quota for answers may be full, so an answer is no proof.
