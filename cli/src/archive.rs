@@ -78,11 +78,13 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     }
     tokio::select! {
         outcome = archive(args, at) => outcome,
-        () = signals::overdue() => {
-            let message = "stopped before the last entries were archived: the next run takes them";
-            Err(Stop::new(Exit::Unavailable, message))
-        }
+        () = signals::overdue() => Err(unfinished()),
     }
+}
+
+fn unfinished() -> Stop {
+    let message = "stopped before the last entries were archived: the next run takes them";
+    Stop::new(Exit::Unavailable, message)
 }
 
 async fn archive(args: Args, at: &Endpoints) -> Outcome {
@@ -90,9 +92,14 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
     let bar = progress(Some(1), false);
     let (outages, others) = (Notices::new(&bar), Notices::new(&bar));
     let limit = args.every.map_or(ONCE_RETRY_MAX, |_| Duration::MAX);
-    let open =
-        async || Ok(Archiver::new(at.nodes().connect().await?, &url, args.cursor.clone()).await?);
-    let mut archiver = outages.retry(limit, open).await?;
+    let open = async || -> Outcome<Archiver> {
+        Ok(Archiver::new(at.nodes().connect().await?, &url, args.cursor.clone()).await?)
+    };
+    let until_signal = async || match open().await {
+        Err(Stop::Failure(Exit::Unavailable, _)) if signals::is_asked() => Ok(None),
+        opened => opened.map(Some),
+    };
+    let mut archiver = outages.retry(limit, until_signal).await?.ok_or_else(unfinished)?;
     let (first, has_hole) = (Cell::new(None), Cell::new(false));
     let tell = |event| match event {
         ArchiverEvent::Left(Range { start, end }) => {

@@ -6,12 +6,24 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
-use loglog_cli_common::tell;
+use loglog_cli_common::{signals, tell};
 
 /// A trouble that lasts is told again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 /// Short, since a link may be up only for a moment.
 pub(crate) const RETRY_WAIT: Duration = Duration::from_millis(200);
+
+/// Repeats the `start` of a command that runs until a signal, while the log is unavailable. `None`
+/// if the signal comes first. The command must listen for it.
+pub(crate) async fn wait_for_log<T>(start: impl AsyncFnMut() -> Outcome<T>) -> Outcome<Option<T>> {
+    let notices = Notices::new(&ProgressBar::hidden());
+    tokio::select! {
+        started = notices.retry(Duration::MAX, start) => {
+            started.inspect(|_| notices.recovered("the log answers")).map(Some)
+        }
+        () = signals::asked() => Ok(None),
+    }
+}
 
 /// Reports one kind of trouble without flooding standard error.
 pub(crate) struct Notices {

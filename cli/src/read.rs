@@ -13,6 +13,7 @@ use loglog_proto::{Length, Offset};
 
 use crate::checkpoint::Checkpoint;
 use crate::moment;
+use crate::notices::wait_for_log;
 use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
@@ -56,7 +57,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "BYTES", value_parser = loglog::units::parse_bytes_or_plain)]
     max: Option<u64>,
 
-    /// Also print new entries as they come, until interrupted
+    /// Also print new entries as they come, until interrupted. Without -n and --to, waits while no
+    /// node answers
     #[arg(short, long, conflicts_with_all = ["raw", "max"])]
     follow: bool,
 
@@ -122,11 +124,21 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     if let Some(path) = &args.path {
         return files::run(path, args.from, wanted);
     }
-    let client = at.connect().await?;
-    // Linearizable, so that it includes entries that were just appended.
-    let ends = if args.stale { client.known_ends().await } else { client.ends().await };
-    let ends = ends.map_err(|error| no_leader(stop(&error)))?;
-    let from = args.from.find(&client, ends).await?;
+    let start = async || {
+        let client = at.connect().await?;
+        // Linearizable, so that it includes entries that were just appended.
+        let ends = if args.stale { client.known_ends().await } else { client.ends().await };
+        let ends = ends.map_err(|error| no_leader(stop(&error)))?;
+        Ok((args.from.find(&client, ends).await?, ends, client))
+    };
+    // A read that has an end is not done when a signal comes.
+    let started = if args.follow && args.number.is_none() && args.to.is_none() {
+        signals::listen();
+        wait_for_log(start).await?
+    } else {
+        Some(start().await?)
+    };
+    let Some((from, ends, client)) = started else { return Ok(()) };
     if args.follow {
         return follow(&client, from, wanted, None).await;
     }

@@ -20,6 +20,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
+use crate::notices::wait_for_log;
 use loglog_cli_common::admin::AdminAt;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
@@ -47,14 +48,19 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
-    let admins = args.admin.all(at).await?;
+    let is_live = !args.json && !args.once && std::io::stdout().is_terminal();
+    let admins = match args.admin.all(at).await {
+        Err(Stop::Failure(Exit::Unavailable, _)) if is_live => {
+            signals::listen();
+            let Some(_) = wait_for_log(async || at.connect().await).await? else { return Ok(()) };
+            args.admin.all(at).await?
+        }
+        found => found?,
+    };
     if args.json {
         return print_json(&admins).await;
     }
-    if args.once || !std::io::stdout().is_terminal() {
-        return print_once(&admins).await;
-    }
-    watch(admins).await
+    if is_live { watch(admins).await } else { print_once(&admins).await }
 }
 
 /// Asks all nodes at the same time.

@@ -51,6 +51,7 @@ mod recover;
 mod repair;
 mod retired;
 mod snapshots;
+mod start_order;
 mod stranger;
 mod strangers;
 mod syscalls;
