@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
 
-from history import History, Partition, Reading, Sent
+from history import History, Outage, Partition, Reading, Sent
 from timeouts import DELIVERY_SECONDS
 
 Violations = Iterator[tuple[str, str]]
@@ -20,15 +20,17 @@ NOTICE_SECONDS = 6.5
 def check(history: History) -> list[tuple[str, str]]:
     found = [*history.noticed, *check_servers(history), *check_commits(history)]
     found += check_failures(history)
-    for reading in [*history.reference.values(), *history.readings]:
-        found += check_reading(history, reading)
-    # Otherwise a record that is missing may only be late.
-    if history.is_complete:
-        records = [record for it in history.reference.values() for record in it.records]
-        visible: Visible = {}
-        for offset, key in records:
+    visible: Visible = {}
+    for reading in history.reference.values():
+        for offset, key in reading.records:
             if key in history.sent:
                 visible.setdefault(key, []).append(offset)
+    stored = [history.sent[key] for key in visible if history.sent[key].failure]
+    allowed = {key: copies_max(history, stored, it) for key, it in history.sent.items()}
+    for reading in [*history.reference.values(), *history.readings]:
+        found += check_reading(history, reading, allowed)
+    # Otherwise a record that is missing may only be late.
+    if history.is_complete:
         found += check_writes(history, visible)
         found += check_groups(history, visible)
         for reading in history.readings:
@@ -38,21 +40,40 @@ def check(history: History) -> list[tuple[str, str]]:
     return found
 
 
-def may_be_doubled(history: History, sent: Sent) -> bool:
-    """When a record times out, an idempotent producer sends all others again in a new epoch.
+def copies_max(history: History, stored: list[Sent], sent: Sent) -> int:
+    """How often a record may be in its partition. `stored` are the failed records that are there.
 
-    A broker cannot know these as repeats. So a record can get a second copy if it was in flight
-    when an outage began, and another record of its producer timed out before it was answered.
+    When a record times out, librdkafka sends all unanswered records again in a new epoch, and no
+    broker can know these as repeats. So each further copy needs such a timeout, and a request that
+    was stored but not answered. There are two occasions for that:
+
+    - The record was in flight when an outage began.
+    - A request has only the time that is left to its first record, which after a long outage is
+      nearly none. That record then fails, although it is stored.
     """
-    return not sent.transaction and any(
-        other.writer == sent.writer and outage.began_at < other.reported_at < sent.reported_at
-        for outage in history.outages
-        if sent.sent_at - NOTICE_SECONDS < outage.began_at < sent.reported_at
-        for other in history.failed
+    if sent.transaction:
+        return 1
+
+    def total_outage(at: float) -> Outage | None:
+        found = (it for it in history.outages if it.is_total and it.began_at < at < it.ended_at)
+        return next(found, None)
+
+    def timeouts(among: list[Sent], since: float) -> list[float]:
+        own = (it.reported_at for it in among if it.writer == sent.writer)
+        return [at for at in own if since < at < sent.reported_at]
+
+    last = total_outage(sent.reported_at)
+    if last and sent.sent_at >= last.began_at + NOTICE_SECONDS:
+        return 0
+    was_in_flight = last is None and any(
+        sent.sent_at < min(it.began_at + NOTICE_SECONDS, it.ended_at)
+        and timeouts(history.failed, max(it.began_at, sent.sent_at))
+        for it in history.outages
     )
+    return 1 + was_in_flight + sum(not total_outage(at) for at in timeouts(stored, sent.sent_at))
 
 
-def check_reading(history: History, reading: Reading) -> Violations:
+def check_reading(history: History, reading: Reading, allowed: dict[str, int]) -> Violations:
     who = f"{reading.reader} in {reading.partition}"
     for (before, _), (after, _) in pairwise(reading.records):
         if after <= before:
@@ -67,10 +88,13 @@ def check_reading(history: History, reading: Reading) -> Violations:
         if sent is None or sent.partition != reading.partition:
             yield "invented", f"{what}, which nobody has sent there"
             continue
-        earlier, is_excused = offsets[key][:], may_be_doubled(history, sent)
+        earlier, is_excused = offsets[key][:], allowed[key] > 1
         offsets[key].append(offset)
-        if len(earlier) > is_excused:
-            yield "doubled", f"{what} and at {earlier}"
+        if len(earlier) >= allowed[key]:
+            if earlier:
+                yield "doubled", f"{what} and at {earlier}"
+            else:
+                yield "queued", f"{what}, which was sent and given up while the log was down"
             continue
         is_first = not earlier and (is_whole or not is_excused)
         for series, is_in in {"first": is_first, "acknowledged": offset == sent.offset}.items():
@@ -78,7 +102,7 @@ def check_reading(history: History, reading: Reading) -> Violations:
                 if sent.number < (before := newest.get((sent.writer, series), 0)):
                     yield "reordered", f"{what}, after its writer's record {before}"
                 newest[sent.writer, series] = sent.number
-        # Of two copies, the second is acknowledged.
+        # Of several copies, the last is acknowledged.
         if sent.offset not in (None, offset) and not (is_excused and offset < sent.offset):
             yield "offsets", f"{what}, but its acknowledgement says {sent.offset}"
         if sent.transaction and history.transactions[sent.transaction] == "aborted":

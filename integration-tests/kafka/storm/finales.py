@@ -4,7 +4,7 @@ import signal
 import time
 from contextlib import ExitStack, closing, nullcontext
 
-from cluster import Server
+from cluster import Cluster, Server
 from faults import Faults, paused
 from network import CLIENTS, DELAY_REQUESTS, broken, port
 from probe import Probe
@@ -20,11 +20,14 @@ def outage(faults: Faults) -> None:
     kinds = faults.node_faults()
     how = faults.random.choice(["killed", "paused", "cut off from all"])
     victims = faults.random.sample(faults.nodes, faults.random.choice([2, 2, 3]))
-    length = DELIVERY_SECONDS + faults.random.uniform(1, 6)
+    length = DELIVERY_SECONDS + faults.random.uniform(2, 10)
+    detail = f"{len(victims)} nodes for {length:.1f} s"
+    # The last of Kafka's brokers goes on storing batches, since nobody can shrink its quorum.
+    is_total = isinstance(faults.cluster, Cluster)
     with ExitStack() as stack:
         for victim in victims:
             stack.enter_context(kinds[f"node {how}"](victim))
-        with faults.history.fault(f"majority {how}", f"{len(victims)} nodes for {length:.1f} s"):
+        with faults.history.fault(f"majority {how}", detail, is_total):
             time.sleep(length)
     faults.cluster.wait_until_whole()
 

@@ -37,6 +37,8 @@ class Outage:
 
     began_at: float
     ended_at: float = math.inf
+    # Whether no gateway reaches the log, so that all must refuse batches.
+    is_total: bool = False
 
 
 @dataclass
@@ -81,8 +83,8 @@ class History:
         print(f"{clock}.{int(now % 1 * 1000):03} {event} {detail}\n", end="", flush=True)
 
     @contextmanager
-    def fault(self, name: str, detail: str) -> Iterator[None]:
+    def fault(self, name: str, detail: str, is_total: bool = False) -> Iterator[None]:
         self.note(f"fault: {name}", detail)
-        self.outages.append(outage := Outage(time.monotonic()))
+        self.outages.append(outage := Outage(time.monotonic(), is_total=is_total))
         yield
         outage.ended_at = time.monotonic()

@@ -150,7 +150,7 @@ class AfterAnOutage(unittest.TestCase):
         self.a = self.sent(0, -0.1, DELIVERY_SECONDS, failure="_MSG_TIMED_OUT")
         self.b = self.sent(1, 1, DELIVERY_SECONDS + 0.5, is_acknowledged=True, offset=3)
         self.c = self.sent(2, 2, DELIVERY_SECONDS + 0.5, is_acknowledged=True, offset=4)
-        self.outage = Outage(self.BEGAN, self.BEGAN + DELIVERY_SECONDS + 0.4)
+        self.outage = Outage(self.BEGAN, self.BEGAN + DELIVERY_SECONDS + 0.4, is_total=True)
         self.keys, self.others = "abcbc", []
         self.processed = None
 
@@ -208,9 +208,29 @@ class AfterAnOutage(unittest.TestCase):
         self.a.writer = "other"
         self.finds("doubled", "offsets")
 
-    def test_no_copy_for_a_timeout_before_the_outage(self) -> None:
-        self.outage.began_at = self.a.reported_at + 0.1
-        self.finds("doubled", "offsets", "stalled")
+    def test_no_copy_of_a_record_that_failed_within_the_outage(self) -> None:
+        self.b = self.sent(1, 0.1, DELIVERY_SECONDS + 0.2, failure="_MSG_TIMED_OUT")
+        self.finds("doubled")
+        self.outage.ended_at = self.b.reported_at - 0.1
+        self.finds()
+
+    def test_a_record_that_only_met_refusals_is_not_there(self) -> None:
+        self.outage.began_at = self.a.sent_at - NOTICE_SECONDS - 0.1
+        self.keys, self.b.offset, self.c.offset = "abc", 1, 2
+        self.finds("queued")
+        self.outage.is_total = False
+        self.finds()
+
+    def test_a_timeout_in_flight_after_the_outage_allows_one_copy(self) -> None:
+        self.outage.began_at, self.outage.ended_at = 0, self.a.reported_at - 0.1
+        self.finds()
+        self.keys, self.b.offset, self.c.offset = "abcbbc", 4, 5
+        self.finds("doubled")
+
+    def test_a_timeout_in_the_queue_after_the_outage_allows_none(self) -> None:
+        self.outage.began_at, self.outage.ended_at = 0, self.a.reported_at - 0.1
+        self.keys, self.b.offset, self.c.offset = "bcbc", 2, 3
+        self.finds("doubled", "offsets")
 
     def test_the_second_copy_is_the_acknowledged_one(self) -> None:
         self.b.offset = 1

@@ -182,11 +182,14 @@ class Idempotent(Writer):
 
     def work(self) -> None:
         producer = self.new_producer({"enable.idempotence": True, **timeouts.IDEMPOTENT})
-        while self.goes_on(self.random.uniform(0, 0.3)):
+        while not self.stopping.is_set():
             partition = self.random.choice(INPUTS)
             for _ in range(self.random.randint(1, 4)):
                 self.send(producer, partition)
-            producer.poll(0)
+            # It waits in `poll`, so that the history has the true time of each failure.
+            until = time.monotonic() + self.random.uniform(0, 0.3) * self.slowness
+            while (left := until - time.monotonic()) > 0:
+                producer.poll(left + 0.001)
         producer.flush()
 
 
