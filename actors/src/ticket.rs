@@ -3,7 +3,8 @@
 //! It travels with the request through the actors. Wherever it is dropped unanswered (an actor
 //! panics, a queue dies with it), the client learns that the outcome is unknown, and may ask again.
 //!
-//! Keeps:  every request is answered exactly once while its connection lives.
+//! Keeps:  every request is answered exactly once while its connection lives; what a request
+//!         holds is returned before its answer leaves, so the client's next request finds it free.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -108,6 +109,15 @@ impl Route {
     pub(crate) fn audit(&self, change: AuditedChange) {
         self.audit.get_or_init(|| change);
     }
+
+    /// Gives up this share of the route first: the connection's thread may send the answers, and
+    /// take the next request, before this thread goes on.
+    fn reply(self: Arc<Self>, responses: Vec<Response>) {
+        let connection = Arc::clone(&self.connection);
+        drop(self);
+        // A connection that is gone needs no answer.
+        let _ = connection.tell(Replies(responses));
+    }
 }
 
 impl Ticket {
@@ -135,6 +145,7 @@ impl Ticket {
         let route = self.route.take().expect("a ticket is closed once");
         match (route.audit.get(), &answer) {
             (Some(change), Answer::Managed(managed)) => change.answered(&managed.message),
+            (Some(change), Answer::Cursor(offset)) => change.answered(format_args!("at {offset}")),
             (Some(change), Answer::Refused(why)) => change.answered(format_args!("refused: {why}")),
             _ => {}
         }
@@ -146,6 +157,7 @@ impl Ticket {
                 route.state.view.measure_lags(&mut managed.members);
                 ResponseBody::Managed(managed)
             }
+            Answer::Cursor(offset) => ResponseBody::Cursor(offset),
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),
         };
         (route, Response { id: self.id, body })
@@ -171,8 +183,7 @@ impl Drop for Ticket {
                 been done, so send it again";
             let (route, response) =
                 self.close(Answer::Refused(Refusal::new(Code::Interrupted, message)));
-            // A connection that is gone needs no answer.
-            let _ = route.connection.tell(Replies(vec![response]));
+            route.reply(vec![response]);
         }
     }
 }
@@ -224,7 +235,6 @@ impl PendingReplies {
 
     fn send(self) {
         self.measure();
-        // A connection that is gone needs no answer.
-        let _ = self.route.connection.tell(Replies(self.responses));
+        self.route.reply(self.responses);
     }
 }

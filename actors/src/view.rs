@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use loglog_core::log::names::{Cursor, NamedWriters};
-use loglog_core::{Committed, ConsensusStatus, PeerProgress};
+use loglog_core::{Committed, ConsensusStatus, PeerProgress, Role};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
 use loglog_proto::response::Hold;
@@ -104,10 +104,30 @@ impl LogView {
         self.reader.lock().clone()
     }
 
-    /// How consensus stood last; `None` while the storage group is down.
+    /// How consensus stood last; `None` while the storage group is down. While consensus
+    /// [is stuck](Self::is_stuck), the status names no leader.
     #[must_use]
     pub fn consensus(&self) -> Option<ConsensusStatus> {
-        self.consensus.lock().map(|(status, _)| status)
+        let (mut status, due) = (*self.consensus.lock())?;
+        if self.is_stuck_at(due) {
+            status.leader = None;
+            if status.role == Role::Leader {
+                status.role = Role::Follower;
+            }
+        }
+        Some(status)
+    }
+
+    /// Whether the status of consensus has expired, so that the other members may have elected
+    /// another leader. Nobody can take over from a node that is alone, so its clients wait.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        let due = self.consensus.lock().map(|(_, due)| due);
+        due.is_some_and(|due| self.is_stuck_at(due))
+    }
+
+    fn is_stuck_at(&self, due: Instant) -> bool {
+        Instant::now() >= due && !self.peers.lock().is_empty()
     }
 
     /// Whether this node gets what is new in the log.

@@ -10,7 +10,9 @@ use loglog_client::{Client, Cursor, Entry};
 use loglog_proto::Offset;
 use tokio::time::sleep;
 
+use crate::names;
 use crate::notices::Notices;
+use crate::read::From;
 
 /// How often it is saved while entries come all the time. So many are done again after a crash.
 const SAVE_EVERY: Duration = Duration::from_secs(1);
@@ -27,10 +29,15 @@ pub(crate) struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// The cursor with this name, if it can be saved there again. A reader that `follows` the log
-    /// waits through outages when it saves.
-    pub(crate) async fn find(client: &Client, name: &str, follows: bool) -> Outcome<Self> {
-        let cursor = client.cursor(name).await.map_err(|error| stop(&error))?;
+    /// The cursor with this name, if it can be saved there again. A new one begins at `start`. A
+    /// reader that `follows` the log waits through outages when it saves.
+    pub(crate) async fn find(
+        client: &Client,
+        name: &str,
+        start: Option<From>,
+        follows: bool,
+    ) -> Outcome<Self> {
+        let cursor = names::open(client, name, start).await?;
         let outage_max = if follows { Duration::MAX } else { Duration::ZERO };
         Ok(Self { name: name.to_owned(), cursor, outage_max, done: None, saved: Instant::now() })
     }

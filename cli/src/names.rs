@@ -6,7 +6,7 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::table;
 use loglog_cli_common::tell;
-use loglog_client::{Client, Error, Name, Offset};
+use loglog_client::{Client, Cursor, Error, Name, Offset};
 
 use crate::moment;
 use crate::read::{From, explain};
@@ -62,17 +62,31 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
     }
 }
 
-pub(crate) async fn exists(client: &Client, name: &str) -> Outcome<bool> {
+async fn exists(client: &Client, name: &str) -> Outcome<bool> {
     Ok(client.names().await.map_err(|error| stop(&error))?.iter().any(|it| it.name == name))
 }
 
-/// Sets a cursor.
-pub(crate) async fn set(client: &Client, name: &str, to: From) -> Outcome {
-    let offset = match to {
-        From::At(offset) => check_entry_begins(client, offset).await.map(|()| offset)?,
-        _ => to.find(client, client.ends().await.map_err(|error| stop(&error))?).await?,
-    };
+async fn set(client: &Client, name: &str, to: From) -> Outcome {
+    let offset = position(client, to).await?;
     client.set_cursor(name, offset).await.map_err(|error| stop_change(&error))
+}
+
+/// Opens a cursor. `start` is looked up only if the name is new, since it may be trimmed by now.
+pub(crate) async fn open(client: &Client, name: &str, start: Option<From>) -> Outcome<Cursor> {
+    let Some(start) = start else { return client.cursor(name).await.map_err(|error| stop(&error)) };
+    if let Some(saved) = client.find_cursor(name).await.map_err(|error| stop(&error))? {
+        return Ok(saved);
+    }
+    let start = position(client, start).await?;
+    client.cursor_or(name, start).await.map_err(|error| stop_change(&error))
+}
+
+/// The offset for a cursor that is to stand at `place`.
+async fn position(client: &Client, place: From) -> Outcome<Offset> {
+    match place {
+        From::At(offset) => check_entry_begins(client, offset).await.map(|()| offset),
+        _ => place.find(client, client.ends().await.map_err(|error| stop(&error))?).await,
+    }
 }
 
 /// Refuses only an offset that surely lies inside an entry. The leader judges all others.

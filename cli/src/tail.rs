@@ -7,7 +7,7 @@ use loglog_cli_common::signals;
 
 use crate::checkpoint::Checkpoint;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
-use crate::{each, moment, names};
+use crate::{each, moment};
 
 #[derive(clap::Args)]
 #[command(after_help = moment::HELP)]
@@ -54,13 +54,8 @@ fn last(text: &str) -> Result<u64, &'static str> {
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
-    if let (Some(name), Some(from)) = (&args.cursor, args.from)
-        && !names::exists(&client, name).await?
-    {
-        names::set(&client, name, from).await?;
-    }
     let checkpoint = match &args.cursor {
-        Some(name) => Some(Checkpoint::find(&client, name, args.follow).await?),
+        Some(name) => Some(Checkpoint::find(&client, name, args.from, args.follow).await?),
         None => None,
     };
     let ends = client.ends().await.map_err(|error| no_leader(stop(&error)))?;

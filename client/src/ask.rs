@@ -8,6 +8,7 @@ use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::Change;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use crate::backoff;
@@ -15,6 +16,10 @@ use crate::connection::Connection;
 use crate::error::Error;
 use crate::hub::{Hub, Route};
 use crate::patience::timeout;
+
+/// A client's requests about names that are in flight; the others queue. A node answers `Busy`
+/// beyond 128 of one connection, and a crowd that retries at random leaves some without an answer.
+pub(crate) const NAME_REQUESTS_MAX: usize = 96;
 
 /// An answer and the connection that it came over.
 pub(crate) struct Answer {
@@ -34,21 +39,24 @@ impl Answer {
 }
 
 /// Repeats a request until there is an answer, a final refusal, or no time left. It has the time of
-/// a request and `wait`. One that [`may_be_slow`] and times out gets three request times more.
+/// a request and `wait`. One that [`is_of_names`] and times out gets three request times more.
 pub(crate) async fn ask(
     hub: &Arc<Hub>,
+    name_requests: &Semaphore,
     route: Route,
     body: RequestBody,
     wait: Duration,
 ) -> Result<Answer, Error> {
     let limit = hub.options().request_timeout;
-    let again = may_be_slow(&body).then(|| body.clone());
+    let again = is_of_names(&body).then(|| body.clone());
     let mut after = limit + wait;
     let mut last = None;
-    let mut outcome = timeout(after, repeat(hub, route, body, wait, &mut last)).await;
+    let first = repeat(hub, name_requests, route, body, wait, &mut last);
+    let mut outcome = timeout(after, first).await;
     if let (Err(_), None | Some(Error::TimedOut { .. }), Some(body)) = (&outcome, &last, again) {
         // Short tries find a dead leader soon. One that lives may need a long try.
-        outcome = timeout(3 * limit, repeat(hub, route, body, 2 * limit, &mut last)).await;
+        let second = repeat(hub, name_requests, route, body, 2 * limit, &mut last);
+        outcome = timeout(3 * limit, second).await;
         after += 3 * limit;
     }
     match outcome {
@@ -62,19 +70,36 @@ pub(crate) async fn ask(
 }
 
 /// On a thin line the list of names takes seconds, and a change of a name waits behind appends.
-fn may_be_slow(body: &RequestBody) -> bool {
-    matches!(body, RequestBody::Manage(it) if matches!(it.what, Change::Names | Change::Name(_)))
+fn is_of_names(body: &RequestBody) -> bool {
+    match body {
+        RequestBody::Manage(it) => matches!(it.what, Change::Names | Change::Name(_)),
+        body => matches!(body, RequestBody::OpenCursor(_)),
+    }
+}
+
+/// Sends a request once. A deposed leader of a release before level 4 lists old names, so a node
+/// must first confirm on the same connection that it leads (S46).
+async fn send(connection: &Connection, body: RequestBody) -> Result<ResponseBody, Error> {
+    if matches!(&body, RequestBody::Manage(it) if it.what == Change::Names)
+        && let refused @ ResponseBody::Refused(_) =
+            connection.ask(RequestBody::End { linearizable: true }).await?
+    {
+        return Ok(refused);
+    }
+    connection.ask(body).await
 }
 
 /// Leaves the last failed attempt's error in `last`.
 async fn repeat(
     hub: &Arc<Hub>,
+    name_requests: &Semaphore,
     route: Route,
     mut body: RequestBody,
     wait: Duration,
     last: &mut Option<Error>,
 ) -> Result<Answer, Error> {
     let after = hub.options().request_timeout + wait;
+    let _permit = if is_of_names(&body) { name_requests.acquire().await.ok() } else { None };
     let mut failures = 0;
     loop {
         let patience =
@@ -84,7 +109,7 @@ async fn repeat(
             let connection = hub.connection(route).await?;
             hub.refresh(&connection);
             asked = Some(connection.clone());
-            match timeout(patience, connection.ask(body.clone())).await {
+            match timeout(patience, send(&connection, body.clone())).await {
                 Ok(Ok(ResponseBody::Refused(refusal))) => Err(Error::Refused(refusal)),
                 Ok(answer) => Ok(Answer { body: answer?, connection }),
                 Err(_) => Err(Error::TimedOut { after: patience, last: None }),

@@ -7,9 +7,10 @@ use bytes::Bytes;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::{Appended, ResponseBody, Status, Welcome};
 use loglog_proto::{ClusterId, Length, Offset, TermTag};
+use tokio::sync::Semaphore;
 
 use crate::append_error::AppendError;
-use crate::ask::{Answer, ask};
+use crate::ask::{Answer, NAME_REQUESTS_MAX, ask};
 use crate::error::Error;
 use crate::hub::{Hub, Route};
 use crate::patience;
@@ -29,6 +30,8 @@ struct Shared {
     /// Conditional appends have a pipeline of their own, and go one at a time: a conflict would
     /// delay all appends behind it.
     conditional: Shelf,
+    /// A permit for each request about names that is in flight.
+    name_requests: Semaphore,
 }
 
 /// A shared pipeline. It is replaced if the runtime that it ran in has ended.
@@ -68,7 +71,8 @@ impl Ends {
 impl Client {
     pub(crate) fn new(hub: Arc<Hub>, append: PipelineOptions) -> Self {
         let (plain, conditional) = (Shelf::default(), Shelf::default());
-        Self { shared: Arc::new(Shared { hub, append, plain, conditional }) }
+        let name_requests = Semaphore::new(NAME_REQUESTS_MAX);
+        Self { shared: Arc::new(Shared { hub, append, plain, conditional, name_requests }) }
     }
 
     pub(crate) async fn ask(
@@ -78,7 +82,7 @@ impl Client {
         wait: Duration,
     ) -> Result<Answer, Error> {
         let hub = self.hub();
-        hub.runtime().within(ask(hub, route, body, wait)).await
+        hub.runtime().within(ask(hub, &self.shared.name_requests, route, body, wait)).await
     }
 
     /// Appends one entry and waits until it is committed. Concurrent calls have no order among
@@ -104,7 +108,7 @@ impl Client {
         payload: impl Into<Bytes>,
         options: AppendOptions,
     ) -> Result<Appended, AppendError> {
-        let Shared { hub, append, plain, conditional } = &*self.shared;
+        let Shared { hub, append, plain, conditional, .. } = &*self.shared;
         let pipeline = match options.expect_end {
             None => plain.get(|| Pipeline::start(hub.clone(), *append, AfterFailure::GoOn)),
             Some(_) => conditional.get(|| {

@@ -12,11 +12,12 @@
 //! ```
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::{Change, Name, NameChange};
-use loglog_proto::request::{Append, RequestBody};
+use loglog_proto::request::{Append, OpenCursor, RequestBody, UNKNOWN_KIND};
 use loglog_proto::response::{Appended, ResponseBody};
 use loglog_proto::{Offset, Sequence, WriterId, crc32c};
 
@@ -102,7 +103,7 @@ impl Client {
     }
 
     /// The place that a reader has saved under this name. A new name is saved with the start of the
-    /// log, and holds retention back: to only look, use [`Client::names`]. The leader is asked
+    /// log, and holds retention back: to only look, use [`Client::find_cursor`]. The leader is asked
     /// whether a place can be saved again, before the reader does anything that it could not
     /// remember.
     ///
@@ -110,19 +111,59 @@ impl Client {
     /// [`Error::Refused`] if it cannot: the disk is full, the name is that of a writer, or there
     /// are too many names.
     pub async fn cursor(&self, name: &str) -> Result<Cursor, Error> {
-        let managed = self.manage(Change::Names).await?;
-        let saved = managed.names.into_iter().find(|it| it.name == name).and_then(|it| it.offset);
-        let at = match (saved, self.archive().await?) {
-            (None, Some(_)) => self.known_ends().await?.start,
-            _ => Offset::new(saved.unwrap_or(managed.start)),
+        let start = match self.archive().await? {
+            Some(_) => Some(self.known_ends().await?.start),
+            None => None,
         };
-        let save = NameChange::Cursor { name: name.to_owned(), offset: at };
-        match saved {
-            Some(_) => self.dry_run(Change::Name(save)).await?,
-            // From now on retention waits for it, and a trim that passes it is noticed.
-            None => self.manage(Change::Name(save)).await?,
+        self.open_cursor(name, start).await
+    }
+
+    /// As [`Client::cursor`], but a new name is saved with `start`, where an entry must begin or
+    /// the log must end. A cursor that exists does not move, however many open it at once.
+    ///
+    /// # Errors
+    /// As [`Client::cursor`], and if the name is new and the log ends before `start`.
+    pub async fn cursor_or(&self, name: &str, start: Offset) -> Result<Cursor, Error> {
+        self.open_cursor(name, Some(start)).await
+    }
+
+    /// As [`Client::cursor`], but returns `None` if no cursor has this name, and creates none.
+    ///
+    /// # Errors
+    /// As [`Client::cursor`].
+    pub async fn find_cursor(&self, name: &str) -> Result<Option<Cursor>, Error> {
+        // No log is that long, so no cursor can be created there.
+        match self.cursor_or(name, Offset::new(u64::MAX)).await {
+            Err(Error::Refused(refusal)) if refusal.code == Code::BeyondEnd => Ok(None),
+            opened => opened.map(Some),
+        }
+    }
+
+    async fn open_cursor(&self, name: &str, start: Option<Offset>) -> Result<Cursor, Error> {
+        let open = RequestBody::OpenCursor(OpenCursor { name: name.to_owned(), start });
+        let at = match self.ask(Route::Leader, open, Duration::ZERO).await {
+            Ok(Answer { body: ResponseBody::Cursor(at), .. }) => at,
+            Ok(answer) => return Err(answer.unexpected()),
+            Err(Error::Refused(refusal)) if refusal.message.starts_with(UNKNOWN_KIND) => {
+                self.open_in_two_steps(name, start).await?
+            }
+            Err(error) => return Err(error),
         };
         Ok(Cursor { client: self.clone(), name: name.to_owned(), at })
+    }
+
+    /// For a leader of a release that lacks [`OpenCursor`]. If another client creates the same
+    /// cursor between the two steps, this one overwrites it.
+    async fn open_in_two_steps(&self, name: &str, start: Option<Offset>) -> Result<Offset, Error> {
+        let managed = self.manage(Change::Names).await?;
+        let saved = managed.names.into_iter().find(|it| it.name == name).and_then(|it| it.offset);
+        let offset = saved.map(Offset::new).or(start).unwrap_or(Offset::new(managed.start));
+        let save = Change::Name(NameChange::Cursor { name: name.to_owned(), offset });
+        match saved {
+            Some(_) => self.dry_run(save).await?,
+            None => self.manage(save).await?,
+        };
+        Ok(offset)
     }
 
     /// Lets the reader with this name go on at `offset`. A reader itself uses [`Cursor::save`].
@@ -133,7 +174,8 @@ impl Client {
         self.name(NameChange::Cursor { name: name.to_owned(), offset }).await.map(drop)
     }
 
-    /// All names that the log remembers.
+    /// All names that the log remembers. The list is linearizable: it shows every change that was
+    /// acknowledged before the call.
     ///
     /// # Errors
     /// [`Error`] if no leader answers.
@@ -298,8 +340,6 @@ impl Cursor {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use loglog_proto::error::Refusal;
 
     use super::*;

@@ -179,5 +179,7 @@ pub enum Answer {
     },
     /// What a change to the log's start, members or leader came to.
     Managed(Box<Managed>),
+    /// The position of the cursor that was opened.
+    Cursor(Offset),
     Refused(Refusal),
 }

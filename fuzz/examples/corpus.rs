@@ -20,7 +20,7 @@ use loglog_proto::peer::{
     Announcement, Confirm, Confirmed, Copied, Copy, Locate, Located, PeerAccepted, PeerHello,
     PeerMessage, PeerStanding, RaftEntry, RaftKind, RaftMessage, Seek, SilentVoter,
 };
-use loglog_proto::request::{Append, Read, Request, RequestBody, Upload};
+use loglog_proto::request::{Append, OpenCursor, Read, Request, RequestBody, Upload};
 use loglog_proto::response::{
     ActorStatus, Appended, Data, MemberAddress, Response, ResponseBody, Status, Welcome, WireLimits,
 };
@@ -91,6 +91,7 @@ fn requests() {
         wait_ms: 1000,
         min_end: Some(Offset::new(9)),
     };
+    let open = OpenCursor { name: "n".into(), start: Some(Offset::new(300)) };
     let manage = |what| RequestBody::Manage(Box::new(Manage { what, dry_run: true }));
     let bodies = [
         ("hello", RequestBody::hello(Some(cluster()))),
@@ -109,6 +110,7 @@ fn requests() {
         ("replace", manage(Change::Replace(new))),
         ("lead", manage(Change::Lead(node(2)))),
         ("check", RequestBody::Check { offset: Offset::new(300) }),
+        ("open-cursor", RequestBody::OpenCursor(open)),
     ];
     let mut all = BytesMut::new();
     for (name, body) in bodies {
@@ -166,6 +168,7 @@ fn responses() {
         ("injected", ResponseBody::Injected),
         ("managed", ResponseBody::Managed(Box::new(managed))),
         ("checked", ResponseBody::Checked(Box::new(checked))),
+        ("cursor", ResponseBody::Cursor(Offset::new(300))),
         ("conflict", ResponseBody::Refused(Refusal::conflict(Offset::new(1), Offset::new(2)))),
         ("not-leader", ResponseBody::Refused(Refusal::not_leader(Some("h:1".into())))),
         ("busy", ResponseBody::Refused(Refusal::new(Code::Busy, "m"))),

@@ -35,6 +35,10 @@ fn manage(what: Change, dry_run: bool) -> RequestBody {
     RequestBody::Manage(Box::new(Manage { what, dry_run }))
 }
 
+fn open_cursor(start: Option<Offset>) -> RequestBody {
+    RequestBody::OpenCursor(crate::request::OpenCursor { name: "n".into(), start })
+}
+
 fn requests() -> Vec<(RequestBody, &'static str)> {
     let node = |id| NodeId::new(id).unwrap();
     let new = NewMember { node: node(4), peer: Some("h:2".into()), client: Some("h:1".into()) };
@@ -102,6 +106,8 @@ fn requests() -> Vec<(RequestBody, &'static str)> {
             "00000019 93 08 09 82 a477686174 81 a46c656164 02 a76472795f72756e c2",
         ),
         (RequestBody::Check { offset: Offset::new(300) }, "00000006 93 09 09 cd012c"),
+        (open_cursor(None), "00000006 94 0a 09 a16e c0"),
+        (open_cursor(Some(Offset::new(300))), "00000008 94 0a 09 a16e cd012c"),
     ]
 }
 
@@ -186,6 +192,7 @@ fn responses() -> Vec<(ResponseBody, &'static str)> {
             "00000007 95 45 09 00 ccc8 07",
         ),
         (ResponseBody::Injected, "00000003 92 47 09"),
+        (ResponseBody::Cursor(Offset::new(300)), "00000006 93 4a 09 cd012c"),
         (ResponseBody::Refused(conflict), "00000009 97 7f 09 09 c2 c2 a16d 45"),
         (ResponseBody::Refused(not_leader), "0000000b 97 7f 09 08 c3 c2 a0 a3683a31"),
         (

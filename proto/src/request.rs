@@ -1,5 +1,7 @@
 //! Requests of clients, one MessagePack array each. Source: docs/reference/protocol.md.
 
+use std::fmt;
+
 use bytes::{Bytes, BytesMut};
 
 use crate::certificates::Token;
@@ -16,6 +18,10 @@ use crate::versions::{PROTOCOL, Versions};
 /// a second, before anybody looks at the client's rights.
 const SMALL_BYTES_MAX: usize = 4096;
 
+/// How the message of a `BadRequest` begins if the node is older than the request. Every release
+/// says so, and clients rely on it.
+pub const UNKNOWN_KIND: &str = "unknown kind";
+
 /// The kinds of requests on the wire. A response has the kind of its request plus 64.
 pub(crate) mod kind {
     pub(crate) const HELLO: u8 = 1;
@@ -27,6 +33,7 @@ pub(crate) mod kind {
     pub(crate) const FAULT: u8 = 7;
     pub(crate) const MANAGE: u8 = 8;
     pub(crate) const CHECK: u8 = 9;
+    pub(crate) const OPEN_CURSOR: u8 = 10;
     pub(crate) const REPLY: u8 = 64;
     pub(crate) const REFUSED: u8 = 127;
 }
@@ -75,6 +82,22 @@ pub enum RequestBody {
         /// Any byte of the entry.
         offset: Offset,
     },
+    OpenCursor(OpenCursor),
+}
+
+/// Asks for a cursor's position, and creates the cursor if its name is new. The leader does both in
+/// one decision, so a cursor that exists never moves (S46).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OpenCursor {
+    pub name: String,
+    /// The position of a new cursor; `None` for the log's start.
+    pub start: Option<Offset>,
+}
+
+impl fmt::Display for OpenCursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "open cursor '{}'", self.name)
+    }
 }
 
 /// Payloads ahead of their appends, with consecutive sequences of one writer.
@@ -311,6 +334,12 @@ impl Request {
                 to.uint(offset.get());
                 to.finish();
             }
+            RequestBody::OpenCursor(open) => {
+                let mut to = begin(out, kind::OPEN_CURSOR, 2);
+                to.text(&open.name);
+                to.optional(open.start.map(Offset::get));
+                to.finish();
+            }
         }
         &[]
     }
@@ -323,7 +352,9 @@ impl Request {
     pub fn decode(frame: &Bytes) -> Result<Self, FrameError> {
         let (kind, id, mut from) = Reader::begin(frame)?;
         let body = match kind {
-            kind::HELLO | kind::FAULT | kind::MANAGE if frame.len() > SMALL_BYTES_MAX => {
+            kind::HELLO | kind::FAULT | kind::MANAGE | kind::OPEN_CURSOR
+                if frame.len() > SMALL_BYTES_MAX =>
+            {
                 let message =
                     format!("a request without payload has at most {SMALL_BYTES_MAX} bytes");
                 return Err(from.malformed(message));
@@ -406,7 +437,14 @@ impl Request {
                 from.expect(1)?;
                 RequestBody::Check { offset: Offset::new(from.uint("offset")?) }
             }
-            _ => return Err(from.malformed(format!("unknown kind {kind}"))),
+            kind::OPEN_CURSOR => {
+                from.expect(2)?;
+                RequestBody::OpenCursor(OpenCursor {
+                    name: from.text("name")?.to_owned(),
+                    start: from.optional("start")?.map(Offset::new),
+                })
+            }
+            _ => return Err(from.malformed(format!("{UNKNOWN_KIND} {kind}"))),
         };
         body.check().map_err(|wrong| match wrong {
             BadRequest::Payload { length } => {

@@ -46,6 +46,8 @@ pub enum ResponseBody {
     Injected,
     Managed(Box<Managed>),
     Checked(Box<Checked>),
+    /// The position of the cursor that was opened.
+    Cursor(Offset),
     Refused(Refusal),
 }
 
@@ -345,6 +347,11 @@ impl Response {
                 to.map(&**checked);
                 to.finish();
             }
+            ResponseBody::Cursor(offset) => {
+                let mut to = begin(out, kind::OPEN_CURSOR, 1);
+                to.uint(offset.get());
+                to.finish();
+            }
             ResponseBody::Refused(refusal) => write_refusal(out, self.id, refusal),
         }
     }
@@ -416,6 +423,10 @@ impl Response {
                 }
             }
             kind::FAULT => ResponseBody::Injected,
+            kind::OPEN_CURSOR => {
+                from.expect(1)?;
+                ResponseBody::Cursor(Offset::new(from.uint("offset")?))
+            }
             _ => return Err(from.malformed(format!("unknown kind {kind}"))),
         };
         from.end()?;

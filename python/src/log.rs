@@ -122,16 +122,18 @@ impl Log {
 
     fn cursor(&self, name: String, start: Option<u64>) -> PyResult<Call> {
         self.call(|log| async move {
-            if let Some(start) = start.map(Offset::new)
-                && log.names().await?.iter().all(|known| known.name != name)
-            {
-                // No reader could continue from inside an entry, or from a trimmed one.
-                if start != log.end().await? {
-                    log.entries(start..=start).next().await.transpose()?;
+            let cursor = match start.map(Offset::new) {
+                None => log.cursor(&name).await?,
+                Some(_) if let Some(saved) = log.find_cursor(&name).await? => saved,
+                Some(start) => {
+                    // No reader could continue from inside an entry, or from a trimmed one.
+                    if start != log.end().await? {
+                        log.entries(start..=start).next().await.transpose()?;
+                    }
+                    log.cursor_or(&name, start).await.map_err(Failure::of_change)?
                 }
-                log.set_cursor(&name, start).await.map_err(Failure::of_change)?;
-            }
-            Ok(Cursor(Exclusive::new(log.cursor(&name).await?, loglog::Cursor::at)))
+            };
+            Ok(Cursor(Exclusive::new(cursor, loglog::Cursor::at)))
         })
     }
 

@@ -146,6 +146,7 @@ pub(super) fn cost(request: &Request) -> (usize, usize) {
         RequestBody::Hello { .. }
         | RequestBody::Manage(_)
         | RequestBody::Check { .. }
+        | RequestBody::OpenCursor(_)
         | RequestBody::Read(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status

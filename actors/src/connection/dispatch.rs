@@ -126,6 +126,7 @@ impl Connection {
                 RequestBody::Fault { actor, how } => self.inject(id, &actor, &how, ctx),
                 RequestBody::Manage(manage) => self.manage(id, *manage, ctx),
                 RequestBody::Check { offset } => self.check(id, offset, ctx),
+                RequestBody::OpenCursor(open) => self.open_cursor(id, open, ctx),
             }
         }
         if !ends.is_empty() {

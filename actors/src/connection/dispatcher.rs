@@ -167,14 +167,18 @@ impl Handler<Replies> for Dispatcher {
     type Result = ();
 
     fn handle(&mut self, Replies(replies): Replies, _ctx: &mut Self::Context) {
-        let known = |reply: Response| Some((self.in_flight.remove(&reply.id.get())?, reply.body));
+        // The credit returns here, before the answer leaves.
+        let known = |reply: Response| {
+            let InFlight { lane, id, .. } = self.in_flight.remove(&reply.id.get())?;
+            Some((lane, id, reply.body))
+        };
         let mut answers = replies.into_iter().filter_map(known).peekable();
         let (mut count, mut appended) = (0, 0);
-        while let Some((InFlight { lane, id, .. }, body)) = answers.next() {
+        while let Some((lane, id, body)) = answers.next() {
             count += 1;
             appended += u64::from(matches!(body, ResponseBody::Appended(_)));
             Response { id, body }.encode(&mut self.encoded);
-            if answers.peek().is_none_or(|(next, _)| !Arc::ptr_eq(&next.lane, &lane)) {
+            if answers.peek().is_none_or(|(next, ..)| !Arc::ptr_eq(next, &lane)) {
                 lane.answer(&self.encoded, count, appended);
                 (count, appended) = (0, 0);
                 self.encoded.clear();

@@ -30,8 +30,10 @@ use crate::access::Port;
 use crate::connection::client_socket::{ClientSocket, ClientSockets};
 use crate::connection::permission::RightsChanged;
 use crate::connection::services::{CONNECTION, Services};
+use crate::connection::stuck::{self, ConsensusStuck};
 use crate::connection::threads::SocketThread;
 use crate::connection::{Connection, Drain};
+use crate::view::LogView;
 
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "listener";
@@ -143,6 +145,19 @@ impl Connections {
                 let _ = connection.tell(RightsChanged);
             }
         }
+    }
+
+    /// Lets connections know while consensus is stuck. A single thread is that of consensus, and
+    /// its sockets fall silent with it.
+    pub(crate) fn watch_consensus(&self, view: Arc<LogView>) {
+        let [thread, _, ..] = &*self.threads else { return };
+        let living = Arc::clone(&self.living);
+        thread.handle.spawn(stuck::watch(view, move || {
+            for connection in living.lock().values() {
+                // One that is gone needs no telling.
+                let _ = connection.tell(ConsensusStuck);
+            }
+        }));
     }
 
     /// Ends every connection at once.

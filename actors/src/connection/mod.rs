@@ -34,6 +34,7 @@ mod reading;
 mod reads;
 pub mod services;
 mod since;
+mod stuck;
 pub(crate) mod threads;
 
 use std::io;

@@ -1,5 +1,6 @@
 //! Orders: what operators and tests ask of a node through a connection: changes, checks, faults.
 
+use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,9 +9,11 @@ use actix::ActorFutureExt;
 use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
+use loglog_core::consensus::AdminRequest;
 use loglog_ingress::limits::client::SLOW_REQUEST_COST;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
+use loglog_proto::request::OpenCursor;
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
 use loglog_runtime::context::Ctx;
@@ -56,12 +59,39 @@ impl Connection {
         match &manage.what {
             Change::List | Change::Names => None,
             Change::Name(NameChange::Writer { name, .. } | NameChange::Cursor { name, .. }) => {
-                // A reader may save its own position after every entry.
-                let is_foreign = access.has_owners() && !access.owns(&self.caller.who, name);
-                is_foreign.then(|| access.audit.change(&self.caller, manage))
+                self.audit_if_foreign(name, manage)
             }
             _ => Some(access.audit.change(&self.caller, manage)),
         }
+    }
+
+    /// A client's own names get no record, since a reader may save its position after every entry.
+    fn audit_if_foreign(&self, name: &str, what: impl Display) -> Option<AuditedChange> {
+        let access = &self.services.state.access;
+        let is_foreign = access.has_owners() && !access.owns(&self.caller.who, name);
+        is_foreign.then(|| access.audit.change(&self.caller, what))
+    }
+
+    fn route(&mut self, held: Held, ctx: &Ctx<Self>) -> Arc<Route> {
+        let state = Arc::clone(&self.services.state);
+        Route::new(self.client, self.owner, self.this(ctx), held, self.own_uploads, state)
+    }
+
+    fn order(&self, ticket: Ticket, order: AdminRequest, dry_run: bool) {
+        match self.services.consensus.get() {
+            // A question lost in a dying actor's mailbox is answered by its ticket.
+            Some(consensus) => drop(consensus.tell(Ordered { ticket, order, dry_run })),
+            None => ticket.answer(Answer::Refused(unavailable())),
+        }
+    }
+
+    pub(super) fn open_cursor(&mut self, id: RequestId, open: OpenCursor, ctx: &Ctx<Self>) {
+        let Some(credit) = self.open_order(id) else { return };
+        let route = self.route(credit.into(), ctx);
+        if let Some(change) = self.audit_if_foreign(&open.name, &open) {
+            route.audit(change);
+        }
+        self.order(Ticket::new(&route, id), AdminRequest::OpenCursor(open), false);
     }
 
     /// Takes the credit that an order holds until it is answered, or refuses it.
@@ -97,9 +127,7 @@ impl Connection {
         let _listing = listing.as_ref().map(|(_, permit)| Arc::clone(permit));
         let held = Held { _listing, ..credit.into() };
         self.listing = listing.or(self.listing.take());
-        let state = Arc::clone(&self.services.state);
-        let route =
-            Route::new(self.client, self.owner, self.this(ctx), held, self.own_uploads, state);
+        let route = self.route(held, ctx);
         let ticket = Ticket::new(&route, id);
         if let Change::Since { unix_ms, end } = manage.what {
             return self.search(ticket, Duration::from_millis(unix_ms), end, ctx);
@@ -111,15 +139,9 @@ impl Connection {
         let (services, dry_run) = (Arc::clone(&self.services), manage.dry_run);
         let (owner, log) = (self.owner, ctx.log().clone());
         let looking = async move { manage::order(manage, owner, &services, &log).await };
-        ctx.spawn(wrap_future::<_, Self>(looking).map(move |order, connection, _| {
-            match (order, connection.services.consensus.get()) {
-                (Ok(order), Some(consensus)) => {
-                    // A question lost in a dying actor's mailbox is answered by its ticket.
-                    let _ = consensus.tell(Ordered { ticket, order, dry_run });
-                }
-                (Ok(_), None) => ticket.answer(Answer::Refused(unavailable())),
-                (Err(refusal), _) => ticket.answer(Answer::Refused(refusal)),
-            }
+        ctx.spawn(wrap_future::<_, Self>(looking).map(move |order, connection, _| match order {
+            Ok(order) => connection.order(ticket, order, dry_run),
+            Err(refusal) => ticket.answer(Answer::Refused(refusal)),
         }));
     }
 

@@ -35,6 +35,7 @@ impl Connection {
         let audit = &self.services.state.access.audit;
         checked.inspect_err(|Refusal { message, .. }| match body {
             RequestBody::Manage(manage) => audit.refused(&self.caller, manage, message),
+            RequestBody::OpenCursor(open) => audit.refused(&self.caller, open, message),
             _ => audit.refused(&self.caller, "a request", message),
         })
     }
@@ -47,6 +48,7 @@ impl Connection {
             RequestBody::Manage(manage) if let Change::Name(change) = &manage.what => {
                 self.check_name(change.name())
             }
+            RequestBody::OpenCursor(open) => self.check_name(&open.name),
             _ => Ok(()),
         }
     }

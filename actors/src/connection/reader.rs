@@ -328,7 +328,10 @@ impl RequestReader {
                         body: RequestBody::Hello { .. } | RequestBody::Status, ..
                     }) => ANSWERS_AT_ONCE,
                     Ok(Request {
-                        body: RequestBody::Manage(_) | RequestBody::Check { .. },
+                        body:
+                            RequestBody::Manage(_)
+                            | RequestBody::Check { .. }
+                            | RequestBody::OpenCursor(_),
                         ..
                     }) => ORDER_WEIGHT,
                     _ => 1,

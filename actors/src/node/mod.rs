@@ -846,6 +846,7 @@ impl Node {
             data_dir: settings.data.dir.clone(),
         });
         let connections = Connections::new(supervisor.clone(), &serving, connections_max);
+        connections.watch_consensus(Arc::clone(&services.state.view));
         let listener = {
             let (services, connections, sockets) =
                 (Arc::clone(&services), connections.clone(), Arc::clone(&sockets));

@@ -80,6 +80,22 @@ impl MemoryLog {
         self.client.cursor(name).await
     }
 
+    /// See [`Client::cursor_or`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn cursor_or(&self, name: &str, start: Offset) -> Result<Cursor, Error> {
+        self.client.cursor_or(name, start).await
+    }
+
+    /// See [`Client::find_cursor`].
+    ///
+    /// # Errors
+    /// The same as from a real node.
+    pub async fn find_cursor(&self, name: &str) -> Result<Option<Cursor>, Error> {
+        self.client.find_cursor(name).await
+    }
+
     /// See [`Client::set_cursor`].
     ///
     /// # Errors

@@ -9,6 +9,8 @@ use bytes::{BufMut as _, Bytes};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
 use loglog_proto::manage::{Managed, Name, NameChange};
+use loglog_proto::request::OpenCursor;
+use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, Sequence, WriterId};
 
 use super::model::ModelNode;
@@ -30,6 +32,8 @@ struct Uncommitted<T> {
     /// `None` releases the name.
     named: Option<Named>,
     receiver: Option<T>,
+    /// Whether the request opens a cursor.
+    opens: bool,
 }
 
 /// `T` identifies the receiver of an answer.
@@ -67,24 +71,53 @@ impl<T> Names<T> {
         receiver: T,
     ) -> Result<(), Refusal> {
         let (name, named) = (change.name().to_owned(), self.plan(log, change)?);
-        let end = log.append_control(encode(log, &name, named));
-        set(&mut self.latest, &name, named);
-        self.uncommitted.push_back(Uncommitted { end, name, named, receiver: Some(receiver) });
+        let (end, receiver) = (self.append(log, &name, named), Some(receiver));
+        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, opens: false });
         Ok(())
     }
 
+    /// Appends an entry only if the name is new. [`Names::commit`] returns the answer, after those
+    /// of the changes before it (S46).
+    pub(super) fn open(
+        &mut self,
+        log: &mut ModelNode<T>,
+        OpenCursor { name, start }: OpenCursor,
+        receiver: T,
+    ) -> Result<(), Refusal> {
+        let (end, named) = if let Some(saved @ Named::Cursor(_)) = self.latest.get(&name) {
+            (self.uncommitted.back().map_or(Offset::ZERO, |last| last.end), Some(*saved))
+        } else {
+            let offset = start.unwrap_or(log.start());
+            let named = self.plan(log, &NameChange::Cursor { name: name.clone(), offset })?;
+            (self.append(log, &name, named), named)
+        };
+        let receiver = Some(receiver);
+        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, opens: true });
+        Ok(())
+    }
+
+    /// Returns the end of the change's entry.
+    fn append(&mut self, log: &mut ModelNode<T>, name: &str, named: Option<Named>) -> Offset {
+        set(&mut self.latest, name, named);
+        log.append_control(encode(log, name, named))
+    }
+
     /// Applies the changes that `log` has committed, and returns their answers.
-    pub(super) fn commit(&mut self, log: &mut ModelNode<T>) -> Vec<(T, Managed)> {
+    pub(super) fn commit(&mut self, log: &mut ModelNode<T>) -> Vec<(T, ResponseBody)> {
         let count = self.uncommitted.partition_point(|change| change.end <= log.committed());
         let mut answers = Vec::new();
-        for Uncommitted { name, named, receiver, .. } in self.uncommitted.drain(..count) {
+        for Uncommitted { name, named, receiver, opens, .. } in self.uncommitted.drain(..count) {
             if let Some(Named::Writer(id)) = set(&mut self.committed, &name, named) {
                 log.release_writer(id);
             }
             if let Some(Named::Writer(id)) = named {
                 log.keep_writer(id);
             }
-            answers.extend(receiver.map(|receiver| (receiver, saved(log, &name, named))));
+            let answer = match named {
+                Some(Named::Cursor(offset)) if opens => ResponseBody::Cursor(offset),
+                _ => ResponseBody::Managed(Box::new(saved(log, &name, named))),
+            };
+            answers.extend(receiver.map(|receiver| (receiver, answer)));
         }
         answers
     }

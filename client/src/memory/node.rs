@@ -170,6 +170,10 @@ impl MemoryState {
             }
             RequestBody::Status => ResponseBody::Status(Box::new(self.status())),
             RequestBody::Upload(_) => ResponseBody::Uploaded,
+            RequestBody::OpenCursor(open) => {
+                let Inner { model, names, .. } = &mut *self.lock();
+                return names.open(model, open, (to.clone(), id)).err().map(ResponseBody::Refused);
+            }
             RequestBody::Manage(manage) => match *manage {
                 Manage { what: Change::Trim(before), dry_run } => self.trim(before, dry_run),
                 Manage { what: Change::Names, .. } => {
@@ -295,8 +299,8 @@ impl MemoryState {
         let end = raw.end();
         // Done before the answers: a client that hears of an end must be able to read up to it.
         self.committed.send_if_modified(|committed| std::mem::replace(committed, end) != end);
-        for ((to, id), managed) in names.commit(model) {
-            let _ = to.send(vec![Response { id, body: ResponseBody::Managed(Box::new(managed)) }]);
+        for ((to, id), body) in names.commit(model) {
+            let _ = to.send(vec![Response { id, body }]);
         }
         let mut run: Option<(UnboundedSender<Vec<Response>>, Vec<Response>)> = None;
         for ((to, id), answer) in model.answers() {

@@ -434,6 +434,9 @@ fn handle(
             }
         }
         RequestBody::Manage(manage) => shared.log.manage(shared.node, &manage),
+        RequestBody::OpenCursor(_) => {
+            ResponseBody::Refused(Refusal::new(Code::BadRequest, "unknown kind 10"))
+        }
         RequestBody::Check { offset } => {
             inner.checks.push(offset);
             match &inner.behaviour.checked {

@@ -9,17 +9,15 @@ fn s40_no_change_of_members_counts_on_a_node_with_another_history() {
     let leader = cluster.nodes[at].id;
     let core = &mut cluster.nodes[at].consensus;
     let remove = |core: &mut Consensus<u64>| {
-        core.manage(7, AdminRequest::Members(MemberChange::Remove(other.node())), true);
-        core.answers().into_iter().find_map(|(token, answer)| (token == 7).then_some(answer))
+        let request = AdminRequest::Members(MemberChange::Remove(other.node()));
+        names::confirmed(core, other, &request, true)
     };
-    assert!(matches!(remove(core), Some(Answer::Managed(_))));
+    assert!(matches!(remove(core), Answer::Managed(_)));
     let term = core.status().term;
     let told = RaftMessage::empty(RaftKind::HeartbeatResponse, forked, leader, term);
     core.step(1, RaftMessage { commit: Index::new(3), commit_term: Term::new(1), ..told }).unwrap();
     assert!(core.status().fork.is_some());
-    assert!(
-        matches!(remove(core), Some(Answer::Refused(refusal)) if refusal.code == Code::Forbidden)
-    );
+    assert!(matches!(remove(core), Answer::Refused(refusal) if refusal.code == Code::Forbidden));
     // Nor does a leader lead on because such a node copies from it.
     for _ in 0..100 {
         core.peer_lives(forked, Flow::From);

@@ -5,6 +5,7 @@
 mod drawn;
 mod leading;
 mod members;
+mod names;
 mod node;
 mod peers;
 mod snapshots;
@@ -256,7 +257,11 @@ impl Cluster {
             Answer::Refused(refusal) if refusal.code == Code::OutOfOrder => {
                 panic!("seed {}: {refusal}: the writer goes one at a time", self.seed)
             }
-            Answer::Refused(_) | Answer::Uploaded | Answer::End { .. } | Answer::Managed(_) => {}
+            Answer::Refused(_)
+            | Answer::Uploaded
+            | Answer::End { .. }
+            | Answer::Managed(_)
+            | Answer::Cursor(_) => {}
         }
     }
 

@@ -2,6 +2,7 @@
 
 use loglog_proto::entry::Kind;
 use loglog_proto::manage::NameChange;
+use loglog_proto::request::OpenCursor;
 use loglog_proto::{Length, NodeId, Offset, seal};
 use loglog_storage::{LogReader, LogStart, SegmentInfo};
 
@@ -34,10 +35,13 @@ pub enum AdminRequest {
     Lead(NodeId),
     /// Which names the log remembers.
     Names,
-    /// As `Names`, for retention. It has no rate limit, so clients cannot starve it.
+    /// As `Names`, for retention. It has no rate limit, so clients cannot starve it. It needs no
+    /// ReadIndex round, since a deposed leader cannot commit the trim that follows.
     Cursors,
     /// Change one of them.
     Name(NameChange),
+    /// Tell a cursor's position, after creating the cursor if its name is new.
+    OpenCursor(OpenCursor),
 }
 
 impl AdminRequest {

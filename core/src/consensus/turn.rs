@@ -73,7 +73,7 @@ impl<T> Consensus<T> {
         turn.report = self.members.take_report();
         turn.messages.extend(self.history.take_objections());
         self.follower.ask_for_snapshots(&self.local, &mut turn);
-        self.leader.answer_reads(&self.local, &mut turn);
+        self.answer_reads(&mut turn);
         // Taken when the start grew; term, vote and members may have changed since, in this very
         // turn.
         if let Some(state) = &mut turn.trim {

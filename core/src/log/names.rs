@@ -72,7 +72,7 @@ impl Uncommitted {
         }
     }
 
-    fn get(&self, committed: &Names, name: &str) -> Option<Named> {
+    pub(crate) fn get(&self, committed: &Names, name: &str) -> Option<Named> {
         self.changed.get(name).copied().unwrap_or_else(|| committed.names.get(name).copied())
     }
 

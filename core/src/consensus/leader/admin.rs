@@ -1,6 +1,7 @@
 //! Admin requests are decided, proposed and answered.
 //!
-//! Keeps:  one change of members at a time, each applied before the next is proposed (S12, S26).
+//! Keeps:  one change of members at a time, each applied before the next is proposed (S12, S26);
+//!         an outcome without an entry of its own waits for a ReadIndex round (S46).
 
 use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
@@ -71,6 +72,7 @@ impl<T> Leader<T> {
                     token,
                     message,
                     name: None,
+                    opened_at: None,
                     is_of_members,
                 });
             }
@@ -154,16 +156,31 @@ impl<T> Consensus<T> {
                 turn.answers.push((token, Answer::Managed(Box::new(managed))));
                 continue;
             }
+            let is_of_names =
+                matches!(request, AdminRequest::Name(_) | AdminRequest::OpenCursor(_));
+            let confirm = |this: &mut Self, names: &mut NameChanges<T>, token, answer| {
+                if is_of_names {
+                    names.confirm(token, answer);
+                } else {
+                    this.leader.read_index.answer(token, answer, this.local.committed.offset);
+                }
+            };
             match self.decide_request(&request, dry_run, &mut names) {
-                Ok(Decided::Told(managed)) => {
+                Ok(Decided::ToldAtOnce(managed)) => {
                     turn.answers.push((token, Answer::Managed(Box::new(managed))))
                 }
+                Ok(Decided::Told(managed)) => {
+                    confirm(self, &mut names, token, Answer::Managed(Box::new(managed)));
+                }
+                Ok(Decided::Listed) => self.leader.read_index.names(token),
+                Ok(Decided::Found(offset)) => names.confirm(token, Answer::Cursor(offset)),
                 Ok(Decided::Propose { control, message }) if dry_run => {
                     let managed = self.would(&control, message);
-                    turn.answers.push((token, Answer::Managed(Box::new(managed))));
+                    confirm(self, &mut names, token, Answer::Managed(Box::new(managed)));
                 }
                 Ok(Decided::Propose { control: Control::Names(change), message }) => {
-                    if names.add(&self.writers.names, token, change, message) {
+                    let opens = matches!(request, AdminRequest::OpenCursor(_));
+                    if names.add(&self.writers.names, token, change, message, opens) {
                         self.change_names(&mut names, turn);
                     }
                 }
@@ -197,10 +214,23 @@ impl<T> Consensus<T> {
                 Ok(Decided::Never(refusal)) => {
                     self.leader.read_index.refuse(token, refusal, self.local.raw.store().end());
                 }
-                Err(refusal) => turn.answers.push((token, Answer::Refused(refusal))),
+                Err(refusal) if refusal.code.is_retryable() => {
+                    turn.answers.push((token, Answer::Refused(refusal)));
+                }
+                Err(refusal) => confirm(self, &mut names, token, Answer::Refused(refusal)),
             }
         }
         self.change_names(&mut names, turn);
+    }
+
+    /// Gives out the linearizable answers that are certain now (S30, S46).
+    pub(in crate::consensus) fn answer_reads(&mut self, turn: &mut Turn<T>) {
+        let (committed, log) = (self.local.committed, self.local.raw.store());
+        let term = || log.term_of(committed.index).unwrap_or(Term::ZERO).tag();
+        let start = self.local.meta.start.offset;
+        for token in self.leader.read_index.take(start, committed, term, &mut turn.answers) {
+            turn.answers.push((token, Answer::Managed(Box::new(self.all_names()))));
+        }
     }
 
     fn decide_request(
@@ -210,7 +240,7 @@ impl<T> Consensus<T> {
         names: &mut NameChanges<T>,
     ) -> Result<Decided, Refusal> {
         if *request == AdminRequest::List {
-            return Ok(Decided::Told(self.managed(String::new())));
+            return Ok(Decided::ToldAtOnce(self.managed(String::new())));
         }
         if self.local.role != Role::Leader {
             return Err(self.local.not_leader());
@@ -246,10 +276,16 @@ impl<T> Consensus<T> {
             }
             AdminRequest::Members(change) => self.decide_members(change, dry_run, Index::ZERO),
             AdminRequest::Upgrade(level) => self.decide_level(*level),
-            AdminRequest::Names => self.list_names_once(names),
+            AdminRequest::Names => names.list_once(),
             AdminRequest::Cursors => self.list_names(),
             AdminRequest::Name(change) => self.decide_name(&self.moved_to_start(change), names),
-            AdminRequest::Lead(node) => self.decide_lead(*node, dry_run).map(Decided::Told),
+            AdminRequest::OpenCursor(open) => self.decide_open(open, names),
+            AdminRequest::Lead(node) => {
+                let managed = self.decide_lead(*node, dry_run)?;
+                // The hand-over would end the round.
+                let hands_over = !dry_run && *node != self.local.id().node();
+                Ok(if hands_over { Decided::ToldAtOnce(managed) } else { Decided::Told(managed) })
+            }
         }
     }
 
@@ -369,6 +405,10 @@ impl<T> Consensus<T> {
         while let Some(it) =
             self.leader.proposed_requests.pop_front_if(|it| it.log_id.index <= index)
         {
+            if let Some(offset) = it.opened_at {
+                turn.answers.push((it.token, Answer::Cursor(offset)));
+                continue;
+            }
             let name = it.name.and_then(|name| self.writers.names.find(&name));
             let names = name.into_iter().collect();
             let managed = Managed { names, ..self.managed(it.message) };

@@ -24,7 +24,7 @@ use bytes::Bytes;
 use loglog_proto::error::Refusal;
 use loglog_proto::manage::Managed;
 use loglog_proto::response::Appended;
-use loglog_proto::{Index, LogId, Offset, RaftId, Term};
+use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_storage::NewEntry;
 use raft::GetEntriesContext;
 
@@ -94,12 +94,21 @@ struct ProposedRequest<T> {
     message: String,
     /// The name that is changed.
     name: Option<String>,
+    /// The position of a cursor that the request creates by opening it.
+    opened_at: Option<Offset>,
     is_of_members: bool,
 }
 
 /// What a decision about an admin request comes to.
 enum Decided {
+    /// Nothing is proposed. The answer holds if this node still leads.
     Told(Managed),
+    /// The answer does not rest on who leads.
+    ToldAtOnce(Managed),
+    /// The names are listed if this node still leads.
+    Listed,
+    /// The cursor exists at this offset, if this node still leads.
+    Found(Offset),
     Propose {
         control: Control,
         message: String,
@@ -189,13 +198,6 @@ impl<T> Leader<T> {
             self.read_index.abandon(&local.not_leader(), &mut turn.answers);
             self.give_up_waiting(turn);
         }
-    }
-
-    /// Gives out the linearizable answers that are certain now (S30).
-    pub(super) fn answer_reads(&mut self, local: &LocalNode, turn: &mut Turn<T>) {
-        let (committed, log) = (local.committed, local.raw.store());
-        let term = || log.term_of(committed.index).unwrap_or(Term::ZERO).tag();
-        self.read_index.take(local.meta.start.offset, committed, term, &mut turn.answers);
     }
 
     /// The small payloads of a batch, if they are still in memory.

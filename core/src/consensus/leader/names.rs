@@ -6,8 +6,9 @@ use std::mem::take;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
+use loglog_proto::request::OpenCursor;
 use loglog_proto::versions::TIMES_AND_NAMES;
-use loglog_proto::{Term, WriterId};
+use loglog_proto::{Offset, Term, WriterId};
 use rand::Rng;
 
 use super::admin::beyond_end;
@@ -24,8 +25,18 @@ pub(super) struct NameChanges<T> {
     uncommitted: Option<Uncommitted>,
     planned: Vec<(String, Option<Named>)>,
     planned_bytes: usize,
-    waiting: Vec<(T, String, String)>,
+    waiting: Vec<PlannedRequest<T>>,
+    /// Answers that change nothing, and may rest on changes that are not committed yet.
+    unconfirmed: Vec<(T, Answer)>,
     is_listed: bool,
+}
+
+/// A request whose change is not proposed yet.
+struct PlannedRequest<T> {
+    token: T,
+    message: String,
+    name: String,
+    opened_at: Option<Offset>,
 }
 
 impl<T> NameChanges<T> {
@@ -35,22 +46,42 @@ impl<T> NameChanges<T> {
             planned: Vec::new(),
             planned_bytes: 0,
             waiting: Vec::new(),
+            unconfirmed: Vec::new(),
             is_listed: false,
         }
     }
 
-    /// Plans a change that was decided. Returns whether one entry can take no more.
+    /// Holds an answer until a round confirms it, and the changes before it are committed (S46).
+    pub(super) fn confirm(&mut self, token: T, answer: Answer) {
+        self.unconfirmed.push((token, answer));
+    }
+
+    /// Admits a list of the names. They are long, so a turn admits only one.
+    pub(super) fn list_once(&mut self) -> Result<Decided, Refusal> {
+        if std::mem::replace(&mut self.is_listed, true) {
+            return Err(Refusal::new(Code::Busy, "others ask for the names just now: try again"));
+        }
+        Ok(Decided::Listed)
+    }
+
+    /// Plans a change that was decided for a request that `opens` a cursor, or for another one.
+    /// Returns whether one entry can take no more.
     pub(super) fn add(
         &mut self,
         names: &Names,
         token: T,
         change: Statement,
         message: String,
+        opens: bool,
     ) -> bool {
+        let opened_at = match change.names.first() {
+            Some((_, Some(Named::Cursor(offset)))) if opens => Some(*offset),
+            _ => None,
+        };
         let name = change.names.first().map_or_else(String::new, |it| it.0.clone());
         self.planned.extend(change.names.iter().cloned());
         self.planned_bytes += bytes_of(&name);
-        self.waiting.push((token, message, name));
+        self.waiting.push(PlannedRequest { token, message, name, opened_at });
         if let Some(uncommitted) = &mut self.uncommitted {
             uncommitted.note(names, change);
         }
@@ -80,21 +111,39 @@ impl<T> Consensus<T> {
         names
     }
 
-    /// The names for an operator. They are long, so only one list is made in a turn.
-    pub(super) fn list_names_once(&self, changes: &mut NameChanges<T>) -> Result<Decided, Refusal> {
-        if std::mem::replace(&mut changes.is_listed, true) {
-            return Err(Refusal::new(Code::Busy, "others ask for the names just now: try again"));
-        }
-        self.list_names()
-    }
-
+    /// The names for retention, which does not wait for a round.
     pub(super) fn list_names(&self) -> Result<Decided, Refusal> {
         let (term, committed) = (Term::new(self.local.raw.raft.term), self.local.committed.index);
         if self.local.raw.store().term_of(committed) != Some(term) {
             return Err(Refusal::new(Code::Unavailable, IS_NEW));
         }
-        let names = self.writers.names.list();
-        Ok(Decided::Told(Managed { names, ..self.managed(String::new()) }))
+        Ok(Decided::ToldAtOnce(self.all_names()))
+    }
+
+    pub(super) fn all_names(&self) -> Managed {
+        Managed { names: self.writers.names.list(), ..self.managed(String::new()) }
+    }
+
+    /// A cursor that exists passes the same checks as a save, so that its reader does no work that
+    /// it could not remember.
+    pub(super) fn decide_open(
+        &mut self,
+        open: &OpenCursor,
+        changes: &mut NameChanges<T>,
+    ) -> Result<Decided, Refusal> {
+        let uncommitted = changes.uncommitted.get_or_insert_with(|| self.uncommitted_names());
+        let saved = match uncommitted.get(&self.writers.names, &open.name) {
+            Some(Named::Cursor(offset)) => Some(offset),
+            _ => None,
+        };
+        let offset = saved.or(open.start).unwrap_or(self.local.meta.start.offset);
+        let save = self.moved_to_start(&NameChange::Cursor { name: open.name.clone(), offset });
+        match (self.decide_name(&save, changes)?, saved) {
+            (Decided::Propose { .. }, Some(offset)) => Ok(Decided::Found(offset)),
+            // That the name is new may rest on a release that is only planned.
+            (Decided::Never(refusal), _) => Err(refusal),
+            (decided, _) => Ok(decided),
+        }
     }
 
     pub(super) fn decide_name(
@@ -128,11 +177,25 @@ impl<T> Consensus<T> {
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
     }
 
-    /// Proposes the planned changes, in one entry.
+    /// Proposes the planned changes, and queues the answers that may rest on them.
     pub(super) fn change_names(&mut self, changes: &mut NameChanges<T>, turn: &mut Turn<T>) {
-        if changes.waiting.is_empty() {
+        if !changes.waiting.is_empty() {
+            self.propose_names(changes, turn);
+        }
+        if changes.unconfirmed.is_empty() {
             return;
         }
+        // Not the log's end: on a thin link, the appends before it may take long.
+        let coming = self.local.raw.store().coming_controls();
+        let changed = coming.filter(|(_, control)| matches!(control, Control::Names(_)));
+        let judged_end = changed.last().map_or(Offset::ZERO, |(end, _)| end);
+        for (token, answer) in changes.unconfirmed.drain(..) {
+            self.leader.read_index.answer(token, answer, judged_end);
+        }
+    }
+
+    /// Proposes the planned changes, in one entry.
+    fn propose_names(&mut self, changes: &mut NameChanges<T>, turn: &mut Turn<T>) {
         self.seal_within_rate(turn);
         self.tell_time(turn);
         self.keep_names(turn);
@@ -144,11 +207,12 @@ impl<T> Consensus<T> {
             .propose_entry(&mut self.local, &Control::Names(Statement { is_full: false, names }))
         {
             Ok(log_id) => {
-                let requests = waiting.into_iter().map(|(token, message, name)| ProposedRequest {
+                let requests = waiting.into_iter().map(|it| ProposedRequest {
                     log_id,
-                    token,
-                    message,
-                    name: Some(name),
+                    token: it.token,
+                    message: it.message,
+                    name: Some(it.name),
+                    opened_at: it.opened_at,
                     is_of_members: false,
                 });
                 self.leader.proposed_requests.extend(requests);
@@ -156,7 +220,9 @@ impl<T> Consensus<T> {
             }
             Err(refusal) => {
                 let refused = || Answer::Refused(refusal.clone());
-                turn.answers.extend(waiting.into_iter().map(|(token, ..)| (token, refused())));
+                let unconfirmed = changes.unconfirmed.drain(..).map(|(token, _)| token);
+                let tokens = waiting.into_iter().map(|it| it.token).chain(unconfirmed);
+                turn.answers.extend(tokens.map(|token| (token, refused())));
             }
         }
     }

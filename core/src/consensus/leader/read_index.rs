@@ -1,5 +1,5 @@
 //! Answers that need a linearizable read: held until a ReadIndex round confirms that this node
-//! still leads, and until what they were judged by is committed (S30).
+//! still leads, and until what they were judged by is committed (S30, S46).
 //!
 //! Owns:   answers that wait for a round that began after they were decided.
 //! Never:  begins a round itself: it says when one is wanted.
@@ -28,7 +28,8 @@ struct PendingAnswer<T> {
 #[derive(Debug)]
 enum What {
     End,
-    Refusal { refusal: Refusal, judged_end: Offset },
+    Names,
+    Answer { answer: Answer, judged_end: Offset },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,12 +51,25 @@ impl<T> ReadIndexQueue<T> {
 
     /// The committed end, no older than now.
     pub(crate) fn end(&mut self, token: T) {
-        self.waiting.push(PendingAnswer { token, what: What::End, stage: Stage::Decided, age: 0 });
+        self.push(token, What::End);
+    }
+
+    /// The committed names, no older than now. The list is long, so it is made only when it leaves.
+    pub(crate) fn names(&mut self, token: T) {
+        self.push(token, What::Names);
     }
 
     /// A refusal that was judged against the log up to `judged_end`.
     pub(crate) fn refuse(&mut self, token: T, refusal: Refusal, judged_end: Offset) {
-        let what = What::Refusal { refusal, judged_end };
+        self.answer(token, Answer::Refused(refusal), judged_end);
+    }
+
+    /// Any answer that was judged against the log up to `judged_end`.
+    pub(crate) fn answer(&mut self, token: T, answer: Answer, judged_end: Offset) {
+        self.push(token, What::Answer { answer, judged_end });
+    }
+
+    fn push(&mut self, token: T, what: What) {
         self.waiting.push(PendingAnswer { token, what, stage: Stage::Decided, age: 0 });
     }
 
@@ -103,18 +117,19 @@ impl<T> ReadIndexQueue<T> {
         }
     }
 
-    /// The answers that are certain now.
+    /// Adds the answers that are certain now. Returns those who get the committed names now.
     pub(crate) fn take(
         &mut self,
         start: Offset,
         committed: Committed,
         term: impl Fn() -> TermTag,
         answers: &mut Vec<(T, Answer)>,
-    ) {
+    ) -> Vec<T> {
+        let mut listings = Vec::new();
         let is_ready = |it: &mut PendingAnswer<T>| {
             let judged_end = match &it.what {
-                What::End => Offset::ZERO,
-                What::Refusal { judged_end, .. } => *judged_end,
+                What::End | What::Names => Offset::ZERO,
+                What::Answer { judged_end, .. } => *judged_end,
             };
             matches!(it.stage, Stage::Confirmed { index } if index <= committed.index)
                 && judged_end <= committed.offset
@@ -122,10 +137,15 @@ impl<T> ReadIndexQueue<T> {
         for it in self.waiting.extract_if(.., is_ready) {
             let answer = match it.what {
                 What::End => Answer::End { start, end: committed.offset, term: term() },
-                What::Refusal { refusal, .. } => Answer::Refused(refusal),
+                What::Answer { answer, .. } => answer,
+                What::Names => {
+                    listings.push(it.token);
+                    continue;
+                }
             };
             answers.push((it.token, answer));
         }
+        listings
     }
 
     /// The node leads no more: nothing here will become certain.

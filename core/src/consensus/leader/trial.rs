@@ -101,10 +101,17 @@ impl<T> Consensus<T> {
                 self.drain(turn);
             }
             Ok(Decided::Told(managed)) => {
-                turn.answers.push((token, Answer::Managed(Box::new(managed))));
+                let answer = Answer::Managed(Box::new(managed));
+                self.leader.read_index.answer(token, answer, self.local.committed.offset);
+            }
+            Err(refusal) if refusal.code.is_retryable() => {
+                turn.answers.push((token, Answer::Refused(refusal)));
             }
             Ok(Decided::Never(refusal)) | Err(refusal) => {
-                turn.answers.push((token, Answer::Refused(refusal)));
+                self.leader.read_index.refuse(token, refusal, self.local.committed.offset);
+            }
+            Ok(Decided::ToldAtOnce(_) | Decided::Listed | Decided::Found(_)) => {
+                unreachable!("no change of members comes to that")
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use loglog_proto::limits::NAMES_MAX;
 use loglog_proto::manage::NameChange;
+use loglog_proto::request::OpenCursor;
 
 use super::*;
 use crate::log::control::Control;
@@ -19,6 +20,55 @@ fn shell(begin: Offset) -> Shell {
 
 fn save(reader: u64, offset: u64) -> AdminRequest {
     AdminRequest::Name(NameChange::Cursor { name: reader.to_string(), offset: Offset::new(offset) })
+}
+
+fn open(reader: u64, start: Option<u64>) -> AdminRequest {
+    AdminRequest::OpenCursor(OpenCursor { name: reader.to_string(), start: start.map(Offset::new) })
+}
+
+fn opened(shell: &Shell, token: u64) -> Option<u64> {
+    match shell.answer(token) {
+        Some(Answer::Cursor(offset)) => Some(offset.get()),
+        _ => None,
+    }
+}
+
+#[test]
+fn s46_the_first_open_creates_a_cursor_and_the_others_wait_for_its_commit() {
+    let mut shell = shell(Offset::new(1000));
+    shell.consensus.manage(1, open(7, Some(1010)), false);
+    shell.consensus.manage(2, open(7, Some(1020)), false);
+    shell.turn();
+    shell.consensus.manage(3, open(7, None), false);
+    shell.turn();
+    assert_eq!([1, 2, 3].map(|token| shell.answer(token)), [None, None, None]);
+    shell.consensus.manage(4, save(7, 1030), false);
+    shell.consensus.manage(5, open(7, Some(u64::MAX)), false);
+    shell.consensus.manage(6, open(8, None), false);
+    shell.consensus.manage(7, open(9, Some(u64::MAX)), false);
+    shell.settle();
+    let positions = [1, 2, 3, 5, 6].map(|token| opened(&shell, token).unwrap());
+    assert_eq!(positions, [1010, 1010, 1010, 1030, 1000]);
+    assert_eq!(shell.code(7), Some(Code::BeyondEnd));
+    let before = shell.written.len();
+    shell.consensus.manage(8, open(7, Some(1000)), false);
+    shell.settle();
+    assert_eq!((opened(&shell, 8), shell.written.len()), (Some(1030), before));
+    shell.consensus.set_available(0);
+    shell.consensus.manage(9, open(7, None), false);
+    shell.settle();
+    assert_eq!(shell.code(9), Some(Code::DiskFull), "its reader could not save");
+}
+
+#[test]
+fn s46_all_cursors_open_in_one_turn() {
+    let mut shell = shell(Offset::new(1 << 20));
+    let (before, readers) = (shell.written.len(), NAMES_MAX as u64);
+    (0..=readers).for_each(|token| shell.consensus.manage(token, open(token, Some(token)), false));
+    shell.settle();
+    assert_eq!(shell.written.len() - before, 3, "32 KiB each");
+    assert!((0..readers).all(|token| opened(&shell, token) == Some(token)));
+    assert_eq!(shell.code(readers), Some(Code::BadRequest));
 }
 
 #[test]
@@ -125,8 +175,7 @@ fn a_client_of_the_first_release_finds_the_end_where_it_was_told() {
         };
         shell.consensus.append(writer, 0, append.clone());
         shell.settle();
-        // A repeat is known by its sequence alone.
-        shell.consensus.append(writer + 2, 0, Append { payload: Bytes::new(), ..append });
+        shell.consensus.append(writer + 2, 0, append);
         shell.settle();
         for token in [writer, writer + 2] {
             assert!(matches!(shell.answer(token), Some(Answer::Appended(it)) if it.offset == at));

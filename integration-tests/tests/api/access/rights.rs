@@ -3,7 +3,7 @@
 use loglog_client::Code;
 use loglog_integration_tests::RawClient;
 use loglog_proto::manage::{Change, NameChange, NewMember};
-use loglog_proto::request::{Read, RequestBody, Upload};
+use loglog_proto::request::{OpenCursor, Read, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{NodeId, Offset, Sequence, WriterId};
 
@@ -85,6 +85,7 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
         (RequestBody::Status, None),
         (READ, Some("read")),
         (CHECK, Some("read")),
+        (RequestBody::OpenCursor(OpenCursor { name: name.into(), start: None }), Some("read")),
         (upload(writer, 1), Some("append")),
         (append(writer, 1, b"bytes"), Some("append")),
         (RequestBody::Fault { actor: "none".into(), how: "handler".into() }, Some("manage")),

@@ -54,6 +54,7 @@ fn a_paused_memory_log_commits_no_name() {
 
 async fn names_conform(log: &Client) {
     a_cursor_resumes_behind_what_was_saved(log).await;
+    a_start_counts_only_for_a_new_cursor(log).await;
     each_position_is_appended_once(log).await;
     changes_are_control_entries(log).await;
     names_outlive_a_trim(log).await;
@@ -79,6 +80,22 @@ async fn a_cursor_resumes_behind_what_was_saved(log: &Client) {
     log.release("mailer").await.unwrap();
     log.release("unknown").await.unwrap();
     assert_eq!(log.names().await.unwrap(), []);
+}
+
+async fn a_start_counts_only_for_a_new_cursor(log: &Client) {
+    let (one, other) = (log.append("one").await.unwrap(), log.append("other").await.unwrap());
+    assert!(log.find_cursor("alerts").await.unwrap().is_none());
+    let error = log.cursor_or("alerts", other.end + Length::new(1 << 20)).await.unwrap_err();
+    assert!(error.to_string().contains("beyond the end"), "{error}");
+    assert_eq!(log.names().await.unwrap(), []);
+    let (first, second) =
+        tokio::join!(log.cursor_or("alerts", one.end), log.cursor_or("alerts", other.end));
+    let at = first.unwrap().at();
+    assert!([one.end, other.end].contains(&at));
+    assert_eq!(second.unwrap().at(), at);
+    assert_eq!(log.cursor_or("alerts", Offset::ZERO).await.unwrap().at(), at);
+    assert_eq!(log.find_cursor("alerts").await.unwrap().unwrap().at(), at);
+    log.release("alerts").await.unwrap();
 }
 
 async fn each_position_is_appended_once(log: &Client) {

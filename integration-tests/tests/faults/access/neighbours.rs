@@ -36,6 +36,7 @@ async fn s42_named_writers_and_cursors_belong_to_the_clients_that_list_them() {
     for cursor in ["orders", "jobs/7"] {
         orders.set_cursor(cursor, Offset::ZERO).await.unwrap();
         assert_says(mallory.set_cursor(cursor, Offset::ZERO).await.unwrap_err(), "does not belong");
+        assert_says(mallory.cursor(cursor).await.unwrap_err(), "does not belong");
     }
 
     let mut rows = orders.writer("rows").await.unwrap();
