@@ -11,6 +11,8 @@ use crate::history::History;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Enough {
     pub acks: u64,
+    /// Answers about cursors and named writers.
+    pub names: u64,
     /// Changes of leader.
     pub leader_changes: u64,
     /// Faults that took effect, by kind.
@@ -45,6 +47,7 @@ impl Enough {
             }
         };
         at_least("appends acknowledged", facts.acknowledged, self.acks);
+        at_least("answers about names", facts.names, self.names);
         at_least("changes of leader", history.evidence.leader_changes, self.leader_changes);
         for (kind, wanted) in &self.faults {
             let seen = history.evidence.faults.get(kind).copied().unwrap_or(0);

@@ -5,6 +5,7 @@
 //!                 bytes     entries whose    ├─► time       what was known holds for what comes later
 //!                                            ├─► readers    what was served, every end that was told
 //!                                            └─► trims      every start that was told
+//!     history ──► names      cursors and named writers, by their answers alone
 //! ```
 //!
 //! | Promise | Kept in |
@@ -16,6 +17,7 @@
 //! | real time counts: appends, linearizable ends, conflicts | `time` |
 //! | reads end at committed ends | `readers` |
 //! | what is trimmed was asked for | `trims` |
+//! | cursors and named writers are linearizable | `names` |
 //!
 //! Owns:   the judgement: a list of violations, each with its facts; and whether enough was seen
 //!         for the list to mean anything.
@@ -27,6 +29,7 @@ mod enough;
 mod fact;
 mod image;
 mod log;
+mod names;
 mod placed;
 mod readers;
 mod time;
@@ -62,6 +65,7 @@ pub fn check(history: &History, enough: &Enough) -> Verdict {
     } else {
         found.push(Violation::NoFinalLog);
     }
+    names::check(history, &mut found);
     let facts = Facts::of(history, entries);
     enough.check(history, &facts, &mut found);
     Verdict { violations: found, facts }

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use super::answers;
 use super::violation::Violation;
+use super::{answers, names};
 use crate::history::History;
 
 /// Violations printed; more of them tell no more.
@@ -32,6 +32,8 @@ pub struct Facts {
     /// Reads, of bytes and of entries.
     pub reads: u64,
     pub certain_ends: u64,
+    /// Answers about cursors and named writers.
+    pub names: u64,
 }
 
 impl Facts {
@@ -48,6 +50,7 @@ impl Facts {
             entries,
             reads: (history.reads.len() + history.sightings.len()) as u64,
             certain_ends: history.ends.iter().filter(|it| it.linearizable).count() as u64,
+            names: names::answers(history),
         }
     }
 }
@@ -87,13 +90,15 @@ impl fmt::Display for Facts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} appends, {} acknowledged, {} refused; {} entries, {} reads, {} linearizable ends",
+            "{} appends, {} acknowledged, {} refused; {} entries, {} reads, {} linearizable ends, \
+             {} answers about names",
             self.operations,
             self.acknowledged,
             self.refused,
             self.entries,
             self.reads,
-            self.certain_ends
+            self.certain_ends,
+            self.names
         )
     }
 }

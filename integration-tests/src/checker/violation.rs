@@ -11,7 +11,7 @@ use loglog_proto::response::Appended;
 use loglog_proto::{NodeId, Offset, Sequence, TermTag};
 
 use super::fact::Fact;
-use crate::history::{Author, OpId, Tick};
+use crate::history::{Author, CursorAction, OpId, Tick};
 
 /// Who told some bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -206,6 +206,30 @@ pub enum Violation {
     /// *Trimmed*, of an offset that is not.
     #[error("node {node} refused {offset} as trimmed, with the start {start}")]
     TrimmedUntrue { node: NodeId, offset: Offset, start: Offset },
+
+    // Names.
+    /// No order of the requests about a cursor explains this answer.
+    #[error(
+        "cursor '{name}': {action:?}, invoked at {invoked}, was answered with {told:?} at \
+         {completed}, but the cursor stood at one of {possible:?}"
+    )]
+    StaleCursor {
+        name: String,
+        action: CursorAction,
+        invoked: Tick,
+        completed: Tick,
+        told: Option<Offset>,
+        possible: Vec<Option<Offset>>,
+    },
+    /// A name that nobody released stands for two writers.
+    #[error("the name '{name}' was that of writer {one:016x}, and of writer {other:016x}")]
+    WriterChanged { name: String, one: u64, other: u64 },
+    /// A named writer's last sequence is older than one that was known before.
+    #[error("writer '{name}', asked for at {invoked}, had got to {last:?}, but {known} was known")]
+    StaleWriter { name: String, invoked: Tick, last: Option<u64>, known: u64 },
+    /// A named writer's last sequence is that of no append.
+    #[error("writer '{name}' had got to {last} at {completed}, which nobody had sent")]
+    WriterAhead { name: String, completed: Tick, last: u64 },
 
     // The history itself.
     /// The run proves nothing.

@@ -5,7 +5,7 @@
 //!     operation  invoked ──► sent ─► answered          one append, however often it was sent
 //!                            sent ─► (lost)
 //!                            sent ─► answered
-//!     read, end, trim        invoked ──► completed
+//!     read, end, trim, name  invoked ──► completed
 //!     final log              once, when all is over
 //! ```
 //!
@@ -18,6 +18,7 @@
 //!         first on.
 //! Never:  does I/O, reads a clock, judges.
 
+mod names;
 mod payload;
 
 use std::collections::BTreeMap;
@@ -28,6 +29,7 @@ use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::response::Appended;
 use loglog_proto::{NodeId, Offset, Sequence, WriterId};
 
+pub use names::{CursorAction, CursorOutcome, CursorRequest, WriterSeen};
 pub use payload::{OpId, op_of, payload, payload_len};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,6 +50,10 @@ pub struct History {
     pub ends: Vec<EndSeen>,
     /// Trims that were asked for.
     pub trims: Vec<Trim>,
+    /// Requests about cursors.
+    pub cursors: Vec<CursorRequest>,
+    /// Named writers that were told.
+    pub writers: Vec<WriterSeen>,
     /// What each node held when all was over.
     pub finals: Vec<FinalLog>,
     /// What the run went through.
@@ -309,6 +315,8 @@ impl History {
         self.sightings.append(&mut other.sightings);
         self.ends.append(&mut other.ends);
         self.trims.append(&mut other.trims);
+        self.cursors.append(&mut other.cursors);
+        self.writers.append(&mut other.writers);
         self.finals.append(&mut other.finals);
         self.evidence.leader_changes += other.evidence.leader_changes;
         for (kind, count) in other.evidence.faults {

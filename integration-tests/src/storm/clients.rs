@@ -20,7 +20,7 @@ use tokio::time::timeout;
 
 use super::asker::ask;
 use super::told::{Shared, Told, now};
-use super::wire;
+use super::{names, wire};
 use crate::history::{self, Answer, EndSeen, History, ReadAnswer, Sighting, op_of};
 
 /// Appends on their way at a time, of each writer.
@@ -60,6 +60,10 @@ enum Kind {
     Reader { number: u64 },
     /// Asks each node what it knows.
     Observer,
+    /// Uses names through the client library.
+    Names,
+    /// Changes and reads a cursor on all nodes at once.
+    Cursors,
 }
 
 impl Clients {
@@ -67,6 +71,7 @@ impl Clients {
         let shared = Rc::new(Shared {
             nodes,
             next_stream: Cell::new(1),
+            unused_positions: RefCell::default(),
             end: Cell::new(Offset::ZERO),
             acknowledged: Cell::new(Offset::ZERO),
             is_over: Cell::new(false),
@@ -76,6 +81,7 @@ impl Clients {
         let kinds = WINDOWS.iter().map(|in_flight| Kind::Writer { in_flight: *in_flight });
         let kinds = kinds.chain([Kind::Wire, Kind::Conditional, Kind::Observer]);
         let kinds = kinds.chain((0..READERS).map(|number| Kind::Reader { number }));
+        let kinds = kinds.chain([Kind::Names, Kind::Cursors]);
         let programs = (1..).zip(kinds).map(|(number, kind)| {
             let told = Rc::new(Told {
                 history: RefCell::new(History::part(number)),
@@ -164,6 +170,8 @@ fn start(machine: &Machine, kind: Kind, told: &Rc<Told>, shared: &Rc<Shared>) ->
             Kind::Conditional => write_if_expected(&told, &shared).await,
             Kind::Reader { number } => follow(&told, &shared, number).await,
             Kind::Observer => observe(&told, &shared).await,
+            Kind::Names => names::use_library(&told, &shared).await,
+            Kind::Cursors => names::ask_all_nodes(&told, &shared).await,
         }
     })
 }
@@ -206,6 +214,8 @@ async fn write(told: &Told, shared: &Shared, in_flight: usize) {
                     Ok(appended) => {
                         shared.acknowledged.set(shared.acknowledged.get().max(appended.end));
                         shared.heard(appended.end);
+                        let inside = appended.offset.get() + 1..appended.end.get();
+                        shared.unused_positions.borrow_mut().push(inside);
                         told.answer(attempt, Answer::Acknowledged(appended));
                     }
                     Err(error) => {

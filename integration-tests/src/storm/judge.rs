@@ -127,7 +127,7 @@ impl Storm {
         {
             history.evidence.faults.insert(fault.name().to_owned(), *count);
         }
-        let verdict = checker::check(&history, &Enough::default());
+        let verdict = checker::check(&history, &Enough { names: 1, ..Enough::default() });
         if verdict.is_pass() { Ok(()) } else { Err(format!("the checker says: {verdict}")) }
     }
 }

@@ -12,6 +12,7 @@ mod clients;
 mod dials;
 mod disk;
 mod judge;
+mod names;
 mod operator;
 mod promises;
 mod state;

@@ -1,6 +1,7 @@
 //! What clients were told, kept outside of their programs: these may be killed at any moment.
 
 use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use std::time::Duration;
 
 use loglog_client::Client;
@@ -29,6 +30,8 @@ pub(super) struct Told {
 pub(super) struct Shared {
     pub(super) nodes: u32,
     pub(super) next_stream: Cell<u64>,
+    /// Offsets inside acknowledged entries that no request about a cursor has named yet.
+    pub(super) unused_positions: RefCell<Vec<Range<u64>>>,
     /// The newest committed end that any answer named.
     pub(super) end: Cell<Offset>,
     /// Behind the last entry that was acknowledged.
