@@ -170,10 +170,6 @@ pub(crate) async fn follow(
     let (mut stream, mut unread) = (pin!(client.follow(from)), pin!(unread()));
     let (mut output, mut left, mut at) = (Output::new(), wanted.number, from);
     tell_time(client, from, wanted, &mut output).await?;
-    // A read that has an end is not done when a signal comes.
-    if (wanted.number, wanted.to.get()) == (u64::MAX, u64::MAX) {
-        signals::listen();
-    }
     while left > 0 && at < wanted.to && !signals::is_asked() {
         let next = match poll!(stream.next()) {
             Poll::Ready(next) => next,

@@ -4,8 +4,11 @@ use futures_util::StreamExt;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::signals;
+use loglog_client::{Client, Ends};
+use loglog_proto::Offset;
 
 use crate::checkpoint::Checkpoint;
+use crate::notices::wait_for_log;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
 use crate::{each, moment};
 
@@ -38,7 +41,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events"])]
     each: Option<String>,
 
-    /// Also print new entries as they come, until interrupted
+    /// Also print new entries as they come, until interrupted. Waits while no node answers
     #[arg(short, long)]
     follow: bool,
 
@@ -52,7 +55,15 @@ fn last(text: &str) -> Result<u64, &'static str> {
     number.and_then(|number| number.parse().ok()).ok_or("expected -N, such as -5")
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+/// Where the command begins, and where the log ends at that moment.
+struct Start {
+    client: Client,
+    checkpoint: Option<Checkpoint>,
+    from: Offset,
+    ends: Ends,
+}
+
+async fn start(args: &Args, at: &Endpoints) -> Outcome<Start> {
     let client = at.connect().await?;
     let checkpoint = match &args.cursor {
         Some(name) => Some(Checkpoint::find(&client, name, args.from, args.follow).await?),
@@ -64,6 +75,20 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         None => args.from.unwrap_or(From::Last(args.last.unwrap_or(args.number))),
     };
     let from = from.find(&client, ends).await?;
+    Ok(Start { client, checkpoint, from, ends })
+}
+
+pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+    let started = if args.follow {
+        match args.each {
+            Some(_) => signals::listen_without_limit(),
+            None => signals::listen(),
+        }
+        wait_for_log(async || start(&args, at).await).await?
+    } else {
+        Some(start(&args, at).await?)
+    };
+    let Some(Start { client, checkpoint, from, ends }) = started else { return Ok(()) };
     let wanted = Wanted::all(args.form.form());
     match (args.each, checkpoint) {
         (Some(command), checkpoint) => {
@@ -72,7 +97,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
                 false => client.entries(from..ends.end).boxed_local(),
             };
             // Otherwise no later run does the rest, so a signal must not look like success.
-            if args.follow || checkpoint.is_some() {
+            if checkpoint.is_some() {
                 signals::listen_without_limit();
             }
             each::run(&client, &command, entries, checkpoint).await

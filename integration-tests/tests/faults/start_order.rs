@@ -124,7 +124,12 @@ fn a_gateway_ends_on_what_no_waiting_cures() {
     }
 }
 
-const FOLLOWERS: [&str; 1] = ["read -f"];
+const FOLLOWERS: [&str; 4] = [
+    "tail -f",
+    "read -f",
+    "tail -f --cursor reader --from start",
+    "tail -f --cursor worker --each cat",
+];
 
 fn waiting(dir: &Scratch, line: &str) -> Started {
     let mut started = Started::new(dir, &line.replace('/', ""), command(line));
