@@ -5,6 +5,7 @@ LOGLOG_KAFKA names the folder that java/install has filled, by default target/ka
 LOGLOG_SYSTEM says what `launch` starts: loglog, which is the default, or kafka.
 """
 
+import contextlib
 import http.client
 import logging
 import os
@@ -29,13 +30,13 @@ ENVIRONMENT = {key: value for key, value in os.environ.items() if not key.starts
 CLUSTER_ID = "TG9nTG9nJ3MgdGVzdHMhIQ"
 
 
-def until(what, look, seconds=60):
+def until(what, look, seconds=60, pause=0.02):
     """Polls until `look` returns something true, and returns that."""
     deadline = time.monotonic() + seconds
     while not (found := look()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"waited {seconds} s for {what}")
-        time.sleep(0.02)
+        time.sleep(pause)
     return found
 
 
@@ -54,6 +55,7 @@ def java(main, *arguments, heap="256m", log="info"):
     """The command for a class of Kafka or of the folder java. It spares the processor."""
     assert (KAFKA / "libs").is_dir(), f"{KAFKA} has no Kafka: run java/install"
     options = [f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+    options += ["-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
     logs = {"defaultLogLevel": log, "showDateTime": "true", "dateTimeFormat": "HH:mm:ss.SSS"}
     options += [f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in logs.items()]
     return ["java", *options, "-cp", f"{KAFKA}/libs/*:{KAFKA}/classes", main, *map(str, arguments)]
@@ -83,7 +85,7 @@ class Server:
     def stop(self, how=signal.SIGKILL):
         """Returns its exit code."""
         self.process.send_signal(how)
-        return self.process.wait(60)
+        return self.process.wait(120)
 
 
 class Gateway(Server):
@@ -105,15 +107,16 @@ class Broker(Server):
             assert self.is_running(), self.output()[-3000:]
             return "Kafka Server started" in self.output()
 
-        until(f"the broker at {self.address}", serves, seconds)
+        until(f"the broker at {self.address}", serves, seconds, pause=0.2)
         return self
 
 
 class System:
     """What LogLog and Kafka share. Use it in a `with`, which starts and removes it.
 
-    `nodes` hold the data, and clients connect to `gateways`. A broker of Kafka is in both lists.
-    Each system has a loopback address of its own, so ports are fixed.
+    `nodes` form a quorum, and clients connect to `gateways`. In Kafka, these are the controllers
+    and the brokers, and one process can be both. Each system has a loopback address of its own, so
+    ports are fixed.
     """
 
     def __init__(self):
@@ -125,6 +128,10 @@ class System:
     def bootstrap(self):
         return ",".join(gateway.address for gateway in self.gateways)
 
+    @property
+    def servers(self):
+        return list(dict.fromkeys(self.gateways + self.nodes))
+
     def restart(self, index):
         """Restarts one machine as an operator does, and waits until the next one may stop."""
         machine = list(dict.fromkeys([self.nodes[index], self.gateways[index]]))
@@ -132,6 +139,17 @@ class System:
             server.stop(signal.SIGTERM)
         for server in machine:
             server.start()
+        self.wait_until_whole()
+
+    @contextlib.contextmanager
+    def without_majority(self):
+        """Kills a majority of the nodes. Afterwards it starts them, and waits for all servers."""
+        majority = self.nodes[len(self.nodes) // 2 :]
+        for node in majority:
+            node.stop()
+        yield
+        for node in majority:
+            node.start()
         self.wait_until_whole()
 
     def __enter__(self):
@@ -143,7 +161,7 @@ class System:
         return self
 
     def __exit__(self, failure, *_):
-        for server in dict.fromkeys(self.gateways + self.nodes):
+        for server in self.servers:
             if server.process is not None:
                 server.stop()
                 if failure:
@@ -213,32 +231,41 @@ class Cluster(System):
 
 
 class Kafka(System):
-    """Apache Kafka with one or three brokers, each of which is also a controller.
+    """Apache Kafka. `settings` are lines of server.properties.
 
-    `settings` are lines of server.properties.
+    One or three brokers are controllers too. Two would lose their majority with either of them, so
+    they get a controller of its own.
     """
 
     def __init__(self, brokers=1, settings=()):
-        assert brokers in (1, 3), f"{brokers} brokers"
+        assert brokers in (1, 2, 3), f"{brokers} brokers"
         super().__init__()
-        self.nodes = [self._broker(number, brokers, settings) for number in range(1, brokers + 1)]
-        self.gateways = self.nodes
+        self._brokers = range(1, brokers + 1)
+        self._controllers = [3] if brokers == 2 else self._brokers
+        servers = {it: self._server(it, settings) for it in {*self._brokers, *self._controllers}}
+        self.gateways = [servers[number] for number in self._brokers]
+        self.nodes = [servers[number] for number in self._controllers]
 
-    def _broker(self, number, count, settings):
+    def _server(self, number, settings):
         data, address = self.folder / f"broker-{number}", f"{self.host}:{19400 + number}"
-        voters = ",".join(f"{it}@{self.host}:{19200 + it}" for it in range(1, count + 1))
+        listeners, count = {}, len(self._brokers)
+        if number in self._brokers:
+            listeners["broker"] = f"PLAINTEXT://{address}"
+        if number in self._controllers:
+            listeners["controller"] = f"CONTROLLER://{self.host}:{19200 + number}"
+        voters = ",".join(f"{it}@{self.host}:{19200 + it}" for it in self._controllers)
         own = {
             "node.id": number,
             "log.dirs": data,
-            "process.roles": "broker,controller",
-            "listeners": f"PLAINTEXT://{address},CONTROLLER://{self.host}:{19200 + number}",
+            "process.roles": ",".join(listeners),
+            "listeners": ",".join(listeners.values()),
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": voters,
             "default.replication.factor": count,
             "offsets.topic.replication.factor": count,
             "transaction.state.log.replication.factor": count,
-            "min.insync.replicas": count // 2 + 1,
-            "transaction.state.log.min.isr": count // 2 + 1,
+            "min.insync.replicas": max(1, count - 1),
+            "transaction.state.log.min.isr": max(1, count - 1),
             # These spare processor and memory, and change no behaviour.
             "offsets.topic.num.partitions": 6,
             "transaction.state.log.num.partitions": 6,
@@ -250,12 +277,12 @@ class Kafka(System):
         return Broker(address, data, java("kafka.Kafka", file, heap="512m"))
 
     def _start(self):
-        for broker in self.nodes:
+        for broker in self.servers:
             file = broker.data.with_suffix(".properties")
             command = java("kafka.tools.StorageTool", "format", "-c", file, "-t", CLUSTER_ID)
             done = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
             assert done.returncode == 0, done.stdout + done.stderr
-        for broker in self.nodes:
+        for broker in self.servers:
             broker.start()
         self.wait_until_whole()
 
@@ -269,20 +296,22 @@ class Kafka(System):
                 return False
             partitions = [it for topic in found.topics.values() for it in topic.partitions.values()]
             in_sync = all(it.leader >= 0 and len(it.isrs) == len(it.replicas) for it in partitions)
-            return in_sync and len(found.brokers) == len(self.nodes)
+            return in_sync and len(found.brokers) == len(self.gateways)
 
-        for broker in self.nodes:
+        for broker in self.servers:
             broker.ready()
         client = AdminClient({"bootstrap.servers": self.bootstrap}, logger=logging.getLogger())
-        until("all replicas to be in sync", is_whole, 240)
+        until("all replicas to be in sync", is_whole, 240, pause=0.5)
 
 
 def launch(size=1, partitions=1, system=SYSTEM):
     """Either system, on one or three machines. A machine has a node and a gateway, or a broker.
 
-    `partitions` is for topics that are created at their first use.
+    Size 2 gives two gateways or brokers, with one node or controller beside them. `partitions` is
+    for topics that are created at their first use.
     """
     if system == "kafka":
         return Kafka(size, [f"num.partitions={partitions}"])
     assert system == "loglog", f"no system is called {system}; there are loglog and kafka"
-    return Cluster(nodes=size, gateways=size, flags=[f"--partitions={partitions}"])
+    nodes = 1 if size == 2 else size
+    return Cluster(nodes=nodes, gateways=size, flags=[f"--partitions={partitions}"])
