@@ -111,3 +111,15 @@ tests:
               summary: Cursor mailer in b has lost entries to a trim
               description: >-
                 Let its reader go on from an archive, or move or release the cursor (loglog names).
+
+  - name: a limit that keeps turning clients away is an alert, and one crowd or backpressure is none
+    interval: 1m
+    input_series:
+      - { series: 'loglog_limit_reached_total{instance="1", limit="connections"}', values: 0+1x30 }
+      - { series: 'loglog_limit_reached_total{instance="1", limit="handshakes"}', values: 0 900x29 }
+      - { series: 'loglog_limit_reached_total{instance="1", limit="disk_reads"}', values: 0+9x30 }
+    promql_expr_test:
+      - expr: count by (limit) (ALERTS{alertname="LogLogLimitReached", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{limit="connections"}', value: 1 }

@@ -36,10 +36,12 @@ pub(crate) fn uploads(refusals: u32, rng: &mut impl Rng) -> Duration {
 const ADDRESS_PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The longest that a client stays away from a node that answers again.
 const ADDRESS_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The same after a cut handshake. The node works, and should not run out of clients to serve.
+const CUT_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// An address that is not tried for this long is forgotten, so former members do not pile up.
 const ADDRESS_LIFETIME: Duration = Duration::from_secs(60);
 
-/// Spaces out the attempts to connect to each address whose handshakes time out.
+/// Spaces out the attempts to connect to each address whose handshakes time out or are cut.
 ///
 /// Attempts that are refused or reach no machine cost little. They cause no pause, so a restarted
 /// node is found at once.
@@ -50,11 +52,13 @@ pub(crate) struct AddressBackoff(Mutex<BTreeMap<String, AddressPause>>);
 struct AddressPause {
     longest: Duration,
     until: Instant,
+    /// Whether a handshake was cut since the pauses began.
+    was_cut: bool,
 }
 
 impl AddressPause {
-    fn begin(longest: Duration, now: Instant, rng: &mut impl Rng) -> Self {
-        Self { longest, until: now + longest.mul_f64(rng.random_range(0.5..=1.0)) }
+    fn begin(longest: Duration, was_cut: bool, now: Instant, rng: &mut impl Rng) -> Self {
+        Self { longest, until: now + longest.mul_f64(rng.random_range(0.5..=1.0)), was_cut }
     }
 }
 
@@ -73,7 +77,7 @@ impl AddressBackoff {
         pauses.retain(|_, pause| now < pause.until + ADDRESS_LIFETIME);
         match pauses.get_mut(address) {
             Some(pause) if now < pause.until => return Err(pause.until - now),
-            Some(pause) => *pause = AddressPause::begin(pause.longest, now, rng),
+            Some(pause) => *pause = AddressPause::begin(pause.longest, pause.was_cut, now, rng),
             None => {}
         }
         Ok(())
@@ -81,13 +85,30 @@ impl AddressBackoff {
 
     /// Begins a pause: half to all of 250 ms, 500 ms, … 5 s.
     pub(crate) fn note_timeout(&self, address: &str, now: Instant, rng: &mut impl Rng) {
-        let mut pauses = self.pauses();
-        let doubled = pauses.get(address).map_or(ADDRESS_PAUSE_MIN, |pause| 2 * pause.longest);
-        let pause = AddressPause::begin(doubled.min(ADDRESS_PAUSE_MAX), now, rng);
-        pauses.insert(address.to_owned(), pause);
+        self.pause(address, false, now, rng);
     }
 
-    /// Ends the pause, because an attempt has succeeded or failed in time.
+    /// Begins a pause: half to all of 250 ms, 500 ms, … 2 s. A node cuts handshakes if too many
+    /// clients come at once.
+    pub(crate) fn note_cut(&self, address: &str, now: Instant, rng: &mut impl Rng) {
+        self.pause(address, true, now, rng);
+    }
+
+    /// When the first address that has cut a handshake may be tried again.
+    pub(crate) fn retry_cut_at(&self) -> Option<Instant> {
+        self.pauses().values().filter(|pause| pause.was_cut).map(|pause| pause.until).min()
+    }
+
+    fn pause(&self, address: &str, is_cut: bool, now: Instant, rng: &mut impl Rng) {
+        let mut pauses = self.pauses();
+        let before = pauses.get(address);
+        let doubled = before.map_or(ADDRESS_PAUSE_MIN, |pause| 2 * pause.longest);
+        let longest = doubled.min(if is_cut { CUT_PAUSE_MAX } else { ADDRESS_PAUSE_MAX });
+        let was_cut = is_cut || before.is_some_and(|pause| pause.was_cut);
+        pauses.insert(address.to_owned(), AddressPause::begin(longest, was_cut, now, rng));
+    }
+
+    /// Ends the pause, because an attempt has succeeded, or failed for another reason.
     pub(crate) fn reset(&self, address: &str) {
         self.pauses().remove(address);
     }

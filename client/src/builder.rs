@@ -89,6 +89,8 @@ impl ClientBuilder {
     }
 
     /// The limit for opening one connection, without the time to look up its name. By default 5 s.
+    /// A node that has answered the TLS handshake gets that time twice. If a crowded node cuts the
+    /// first connection, [`ClientBuilder::connect`] tries again for three times this limit.
     pub fn connect_timeout(mut self, timeout: Duration) -> Self {
         self.hub.connect_timeout = timeout;
         self

@@ -96,6 +96,14 @@ groups:
           summary: "{{ $labels.instance }}: one sync in a hundred takes {{ $value | humanizeDuration }}"
           description: "Appends wait for the disks of a majority. Another program uses this disk, or it is failing."
 
+      - alert: LogLogLimitReached
+        expr: increase(loglog_limit_reached_total{limit=~"connections|hellos|handshakes|answers"}[5m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps turning clients away at the limit {{ $labels.limit }}"
+          description: "Its warning names a client, and the setting that raises the limit."
+
       - alert: LogLogRepaired
         expr: increase(loglog_repairs_total[1h]) > 0
         labels: { severity: warning }

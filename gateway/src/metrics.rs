@@ -3,6 +3,8 @@
 use std::time::UNIX_EPOCH;
 
 use loglog_client::Offset;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
@@ -23,6 +25,13 @@ pub fn text(mut all: Registry, port: &Port, applied: Offset) -> String {
         let help = "When the first certificate in tls.crt and ca.crt expires, in Unix time";
         gauge("certificate_expires_unix_seconds", help, since.as_secs());
     }
+    let reached = Family::<_, Counter>::default();
+    for (limit, count) in port.limits.counts() {
+        reached.get_or_create(&[("limit", limit)]).inc_by(count);
+    }
+    let help = "How often the limit in the label `limit` made a client wait, refused its request \
+                or closed its connection";
+    all.register("limit_reached", help, reached);
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &all).expect("a string takes all");
     text

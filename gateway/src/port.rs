@@ -4,11 +4,15 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use loglog_ingress::counted::gateway::CONNECTIONS;
+use loglog_ingress::counted::{HTTP_REQUEST, SILENCE};
 use loglog_ingress::limits::gateway::{IDLE_MAX, connections_max};
 use loglog_ingress::limits::{
     ACCEPTS_PER_TURN, BACKLOG, HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, unsent_bytes_max,
 };
-use loglog_ingress::{ConnectionTable, Incoming, Owner, Scheduler};
+use loglog_ingress::{
+    ConnectionTable, Incoming, Limit, LimitCounters, Quota, Scheduler, Slot, shake_hands,
+};
 use loglog_platform::tls::ClientAuth;
 use loglog_platform::{Listener, Socket};
 use loglog_proto::certificates::HTTP_PROTOCOL;
@@ -22,6 +26,8 @@ pub struct Port {
     pub table: ConnectionTable,
     pub scheduler: Arc<Scheduler>,
     pub gate: Arc<Gate>,
+    /// How often clients have met each limit. The gateway says where its warnings go.
+    pub limits: LimitCounters,
 }
 
 impl Port {
@@ -33,7 +39,16 @@ impl Port {
         let max = connections_max(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
         // After a restart all readers are unidentified at once, so these have no lower cap.
         let table = ConnectionTable::new(max, max);
-        Self { table, scheduler: Arc::default(), gate }
+        let limits = LimitCounters::new(&[HTTP_REQUEST, SILENCE]);
+        table.count_in(limits.of(CONNECTIONS), limits.of(CONNECTIONS));
+        Self { table, scheduler: Arc::default(), gate, limits }
+    }
+
+    /// A quota of `total` units, whose waits and refusals count for `limit`.
+    pub fn quota(&self, limit: Limit, total: usize) -> Quota {
+        let quota = Quota::new(total);
+        quota.count_in(self.limits.of(limit));
+        quota
     }
 
     /// Also returns the address, with the port that the system has chosen for 0.
@@ -45,12 +60,14 @@ impl Port {
     }
 
     /// Sets the limits of a new connection, and runs the handshake if the port has TLS.
-    pub async fn prepare(&self, socket: Socket, owner: Owner) -> io::Result<Socket> {
+    pub async fn prepare(&self, socket: Socket, slot: &Slot) -> io::Result<Socket> {
         socket.give_up_after(IDLE_MAX)?;
         socket.limit_unsent(unsent_bytes_max(self.table.count() as u64))?;
         let Some(tls) = self.gate.tls() else { return Ok(socket) };
         // This also admits clients that name no protocol, as Kafka's do.
-        let accepting = Box::pin(tls.accept(socket, HTTP_PROTOCOL, ClientAuth::Optional));
-        timeout(HANDSHAKE_TIMEOUT, self.scheduler.in_turns(owner.handshakes(), accepting)).await?
+        let terms = (HTTP_PROTOCOL, ClientAuth::Optional);
+        let accepting = Box::pin(shake_hands(&tls, (socket, slot), terms, &self.scheduler));
+        let accepted = timeout(HANDSHAKE_TIMEOUT, accepting).await;
+        accepted.inspect_err(|_| self.limits.of(SILENCE).note(slot.owner()))?
     }
 }

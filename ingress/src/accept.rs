@@ -1,10 +1,13 @@
 //! Accepts the connections of a port, in portions, so that the thread's other tasks go on.
 
+use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
+use std::time::Duration;
 
 use loglog_platform::{Acceptor, Listener, Socket};
 use tokio::task::{JoinSet, yield_now};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::limits::ACCEPT_RETRY_WAIT;
 use crate::{ConnectionTable, Owner, Slot};
@@ -16,6 +19,7 @@ pub struct Incoming {
     per_turn: usize,
     in_this_turn: usize,
     has_failed: bool,
+    queued_since: Instant,
 }
 
 impl Incoming {
@@ -24,7 +28,14 @@ impl Incoming {
     /// # Errors
     /// There is no file descriptor left.
     pub fn new(listener: &Listener, per_turn: usize) -> io::Result<Self> {
-        Ok(Self { acceptor: listener.accept()?, per_turn, in_this_turn: 0, has_failed: false })
+        let (acceptor, queued_since) = (listener.accept()?, Instant::now());
+        Ok(Self { acceptor, per_turn, in_this_turn: 0, has_failed: false, queued_since })
+    }
+
+    /// How long the kernel's queue has not been empty. No connection has waited there for longer.
+    #[must_use]
+    pub fn queued_for(&self) -> Duration {
+        self.queued_since.elapsed()
     }
 
     /// The next connection.
@@ -38,7 +49,16 @@ impl Incoming {
             self.in_this_turn = 0;
             yield_now().await;
         }
-        let accepted = self.acceptor.next().await;
+        let (mut accepting, mut was_empty) = (pin!(self.acceptor.next()), false);
+        let accepted = poll_fn(|task| {
+            let polled = accepting.as_mut().poll(task);
+            was_empty |= polled.is_pending();
+            polled
+        })
+        .await;
+        if was_empty {
+            self.queued_since = Instant::now();
+        }
         self.in_this_turn += 1;
         self.has_failed = accepted.is_err();
         accepted
@@ -64,8 +84,32 @@ impl ConnectionTasks {
     where
         F: Future<Output = ()> + Send + 'static,
     {
+        if let Some(slot) = self.table.admit(Owner::address(socket.source())) {
+            self.run(socket, slot, serve);
+        }
+    }
+
+    /// As [`ConnectionTasks::spawn`], but waits up to `patience` for a slot rather than close a
+    /// connection that has not stalled. Meanwhile the rest of a crowd waits in the kernel's queue.
+    pub async fn spawn_within<F>(
+        &mut self,
+        patience: Duration,
+        socket: Socket,
+        serve: impl FnOnce(Socket, Slot) -> F,
+    ) where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let address = Owner::address(socket.source());
+        if let Some(slot) = self.table.admit_within(address, patience).await {
+            self.run(socket, slot, serve);
+        }
+    }
+
+    fn run<F>(&mut self, socket: Socket, slot: Slot, serve: impl FnOnce(Socket, Slot) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
         while self.tasks.try_join_next().is_some() {}
-        let Some(slot) = self.table.admit(Owner::address(socket.source())) else { return };
         let (is_evicted, serving) = (slot.is_evicted(), Box::pin(serve(socket, slot)));
         self.tasks.spawn(async {
             tokio::select! {

@@ -2,18 +2,21 @@
 //!
 //! The busiest owner loses the connection that it has not used for the longest time. Connections
 //! that have not said who they are have a cap of their own, and beyond it only replace each other.
+//! Among these, one that has stalled goes first, and a handshake that makes progress stays.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use loglog_platform::clock::now_us;
 use parking_lot::Mutex;
-use tokio::sync::SetOnce;
+use tokio::sync::{Notify, SetOnce};
+use tokio::time::{Instant, timeout};
 
-use crate::Owner;
-use crate::limits::{FEW_CONNECTIONS, IN_USE_US};
+use crate::limits::{FEW_CONNECTIONS, IN_USE_US, STALL_CHECK_INTERVAL, STALLED_AFTER_US};
+use crate::{LimitCounter, Owner};
 
 /// The slots of one port. Clones share them, also among threads.
 #[derive(Clone, Debug)]
@@ -37,6 +40,10 @@ struct Table {
     identified: Group,
     unidentified: Group,
     counter: u64,
+    /// Count how often `max` and `unidentified_max` are met.
+    full: LimitCounter,
+    unidentified_full: LimitCounter,
+    freed: Arc<Notify>,
 }
 
 #[derive(Debug, Default)]
@@ -48,8 +55,21 @@ struct Group {
 #[derive(Debug)]
 struct Usage {
     used_us: AtomicU64,
+    /// Since when the server waits for the client. The maximum while it does not.
+    silent_since_us: AtomicU64,
+    is_protected: AtomicBool,
     /// Set when the slot is lost: to true if it went to another connection.
     is_evicted: SetOnce<bool>,
+}
+
+/// What an unidentified connection does. The greatest is evicted first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    /// The server has spent time on it, which an eviction would waste.
+    Protected,
+    /// It has just come, or waits for the server.
+    New,
+    Stalled,
 }
 
 /// A connection that may be evicted. The greatest goes first.
@@ -68,6 +88,13 @@ impl ConnectionTable {
         Self(Arc::new(Mutex::new(Table { max, unidentified_max, ..Table::default() })))
     }
 
+    /// Counts each connection that finds all slots taken in `full`, and each that finds only those
+    /// for unidentified connections taken in `unidentified_full`.
+    pub fn count_in(&self, full: LimitCounter, unidentified_full: LimitCounter) {
+        let mut table = self.0.lock();
+        (table.full, table.unidentified_full) = (full, unidentified_full);
+    }
+
     /// How many slots there are.
     #[must_use]
     pub fn max(&self) -> usize {
@@ -81,35 +108,82 @@ impl ConnectionTable {
     }
 
     /// A slot for a new connection from `address`, for which another may be evicted. `None` if
-    /// that one is in use, and its owner has no more connections than this address would have.
+    /// that one is in use or protected, and its owner is no busier than this address.
     #[must_use]
     pub fn admit(&self, address: Owner) -> Option<Slot> {
-        self.admit_at(address, now_us(), |_| true)
+        self.admit_or_refuse(address, now_us(), |_| true)
     }
 
     /// As [`ConnectionTable::admit`], but evicts no connection from the same address.
     #[must_use]
     pub fn admit_sparing_own(&self, address: Owner) -> Option<Slot> {
-        self.admit_at(address, now_us(), |other| other != address)
+        self.admit_or_refuse(address, now_us(), |other| other != address)
     }
 
-    fn admit_at(
+    /// As [`ConnectionTable::admit`], but for up to `patience` it waits for a free slot rather than
+    /// evict a connection that has not stalled. Only one task may wait at a time.
+    pub(crate) async fn admit_within(&self, address: Owner, patience: Duration) -> Option<Slot> {
+        let (deadline, freed) = (Instant::now() + patience, Arc::clone(&self.0.lock().freed));
+        if patience.is_zero() {
+            return self.admit(address);
+        }
+        let admit = || self.admit_at(address, now_us(), Stage::Stalled, |_| true);
+        let counter = match admit() {
+            Ok(slot) => return Some(slot),
+            Err(counter) => counter,
+        };
+        let waiting = async {
+            while Instant::now() < deadline {
+                let _ = timeout(STALL_CHECK_INTERVAL, freed.notified()).await;
+                if let Ok(slot) = admit() {
+                    return Some(slot);
+                }
+            }
+            self.admit(address)
+        };
+        counter.note_wait(address, waiting).await
+    }
+
+    fn admit_or_refuse(
         &self,
         address: Owner,
         now_us: u64,
         may_lose: impl Fn(Owner) -> bool,
     ) -> Option<Slot> {
-        let mut table = self.0.lock();
-        if table.count() >= table.max || table.unidentified.len >= table.unidentified_max {
-            let victim = table.choose(address, now_us).filter(|it| may_lose(it.owner))?;
-            let usage = table.remove(victim.owner, victim.number.0)?;
+        self.admit_at(address, now_us, Stage::New, may_lose).map_err(|it| it.note(address)).ok()
+    }
+
+    /// Evicts an unidentified connection before the stage `least` only from a much busier owner.
+    /// Without a slot, returns the counter of the limit that is in the way.
+    fn admit_at(
+        &self,
+        address: Owner,
+        now_us: u64,
+        least: Stage,
+        may_lose: impl Fn(Owner) -> bool,
+    ) -> Result<Slot, LimitCounter> {
+        let (mut table, mut evicted) = (self.0.lock(), None);
+        if let Some(counter) = table.limit_met() {
+            let victim = table.choose(address, now_us, least).filter(|it| may_lose(it.owner));
+            let Some(Candidate { owner, number, .. }) = victim else { return Err(counter) };
+            let usage = table.remove(owner, number.0).expect("a candidate is in the table");
             let _ = usage.is_evicted.set(true);
+            evicted = Some((counter, owner));
         }
         table.counter += 1;
         let number = table.counter;
-        let usage = Arc::new(Usage { used_us: now_us.into(), is_evicted: SetOnce::new() });
+        let usage = Arc::new(Usage {
+            used_us: now_us.into(),
+            silent_since_us: now_us.into(),
+            is_protected: false.into(),
+            is_evicted: SetOnce::new(),
+        });
         table.unidentified.insert(address, number, Arc::clone(&usage));
-        Some(Slot { table: self.clone(), number, address, owner: Default::default(), usage })
+        drop(table);
+        if let Some((counter, owner)) = evicted {
+            counter.note(owner);
+        }
+        Ok(Slot { table: self.clone(), number, address, owner: Default::default(), usage })
     }
 }
 
@@ -118,17 +192,38 @@ impl Table {
         self.identified.len + self.unidentified.len
     }
 
+    fn limit_met(&self) -> Option<LimitCounter> {
+        if self.count() >= self.max {
+            return Some(self.full.clone());
+        }
+        (self.unidentified.len >= self.unidentified_max).then(|| self.unidentified_full.clone())
+    }
+
     /// The connection that is closed for one from `address`.
-    fn choose(&self, address: Owner, now_us: u64) -> Option<Candidate> {
-        let unidentified = self.unidentified.candidate();
+    fn choose(&self, address: Owner, now_us: u64, least: Stage) -> Option<Candidate> {
+        let unidentified = self.choose_unidentified(address, now_us, least);
         if self.unidentified.len >= self.unidentified_max {
             return unidentified;
         }
         let own = self.identified.count_of(address) + self.unidentified.count_of(address);
-        let identified = self.identified.candidate().filter(|it| {
+        let identified = self.identified.candidates().map(|(it, _)| it).max().filter(|it| {
             it.used_us.0 + IN_USE_US <= now_us || self.identified.count_of(it.owner) > own + 1
         });
         identified.max(unidentified)
+    }
+
+    fn choose_unidentified(&self, address: Owner, now_us: u64, least: Stage) -> Option<Candidate> {
+        let group = &self.unidentified;
+        let staged = group.candidates().map(|(it, usage)| (it, usage.stage(now_us)));
+        let (victim, stage) = staged.max_by_key(|&(it, stage)| {
+            // Of the protected ones, the newest is the furthest from its end.
+            (it.weight, stage, (stage == Stage::Protected).then_some(it.number.0), it)
+        })?;
+        // The addresses of one crowd have about as many connections each, and leave each other
+        // alone.
+        let margin = FEW_CONNECTIONS.min(self.unidentified_max / 2);
+        let is_much_busier = group.count_of(victim.owner) > 2 * group.count_of(address) + margin;
+        (stage >= least || is_much_busier).then_some(victim)
     }
 
     fn remove(&mut self, owner: Owner, number: u64) -> Option<Arc<Usage>> {
@@ -141,16 +236,18 @@ impl Group {
         self.owners.get(&owner).map_or(0, BTreeMap::len)
     }
 
-    fn candidate(&self) -> Option<Candidate> {
-        let all = self.owners.iter().flat_map(|(owner, connections)| {
-            connections.iter().map(|(number, usage)| Candidate {
-                weight: connections.len().max(FEW_CONNECTIONS),
-                used_us: Reverse(usage.used_us.load(Relaxed)),
-                number: Reverse(*number),
-                owner: *owner,
+    fn candidates(&self) -> impl Iterator<Item = (Candidate, &Usage)> {
+        self.owners.iter().flat_map(|(owner, connections)| {
+            connections.iter().map(|(number, usage)| {
+                let candidate = Candidate {
+                    weight: connections.len().max(FEW_CONNECTIONS),
+                    used_us: Reverse(usage.used_us.load(Relaxed)),
+                    number: Reverse(*number),
+                    owner: *owner,
+                };
+                (candidate, &**usage)
             })
-        });
-        all.max()
+        })
     }
 
     fn insert(&mut self, owner: Owner, number: u64, usage: Arc<Usage>) {
@@ -166,6 +263,18 @@ impl Group {
         }
         self.len -= 1;
         Some(usage)
+    }
+}
+
+impl Usage {
+    fn stage(&self, now_us: u64) -> Stage {
+        if self.is_protected.load(Relaxed) {
+            Stage::Protected
+        } else if now_us.saturating_sub(self.silent_since_us.load(Relaxed)) < STALLED_AFTER_US {
+            Stage::New
+        } else {
+            Stage::Stalled
+        }
     }
 }
 
@@ -192,6 +301,23 @@ impl Slot {
         self.usage.used_us.store(now_us, Relaxed);
     }
 
+    /// The connection makes progress. While it is unidentified, only an owner with far fewer
+    /// connections can evict it. The caller must limit its time.
+    pub fn protect(&self) {
+        self.usage.is_protected.store(true, Relaxed);
+    }
+
+    /// The connection waits for the server, and so does not stall.
+    pub(crate) fn wait_for_turn(&self) {
+        self.usage.silent_since_us.store(u64::MAX, Relaxed);
+    }
+
+    /// The connection stalls if its client stays silent from now on. This ends its protection.
+    pub(crate) fn wait_for_client(&self) {
+        self.usage.silent_since_us.store(now_us(), Relaxed);
+        self.usage.is_protected.store(false, Relaxed);
+    }
+
     /// Waits until the slot is evicted (true) or dropped (false). The caller must close an evicted
     /// connection.
     pub fn is_evicted(&self) -> impl Future<Output = bool> + use<> {
@@ -202,7 +328,9 @@ impl Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.table.0.lock().remove(self.owner(), self.number);
+        let mut table = self.table.0.lock();
+        table.remove(self.owner(), self.number);
+        table.freed.notify_one();
         let _ = self.usage.is_evicted.set(false);
     }
 }
@@ -212,10 +340,12 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
+    use crate::LimitCounters;
+    use crate::counted::node::{CONNECTIONS, HELLOS};
     use crate::owner::numbered;
 
     fn connect(table: &ConnectionTable, address: usize, now_us: u64) -> Option<Slot> {
-        table.admit_at(numbered(address), now_us, |_| true)
+        table.admit_or_refuse(numbered(address), now_us, |_| true)
     }
 
     fn identified(table: &ConnectionTable, owners: impl Iterator<Item = usize>) -> Vec<Slot> {
@@ -266,5 +396,56 @@ mod tests {
         assert_eq!(evicted(&slots), (21..102).collect::<Vec<_>>());
         assert!(table.admit_sparing_own(numbered(3)).is_none());
         assert!(table.admit_sparing_own(numbered(2)).is_some());
+    }
+
+    fn protected(table: &ConnectionTable, addresses: impl Iterator<Item = usize>) -> Vec<Slot> {
+        addresses
+            .map(|address| connect(table, address, 0).inspect(Slot::protect).unwrap())
+            .collect()
+    }
+
+    #[test]
+    fn a_protected_connection_goes_only_for_a_much_lighter_owner_and_the_newest_first() {
+        let table = ConnectionTable::new(40, 40);
+        let slots = protected(&table, [1; 24].into_iter().chain([2; 16]));
+        assert!(connect(&table, 1, u64::MAX).is_none() && connect(&table, 2, u64::MAX).is_none());
+        assert!(connect(&table, 3, 0).is_some());
+        assert_eq!(evicted(&slots), [23]);
+    }
+
+    #[test]
+    fn a_patient_connection_evicts_only_one_whose_client_has_stalled() {
+        let table = ConnectionTable::new(3, 3);
+        let slots = [0, 1, 2].map(|now_us| connect(&table, 1, now_us).unwrap());
+        slots[0].protect();
+        slots[1].wait_for_turn();
+        let patient = |now_us| table.admit_at(numbered(1), now_us, Stage::Stalled, |_| true);
+        assert!(patient(STALLED_AFTER_US).is_err());
+        assert!(patient(2 * STALLED_AFTER_US).is_ok());
+        assert_eq!(evicted(&slots), [2]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_waits_for_a_slot_until_its_patience_ends() {
+        let (table, patience) = (ConnectionTable::new(2, 2), Duration::from_secs(2));
+        let (mut slots, began) = (protected(&table, [1; 2].into_iter()), Instant::now());
+        assert!(table.admit_within(numbered(1), patience).await.is_none());
+        assert!(began.elapsed() >= patience);
+        let mut waiting = table.admit_within(numbered(1), patience).boxed();
+        assert!((&mut waiting).now_or_never().is_none());
+        slots.pop();
+        assert!(waiting.now_or_never().unwrap().is_some() && evicted(&slots).is_empty());
+    }
+
+    #[test]
+    fn evictions_and_refusals_count_for_the_limit_that_was_met() {
+        let counters = LimitCounters::default();
+        let table = ConnectionTable::new(3, 2);
+        table.count_in(counters.of(CONNECTIONS), counters.of(HELLOS));
+        let silent = [0; 3].map(|_| connect(&table, 1, 0).unwrap());
+        silent[1..].iter().for_each(|slot| slot.identify(numbered(1)));
+        let _last = identified(&table, [1].into_iter());
+        assert!(connect(&table, 1, 0).is_none() && connect(&table, 1, IN_USE_US).is_some());
+        assert_eq!(counters.counts(), [("connections", 2), ("hellos", 1)]);
     }
 }

@@ -4,6 +4,9 @@
 
 mod accept;
 mod connections;
+pub mod counted;
+mod counters;
+mod handshake;
 pub mod limits;
 mod owner;
 mod quota;
@@ -12,6 +15,8 @@ mod scheduler;
 
 pub use accept::{ConnectionTasks, Incoming};
 pub use connections::{ConnectionTable, Slot};
+pub use counters::{Limit, LimitCounter, LimitCounters, LimitWarning};
+pub use handshake::shake_hands;
 pub use owner::Owner;
 pub use quota::{Permit, Quota, Recall};
 pub use scheduler::{Scheduler, Turns};

@@ -13,6 +13,20 @@ pub(crate) const LIGHT_TURN_US: u64 = 10;
 /// How long an owner that holds nothing waits before unfinished requests of others are refused.
 pub(crate) const RECALL_AFTER: Duration = Duration::from_secs(1);
 
+/// A wait at a limit causes a warning once it has lasted so long.
+pub(crate) const LONG_WAIT: Duration = Duration::from_secs(1);
+/// The time between two warnings of one limit. Its counter shows what happens in between.
+pub(crate) const WARNING_INTERVAL_US: u64 = 600_000_000;
+
+/// A new connection whose client has been silent for so long has stalled, and nobody waits for its
+/// slot. A flood of such connections passes a port at four times its slots a second.
+pub(crate) const STALLED_AFTER_US: u64 = 250_000;
+/// How often a connection that waits for a slot looks for one that has stalled.
+pub(crate) const STALL_CHECK_INTERVAL: Duration = Duration::from_millis(25);
+/// How long the kernel's queue of a peer or admin port may wait for slots. Health checks and
+/// members have a second or two.
+pub const SHORT_QUEUE_WAIT_MAX: Duration = Duration::from_millis(500);
+
 /// A connection that was used within this time is evicted only for an owner that has fewer.
 pub(crate) const IN_USE_US: u64 = 100_000;
 /// Owners with up to so many connections count as equally busy: one program opens several.
@@ -58,11 +72,19 @@ pub mod client {
         (connections_max / 4).max(32)
     }
 
+    /// How long the kernel's queue may wait for slots for handshakes. Other owners are in that
+    /// queue, too, and a client gives up after 5 s.
+    pub const QUEUE_WAIT_MAX: Duration = Duration::from_secs(2);
+
     /// A connection is closed if its client acknowledges nothing or reads nothing for so long. A
     /// machine that has lost its power or its network would otherwise keep its slot for ever.
     pub const GONE_AFTER: Duration = Duration::from_secs(90);
     /// A connection is closed if nothing of a begun frame arrives for so long.
     pub const FRAME_SILENCE_MAX: Duration = Duration::from_secs(30);
+
+    /// A frame gets `Busy` if it has waited so long for memory. Later requests of its connection
+    /// wait behind it, and their client gives up after 10 s.
+    pub const FRAME_WAIT_MAX: Duration = Duration::from_secs(5);
 
     /// What a connection may receive, and may have of unsent answers, without any quota. It is
     /// enough for a hello, for reads and for small appends.

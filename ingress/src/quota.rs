@@ -3,16 +3,19 @@
 //! An owner gets more only while as much stays free as it already holds. So one owner gets about
 //! half, and two leave a third (dynamic thresholds: Choudhury and Hahne, 1998). Owners wait in
 //! rotation, and each owner's requests wait in order.
+//!
+//! A request that fits may pass one that waits, but only while that one would not fit even if all
+//! that have passed were returned. So small requests never keep a large one waiting for ever.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use crate::Owner;
 use crate::limits::RECALL_AFTER;
+use crate::{LimitCounter, Owner};
 
 /// A fixed number of units. Clones share them, also among threads.
 #[derive(Clone, Debug)]
@@ -24,6 +27,8 @@ pub struct Permit {
     quota: Quota,
     owner: Owner,
     units: usize,
+    /// Those of its units that have passed a waiting request.
+    passed: usize,
 }
 
 /// While this lives, the quota may ask for a [`Permit`] back.
@@ -32,36 +37,48 @@ pub struct Recall {
     quota: Quota,
     owner: Owner,
     number: u64,
-    signal: oneshot::Receiver<()>,
+    signal: oneshot::Receiver<Grant>,
 }
 
 #[derive(Debug, Default)]
 struct Ledger {
     total: usize,
     free: usize,
+    /// Held units that have passed a waiting request.
+    passed: usize,
     /// Only of owners that hold something or wait.
     accounts: HashMap<Owner, Account>,
     /// The owners that wait. The first has gone longest without a grant.
     ring: VecDeque<Owner>,
-    /// The first owner in the ring that holds nothing. Nobody overtakes it, or small requests
-    /// could keep a large one waiting for ever.
+    /// The first owner in the ring that holds nothing but what has passed, and for whose request
+    /// too little is free. All other requests wait behind that one, or pass it.
     starved: Option<Owner>,
     counter: u64,
+    met: LimitCounter,
 }
 
 #[derive(Debug, Default)]
 struct Account {
     held: usize,
+    passed: usize,
+    /// The units and number of each waiting request, so the smallest is first.
+    by_size: BTreeSet<(usize, u64)>,
     /// Both by number, so the oldest is first.
     waiting: BTreeMap<u64, Claim>,
     recallable: BTreeMap<u64, Claim>,
 }
 
-/// Units that are waited for or may be recalled. Dropping it wakes their task.
+/// Units that are waited for or may be recalled. Dropping it recalls them.
 #[derive(Debug)]
 struct Claim {
     units: usize,
-    _signal: oneshot::Sender<()>,
+    signal: oneshot::Sender<Grant>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Grant {
+    InOrder,
+    Passing,
 }
 
 /// A request in its owner's queue. Dropping it withdraws it, or returns what it was granted.
@@ -70,6 +87,8 @@ struct Queued<'a> {
     owner: Owner,
     number: u64,
     units: usize,
+    /// Terminated once the grant has become a [`Permit`].
+    granted: oneshot::Receiver<Grant>,
 }
 
 impl Quota {
@@ -77,6 +96,11 @@ impl Quota {
     #[must_use]
     pub fn new(total: usize) -> Self {
         Self(Arc::new(Mutex::new(Ledger { total, free: total, ..Ledger::default() })))
+    }
+
+    /// Counts each request that has to wait or is refused.
+    pub fn count_in(&self, counter: LimitCounter) {
+        self.0.lock().met = counter;
     }
 
     /// Units that all owners hold together.
@@ -89,39 +113,65 @@ impl Quota {
     /// A permit for nothing yet, which [`Permit::resize`] makes larger.
     #[must_use]
     pub fn empty_permit(&self, owner: Owner) -> Permit {
-        Permit { quota: self.clone(), owner, units: 0 }
+        self.permit(owner, 0, Grant::InOrder)
     }
 
     /// Takes `units` if the owner may have them now. More than the total counts as the total.
     #[must_use]
     pub fn try_take(&self, owner: Owner, units: usize) -> Option<Permit> {
-        let mut ledger = self.0.lock();
-        let units = units.min(ledger.total);
-        ledger.try_grant(owner, units).then(|| Permit { quota: self.clone(), owner, units })
+        self.take_now(owner, units).or_else(|| self.refuse(owner))
     }
 
     /// Takes one unit, unless the owner holds one already.
     #[must_use]
     pub fn try_take_first(&self, owner: Owner) -> Option<Permit> {
         let mut ledger = self.0.lock();
-        let is_granted = !ledger.accounts.contains_key(&owner) && ledger.try_grant(owner, 1);
-        is_granted.then(|| Permit { quota: self.clone(), owner, units: 1 })
+        let is_first = !ledger.accounts.contains_key(&owner);
+        let grant = is_first.then(|| ledger.try_grant(owner, 1)).flatten();
+        drop(ledger);
+        grant.map(|grant| self.permit(owner, 1, grant)).or_else(|| self.refuse(owner))
     }
 
     /// Waits for `units`. The caller must hold no permit of this quota that it would return only
     /// afterwards.
     pub async fn take(&self, owner: Owner, units: usize) -> Permit {
-        if let Some(permit) = self.try_take(owner, units) {
+        if let Some(permit) = self.take_now(owner, units) {
             return permit;
         }
-        let (signal, mut granted) = oneshot::channel();
+        let (signal, granted) = oneshot::channel();
         let (number, units) = self.0.lock().enqueue(owner, units, signal);
-        let queued = Queued { quota: self, owner, number, units };
-        while timeout(RECALL_AFTER, &mut granted).await.is_err() {
-            self.0.lock().recall_for(number);
-        }
-        std::mem::forget(queued);
-        Permit { quota: self.clone(), owner, units }
+        let mut queued = Queued { quota: self, owner, number, units, granted };
+        let waiting = async {
+            loop {
+                match timeout(RECALL_AFTER, &mut queued.granted).await {
+                    Ok(grant) => break grant.expect("a claim waits until it is granted"),
+                    Err(_) => self.0.lock().recall_for(number),
+                }
+            }
+        };
+        let grant = Box::pin(self.counter().note_wait(owner, waiting)).await;
+        self.permit(owner, units, grant)
+    }
+
+    /// As [`Quota::try_take`], but counts no refusal: for a caller that goes on to wait.
+    #[must_use]
+    pub fn take_now(&self, owner: Owner, units: usize) -> Option<Permit> {
+        let mut ledger = self.0.lock();
+        let units = units.min(ledger.total);
+        ledger.try_grant(owner, units).map(|grant| self.permit(owner, units, grant))
+    }
+
+    fn permit(&self, owner: Owner, units: usize, grant: Grant) -> Permit {
+        Permit { quota: self.clone(), owner, units, passed: grant.passed(units) }
+    }
+
+    fn refuse(&self, owner: Owner) -> Option<Permit> {
+        self.counter().note(owner);
+        None
+    }
+
+    fn counter(&self) -> LimitCounter {
+        self.0.lock().met.clone()
     }
 }
 
@@ -131,14 +181,22 @@ impl Permit {
     #[must_use]
     pub fn resize(&mut self, units: usize) -> bool {
         if units < self.units {
-            self.quota.0.lock().release(self.owner, self.units - units);
+            let passed = self.passed.saturating_sub(units);
+            self.quota.0.lock().release(self.owner, self.units - units, passed);
+            self.passed -= passed;
         } else if units > self.units
             && !self.quota.0.lock().try_grow(self.owner, units - self.units)
         {
+            self.note_refusal();
             return false;
         }
         self.units = units;
         true
+    }
+
+    /// Counts a refusal of this permit's owner, as its quota does by itself when it refuses.
+    pub fn note_refusal(&self) {
+        self.quota.counter().note(self.owner);
     }
 
     /// Grows towards `wanted` units for something that can also do with less, and returns its size.
@@ -147,8 +205,9 @@ impl Permit {
         let mut ledger = self.quota.0.lock();
         let held = ledger.accounts.get(&self.owner).map_or(0, |account| account.held);
         let more = wanted.saturating_sub(self.units).min(ledger.free.saturating_sub(2 * held) / 3);
-        if ledger.try_grant(self.owner, more) {
+        if let Some(grant) = ledger.try_grant(self.owner, more) {
             self.units += more;
+            self.passed += grant.passed(more);
         }
         self.units
     }
@@ -156,10 +215,10 @@ impl Permit {
     /// Offers these units to an owner that holds nothing and has waited for long.
     #[must_use]
     pub fn recallable(&self) -> Recall {
-        let (mut ledger, (_signal, signal)) = (self.quota.0.lock(), oneshot::channel());
+        let (mut ledger, (recall, signal)) = (self.quota.0.lock(), oneshot::channel());
         let number = ledger.next_number();
         if let Some(account) = ledger.accounts.get_mut(&self.owner) {
-            account.recallable.insert(number, Claim { units: self.units, _signal });
+            account.recallable.insert(number, Claim { units: self.units, signal: recall });
         }
         Recall { quota: self.quota.clone(), owner: self.owner, number, signal }
     }
@@ -174,23 +233,56 @@ impl Recall {
     }
 }
 
+impl Grant {
+    const fn passed(self, units: usize) -> usize {
+        match self {
+            Self::InOrder => 0,
+            Self::Passing => units,
+        }
+    }
+}
+
 impl Ledger {
     const fn next_number(&mut self) -> u64 {
         self.counter += 1;
         self.counter
     }
 
-    fn try_grant(&mut self, owner: Owner, units: usize) -> bool {
-        let is_allowed = match self.accounts.get(&owner) {
-            _ if units == 0 => return true,
-            _ if self.starved.is_some() => false,
-            Some(account) => account.waiting.is_empty() && account.may_have(units, self.free),
-            None => units <= self.free,
-        };
-        if is_allowed {
-            self.grant(owner, units);
+    fn try_grant(&mut self, owner: Owner, units: usize) -> Option<Grant> {
+        if units == 0 {
+            return Some(Grant::InOrder);
         }
-        is_allowed
+        let grant = self.judge(owner, units, None)?;
+        self.grant(owner, units, grant);
+        self.serve();
+        Some(grant)
+    }
+
+    /// Whether and how a request may have its units now. It has a `number` if it waits.
+    fn judge(&self, owner: Owner, units: usize, number: Option<u64>) -> Option<Grant> {
+        let account = self.accounts.get(&owner);
+        if account.map_or(0, |it| it.held).saturating_add(units) > self.free {
+            return None;
+        }
+        let mut grant = Grant::InOrder;
+        if let Some(account) = account
+            && let Some((_, first_units)) = account.first().filter(|it| Some(it.0) != number)
+        {
+            if account.held - account.passed + first_units <= self.free + account.passed {
+                return None;
+            }
+            grant = Grant::Passing;
+        }
+        match self.starved_request() {
+            Some((_, starved_units)) if starved_units <= self.free + self.passed => None,
+            Some(_) => Some(Grant::Passing),
+            None => Some(grant),
+        }
+    }
+
+    /// Its number and units.
+    fn starved_request(&self) -> Option<(u64, usize)> {
+        self.accounts[&self.starved?].first()
     }
 
     fn try_grow(&mut self, owner: Owner, units: usize) -> bool {
@@ -199,76 +291,104 @@ impl Ledger {
         let is_allowed =
             self.ring.is_empty() && after <= self.total / 2 && units + after / 8 <= self.free;
         if is_allowed {
-            self.grant(owner, units);
+            self.grant(owner, units, Grant::InOrder);
         }
         is_allowed
     }
 
-    fn grant(&mut self, owner: Owner, units: usize) {
-        self.accounts.entry(owner).or_default().held += units;
+    fn grant(&mut self, owner: Owner, units: usize, grant: Grant) {
+        let account = self.accounts.entry(owner).or_default();
+        account.held += units;
+        account.passed += grant.passed(units);
         self.free -= units;
+        self.passed += grant.passed(units);
     }
 
     /// Returns the request's number, and the units that it will get.
-    fn enqueue(&mut self, owner: Owner, units: usize, signal: oneshot::Sender<()>) -> (u64, usize) {
+    fn enqueue(
+        &mut self,
+        owner: Owner,
+        units: usize,
+        signal: oneshot::Sender<Grant>,
+    ) -> (u64, usize) {
         let (number, units) = (self.next_number(), units.min(self.total));
         let account = self.accounts.entry(owner).or_default();
         if account.waiting.is_empty() {
             self.ring.push_back(owner);
         }
-        account.waiting.insert(number, Claim { units, _signal: signal });
+        account.waiting.insert(number, Claim { units, signal });
+        account.by_size.insert((units, number));
         self.serve();
         (number, units)
     }
 
-    /// False if the request was granted meanwhile.
-    fn withdraw(&mut self, owner: Owner, number: u64) -> bool {
+    /// Does nothing if the request was granted meanwhile.
+    fn withdraw(&mut self, owner: Owner, number: u64) {
         let account = self.accounts.get_mut(&owner).expect("it waits or holds");
-        let was_waiting = account.waiting.remove(&number).is_some();
-        if was_waiting && account.waiting.is_empty() {
+        if account.remove(number).is_some() && account.waiting.is_empty() {
             self.ring.retain(|other| *other != owner);
         }
-        was_waiting
     }
 
-    fn release(&mut self, owner: Owner, units: usize) {
+    /// `passed` of the `units` had passed a waiting request.
+    fn release(&mut self, owner: Owner, units: usize, passed: usize) {
         let account = self.accounts.get_mut(&owner).expect("it waits or holds");
         account.held -= units;
+        account.passed -= passed;
         self.free += units;
+        self.passed -= passed;
         if account.held == 0 && account.waiting.is_empty() {
             self.accounts.remove(&owner);
         }
         self.serve();
     }
 
-    /// Grants what can be granted, one request of an owner at a time.
+    /// Grants what can be granted. A grant can let further requests pass, since it leaves less for
+    /// the one before them.
     fn serve(&mut self) {
+        while self.serve_ring() {}
+    }
+
+    /// Grants one request of an owner at a time. Returns whether it has granted any.
+    fn serve_ring(&mut self) -> bool {
         self.starved = None;
-        let mut at = 0;
+        let (mut at, mut has_granted) = (0, false);
         while let Some(&owner) = self.ring.get(at) {
+            let account = &self.accounts[&owner];
+            let (first, first_units) = account.first().expect("it waits");
+            if self.starved.is_none() && account.held == account.passed && first_units > self.free {
+                self.starved = Some(owner);
+                if self.free == 0 || first_units <= self.free + self.passed {
+                    break;
+                }
+            }
+            let smallest = *account.by_size.first().expect("it waits");
+            let next = [(first_units, first), smallest].into_iter().find_map(|(units, number)| {
+                Some((number, self.judge(owner, units, Some(number))?))
+            });
+            let Some((number, grant)) = next else {
+                at += 1;
+                continue;
+            };
             let account = self.accounts.get_mut(&owner).expect("it waits");
-            let units = account.waiting.values().next().expect("it waits").units;
-            if account.may_have(units, self.free) {
-                account.held += units;
-                self.free -= units;
-                account.waiting.pop_first();
+            let claim = account.remove(number).expect("it waits");
+            // A request that is passed keeps its owner's position.
+            if number == first {
                 self.ring.remove(at);
                 self.ring.extend((!account.waiting.is_empty()).then_some(owner));
-            } else if account.held == 0 {
-                self.starved = Some(owner);
-                return;
-            } else {
-                at += 1;
             }
+            self.grant(owner, claim.units, grant);
+            claim.signal.send(grant).expect("a request is withdrawn before it is dropped");
+            has_granted = true;
         }
+        has_granted
     }
 
     /// Recalls what the starved owner lacks, the largest holder's newest permit first. An owner
     /// keeps its oldest, so that a slow client finishes.
     fn recall_for(&mut self, number: u64) {
-        let next = self.starved.and_then(|it| self.accounts[&it].waiting.first_key_value());
-        let Some((_, claim)) = next.filter(|(first, _)| **first == number) else { return };
-        let mut lacking = claim.units - self.free;
+        let Some((_, units)) = self.starved_request().filter(|it| it.0 == number) else { return };
+        let mut lacking = units - self.free;
         let mut holders: Vec<_> = self.accounts.values_mut().collect();
         holders.sort_by_key(|account| account.held);
         for account in holders.into_iter().rev() {
@@ -281,24 +401,37 @@ impl Ledger {
 }
 
 impl Account {
-    const fn may_have(&self, units: usize, free: usize) -> bool {
-        self.held.saturating_add(units) <= free
+    /// The number and units of its oldest waiting request.
+    fn first(&self) -> Option<(u64, usize)> {
+        self.waiting.first_key_value().map(|(number, claim)| (*number, claim.units))
+    }
+
+    fn remove(&mut self, number: u64) -> Option<Claim> {
+        let claim = self.waiting.remove(&number)?;
+        self.by_size.remove(&(claim.units, number));
+        Some(claim)
     }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
         if self.units > 0 {
-            self.quota.0.lock().release(self.owner, self.units);
+            self.quota.0.lock().release(self.owner, self.units, self.passed);
         }
     }
 }
 
 impl Drop for Queued<'_> {
     fn drop(&mut self) {
+        if self.granted.is_terminated() {
+            return;
+        }
         let mut ledger = self.quota.0.lock();
-        let granted = if ledger.withdraw(self.owner, self.number) { 0 } else { self.units };
-        ledger.release(self.owner, granted);
+        ledger.withdraw(self.owner, self.number);
+        match self.granted.try_recv() {
+            Ok(grant) => ledger.release(self.owner, self.units, grant.passed(self.units)),
+            Err(_) => ledger.release(self.owner, 0, 0),
+        }
     }
 }
 
@@ -336,7 +469,10 @@ mod tests {
 
     fn is_untouched(quota: &Quota) -> bool {
         let ledger = quota.0.lock();
-        ledger.free == ledger.total && ledger.accounts.is_empty() && ledger.ring.is_empty()
+        ledger.free == ledger.total
+            && ledger.passed == 0
+            && ledger.accounts.is_empty()
+            && ledger.ring.is_empty()
     }
 
     proptest! {
@@ -348,7 +484,7 @@ mod tests {
         })]
 
         #[test]
-        fn the_total_and_each_share_are_bounded_and_every_waiter_is_served_in_order(
+        fn shares_are_bounded_and_every_waiter_is_served_and_passed_only_by_smaller_ones(
             steps in vec((0..7_u8, 0..OWNERS, 1..=UNITS_MAX), 1..150),
         ) {
             let (runtime, quota) = (runtime(), Quota::new(TOTAL));
@@ -358,23 +494,27 @@ mod tests {
             for (step, owner, units) in steps.into_iter().chain(releases) {
                 let (owner, at) = (numbered(owner), units % held.len().max(1));
                 match step {
-                    0..=2 => waiting.push((owner, quota.take(owner, units).boxed())),
+                    0..=2 => waiting.push((owner, units, quota.take(owner, units).boxed())),
                     3 => held.extend(quota.try_take(owner, units)),
                     4 if !held.is_empty() => drop(held.remove(at)),
                     5 if !held.is_empty() => drop(held[at].resize(units)),
                     6 if !waiting.is_empty() => drop(waiting.remove(units % waiting.len())),
                     _ => {}
                 }
-                let mut unserved = Vec::new();
-                waiting.retain_mut(|(owner, taking)| {
-                    let Some(permit) = taking.now_or_never() else {
-                        unserved.push(*owner);
-                        return true;
-                    };
-                    assert!(!unserved.contains(owner), "it overtook its owner's request");
-                    held.push(permit);
-                    false
-                });
+                // The first poll of a new request can let an earlier one pass.
+                for _ in 0..2 {
+                    let mut unserved = Vec::new();
+                    waiting.retain_mut(|(owner, units, taking)| {
+                        let Some(permit) = taking.now_or_never() else {
+                            unserved.push((*owner, *units));
+                            return true;
+                        };
+                        let is_no_larger = |it: &(Owner, usize)| it.0 == *owner && it.1 <= *units;
+                        assert!(!unserved.iter().any(is_no_larger), "it passed an equal");
+                        held.push(permit);
+                        false
+                    });
+                }
                 let shares = (0..OWNERS).map(numbered).map(|owner| {
                     held.iter().filter(|it| it.owner == owner).map(|it| it.units).sum::<usize>()
                 });
@@ -426,14 +566,45 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn small_requests_do_not_overtake_an_owner_that_holds_nothing() {
+    async fn small_requests_pass_an_owner_that_holds_nothing_until_only_they_are_in_its_way() {
         let quota = Quota::new(10);
         let first = quota.try_take(numbered(1), 5).unwrap();
-        let mut large = quota.take(numbered(2), 8).boxed();
+        let mut large = quota.take(numbered(2), 9).boxed();
         assert!((&mut large).now_or_never().is_none());
-        assert!(quota.try_take(numbered(3), 1).is_none());
+        let small = [2, 3].map(|owner| quota.try_take(numbered(owner), 1).unwrap());
         drop(first);
-        assert_eq!(large.now_or_never().unwrap().units, 8);
+        assert!(quota.try_take(numbered(4), 1).is_none() && (&mut large).now_or_never().is_none());
+        drop(small);
+        assert_eq!(large.now_or_never().unwrap().units, 9);
+    }
+
+    #[tokio::test]
+    async fn small_requests_pass_their_owners_large_one_until_only_they_are_in_its_way() {
+        let (quota, owner) = (Quota::new(100), numbered(1));
+        let [first, _second] = [10, 30].map(|units| quota.try_take(owner, units).unwrap());
+        let mut large = quota.take(owner, 35).boxed();
+        assert!((&mut large).now_or_never().is_none());
+        let passing = quota.try_take(owner, 10).unwrap();
+        let mut queued = quota.take(owner, 5).boxed();
+        assert!((&mut queued).now_or_never().is_none(), "the owner has its half");
+        drop(passing);
+        let passing = queued.now_or_never().unwrap();
+        drop(first);
+        assert!(quota.try_take(owner, 1).is_none() && (&mut large).now_or_never().is_none());
+        drop(passing);
+        assert_eq!(large.now_or_never().unwrap().units, 35);
+    }
+
+    #[tokio::test]
+    async fn each_refusal_and_each_wait_is_counted_once() {
+        let counters = crate::LimitCounters::default();
+        let quota = Quota::new(4);
+        quota.count_in(counters.of(crate::counted::node::FRAMES));
+        let mut held = quota.take(numbered(1), 2).await;
+        assert!(quota.try_take(numbered(1), 1).is_none() && !held.resize(3));
+        assert!(quota.try_take_first(numbered(1)).is_none());
+        assert!(quota.take(numbered(1), 1).now_or_never().is_none());
+        assert_eq!(counters.counts(), [("frames", 4)]);
     }
 
     #[tokio::test(start_paused = true)]

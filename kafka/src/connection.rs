@@ -65,7 +65,7 @@ async fn choose_protocol(
     host: &str,
 ) -> Result<(), Close> {
     let owner = slot.owner();
-    let socket = service.port.prepare(socket, owner).await.map_err(|error| match error.kind() {
+    let socket = service.port.prepare(socket, &slot).await.map_err(|error| match error.kind() {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
         _ => Close::because(format!(
             "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.3. It must \

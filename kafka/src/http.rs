@@ -12,6 +12,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_gateway::{bearer_token, metrics};
 use loglog_ingress::Slot;
+use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::gateway::BUFFER_BYTES_MAX;
 use loglog_ingress::limits::kafka::OWN_BYTES;
@@ -69,9 +70,12 @@ pub(crate) async fn serve(
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HANDSHAKE_TIMEOUT);
-    builder.max_buf_size(BUFFER_BYTES_MAX).keep_alive(false);
+    builder.max_buf_size(BUFFER_BYTES_MAX).max_header_size(BUFFER_BYTES_MAX).keep_alive(false);
     // Errors concern this client alone, and it notices.
-    let _ = builder.serve_connection(TokioIo::new(socket), answer).await;
+    let served = builder.serve_connection(TokioIo::new(socket), answer).await;
+    if served.is_err_and(|error| error.is_parse_too_large()) {
+        service.port.limits.of(HTTP_REQUEST).note(slot.owner());
+    }
 }
 
 fn respond(routed: Result<Content, Failure>) -> Response<String> {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use loglog_gateway::Port;
 use loglog_ingress::Quota;
+use loglog_ingress::counted::gateway as counted;
 use loglog_ingress::limits::kafka as limits;
 use parking_lot::Mutex;
 use slog::{Logger, warn};
@@ -45,16 +46,18 @@ pub(crate) struct Quotas {
 
 impl Service {
     pub(crate) fn new(port: Port, options: &Options, logger: Logger) -> Self {
+        let warnings = logger.clone();
+        port.limits.warn_with(move |warning| slog::warn!(warnings, "{}", warning));
         Self {
-            port,
             quotas: Quotas {
-                frames: Quota::new(limits::FRAMES_QUOTA),
-                fields: Quota::new(limits::FIELDS_QUOTA),
-                records: Quota::new(limits::RECORDS_QUOTA),
-                reads: Quota::new(limits::READS_QUOTA),
-                unpacking: Quota::new(limits::UNPACKING_QUOTA),
-                answers: Quota::new(limits::ANSWERS_QUOTA),
+                frames: port.quota(counted::FRAMES, limits::FRAMES_QUOTA),
+                fields: port.quota(counted::FIELDS, limits::FIELDS_QUOTA),
+                records: port.quota(counted::RECORDS, limits::RECORDS_QUOTA),
+                reads: port.quota(counted::READS, limits::READS_QUOTA),
+                unpacking: port.quota(counted::UNPACKING, limits::UNPACKING_QUOTA),
+                answers: port.quota(counted::ANSWERS, limits::ANSWERS_QUOTA),
             },
+            port,
             metrics: Metrics::new(),
             logger,
             gateway: watch::Sender::new(None),

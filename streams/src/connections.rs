@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use loglog_gateway::Port;
+use loglog_ingress::counted::gateway::{FROM_STORE, TO_LOG};
 use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST};
 use loglog_ingress::{Permit, Quota, Slot};
 use loglog_platform::clock::now_us;
@@ -30,7 +31,7 @@ pub(crate) struct Connection {
 
 impl Connections {
     pub(crate) fn new(port: Port) -> Arc<Self> {
-        let quotas = [(); 2].map(|()| Quota::new(IN_FLIGHT_QUOTA));
+        let quotas = [TO_LOG, FROM_STORE].map(|limit| port.quota(limit, IN_FLIGHT_QUOTA));
         Arc::new(Self { port, quotas })
     }
 

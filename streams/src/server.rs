@@ -16,6 +16,7 @@ use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_client::{Client, Offset};
 use loglog_gateway::{Port, metrics};
+use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::rights::Right;
 use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections, Slot};
@@ -151,6 +152,7 @@ impl Server {
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&port.scheduler).run());
         let tell = |why: &str| drop(writeln!(stderr(), "loglog-streams: {why}"));
+        port.limits.warn_with(move |warning| tell(&warning.to_string()));
         helpers.spawn(Arc::clone(&port.gate).watch(tell));
         tokio::select! {
             Err(error) = routes.run(log, store, &options) => Err(error),
@@ -245,7 +247,8 @@ impl Routes {
         // Tokio reads a new socket before it has polled its events. It would then miss that the
         // client has hung up behind its request, and an abandoned write would be carried out.
         yield_now().await;
-        let mut socket = self.connections.port.prepare(socket, slot.owner()).await?;
+        let mut socket = self.connections.port.prepare(socket, &slot).await?;
+        let owner = slot.owner();
         let connection = self.connections.connection(slot);
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {
@@ -257,6 +260,7 @@ impl Routes {
                 .timer(TokioTimer::new())
                 .header_read_timeout(IDLE_MAX)
                 .max_buf_size(BUFFER_BYTES_MAX)
+                .max_header_size(BUFFER_BYTES_MAX)
                 .serve_connection(TokioIo::new(&mut socket), service),
         );
         let mut is_stopping = self.is_stopping.subscribe();
@@ -278,6 +282,9 @@ impl Routes {
         });
         let served = served.await;
         drop(serving);
+        if served.as_ref().is_err_and(hyper::Error::is_parse_too_large) {
+            self.connections.port.limits.of(HTTP_REQUEST).note(owner);
+        }
         // A slow reader may still be taking the last answer when the next request is overdue.
         served.or_else(
             |error| if error.is_timeout() { Ok(()) } else { Err(io::Error::other(error)) },

@@ -1,6 +1,6 @@
 //! The door: accepts connections and finds out who is there, before the node hears of them.
 
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
@@ -8,8 +8,13 @@ use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use futures_util::stream::{Stream, unfold};
-use loglog_ingress::limits::{HANDSHAKE_TIMEOUT, SLOW_ACCEPTS_PER_TURN, handshakes_max};
-use loglog_ingress::{ConnectionTable, ConnectionTasks, Incoming, Scheduler};
+use loglog_ingress::counted::SILENCE;
+use loglog_ingress::counted::node::HANDSHAKES;
+use loglog_ingress::limits::client::QUEUE_WAIT_MAX;
+use loglog_ingress::limits::{
+    HANDSHAKE_TIMEOUT, SHORT_QUEUE_WAIT_MAX, SLOW_ACCEPTS_PER_TURN, handshakes_max,
+};
+use loglog_ingress::{ConnectionTable, ConnectionTasks, Incoming, Scheduler, Slot, shake_hands};
 use loglog_platform::tls::ClientAuth;
 use loglog_platform::{DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
@@ -62,7 +67,10 @@ pub(super) fn start() -> io::Result<Thread> {
 pub(crate) enum Arrivals {
     Direct(Incoming),
     /// From the thread for handshakes.
-    Admitted(mpsc::Receiver<io::Result<DetachedSocket>>),
+    Admitted {
+        arrivals: mpsc::Receiver<io::Result<DetachedSocket>>,
+        queued_since: Instant,
+    },
 }
 
 impl Arrivals {
@@ -70,11 +78,23 @@ impl Arrivals {
     pub(crate) async fn next(&mut self) -> io::Result<Socket> {
         match self {
             Self::Direct(incoming) => incoming.next().await,
-            Self::Admitted(arrivals) => match arrivals.recv().await {
-                Some(arrival) => arrival?.attach(),
-                // The node is ending.
-                None => std::future::pending().await,
-            },
+            Self::Admitted { arrivals, queued_since } => {
+                let was_empty = arrivals.is_empty();
+                // Without a sender, the node is ending.
+                let Some(arrival) = arrivals.recv().await else { return pending().await };
+                if was_empty {
+                    *queued_since = Instant::now();
+                }
+                arrival?.attach()
+            }
+        }
+    }
+
+    /// As [`Incoming::queued_for`].
+    pub(crate) fn queued_for(&self) -> Duration {
+        match self {
+            Self::Direct(incoming) => incoming.queued_for(),
+            Self::Admitted { queued_since, .. } => queued_since.elapsed(),
         }
     }
 
@@ -96,17 +116,22 @@ impl Access {
         let incoming = Incoming::new(listener, SLOW_ACCEPTS_PER_TURN)?;
         let (to, arrivals) = mpsc::channel(ARRIVALS_MAX);
         door.spawn(admit_all(Arc::clone(self), incoming, port, to));
-        Ok(Arrivals::Admitted(arrivals))
+        Ok(Arrivals::Admitted { arrivals, queued_since: Instant::now() })
     }
 
     /// Runs the handshake. `None` if the caller is gone or refused; a refusal is in the audit log.
-    async fn admit(&self, socket: Socket, port: Port) -> Option<Socket> {
+    async fn admit(
+        &self,
+        (socket, slot): (Socket, &Slot),
+        port: Port,
+        scheduler: &Arc<Scheduler>,
+    ) -> Option<Socket> {
         let mut caller = Caller { who: Who::Unknown, from: socket.peer_addr()?.to_string() };
         let what = match port {
             Port::Clients | Port::Admin => "to connect",
             Port::Peers => "to connect as a node",
         };
-        let socket = match self.shake_hands(socket, port).await {
+        let socket = match self.shake_hands((socket, slot), port, scheduler).await {
             Ok(socket) => socket,
             Err(error) => {
                 // Errors of the socket itself have no text: a health check connects and hangs up.
@@ -128,7 +153,12 @@ impl Access {
         None
     }
 
-    async fn shake_hands(&self, socket: Socket, port: Port) -> io::Result<Socket> {
+    async fn shake_hands(
+        &self,
+        (socket, slot): (Socket, &Slot),
+        port: Port,
+        scheduler: &Arc<Scheduler>,
+    ) -> io::Result<Socket> {
         let (protocol, callers) = match port {
             Port::Clients => (CLIENT_PROTOCOL, ClientAuth::Optional),
             Port::Peers => (PEER_PROTOCOL, ClientAuth::Required),
@@ -136,7 +166,7 @@ impl Access {
         };
         match &self.tls {
             Some(tls) if tls::begins(&socket).await? => {
-                tls.current().accept(socket, protocol, callers).await
+                shake_hands(&tls.current(), (socket, slot), (protocol, callers), scheduler).await
             }
             _ => Ok(socket),
         }
@@ -204,7 +234,10 @@ async fn admit_all(
     to: mpsc::Sender<io::Result<DetachedSocket>>,
 ) {
     let max = handshakes_max(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
-    let mut handshakes = ConnectionTasks::new(ConnectionTable::new(max, max));
+    let table = ConnectionTable::new(max, max);
+    table.count_in(access.limits.of(HANDSHAKES), access.limits.of(HANDSHAKES));
+    let mut handshakes = ConnectionTasks::new(table);
+    let queue_wait_max = if port == Port::Clients { QUEUE_WAIT_MAX } else { SHORT_QUEUE_WAIT_MAX };
     let scheduler = Arc::<Scheduler>::default();
     let mut scheduling = JoinSet::new();
     scheduling.spawn(Arc::clone(&scheduler).run());
@@ -213,17 +246,30 @@ async fn admit_all(
             accepted = incoming.next() => accepted,
             () = to.closed() => return,
         };
-        let (access, scheduler, to) = (Arc::clone(&access), Arc::clone(&scheduler), to.clone());
         // Sending fails only once the node has ended.
-        match accepted {
-            Err(error) => drop(to.send(Err(error)).await),
-            Ok(socket) => handshakes.spawn(socket, |socket, slot| async move {
-                let admitting = with_pauses(access.admit(socket, port));
-                let admitting = scheduler.in_turns(slot.owner(), admitting);
-                if let Ok(Some(socket)) = timeout(HANDSHAKE_TIMEOUT, admitting).await {
-                    let _ = to.send(socket.detach()).await;
+        let socket = match accepted {
+            Ok(socket) => socket,
+            Err(error) => {
+                let _ = to.send(Err(error)).await;
+                continue;
+            }
+        };
+        let (access, scheduler, node) = (Arc::clone(&access), Arc::clone(&scheduler), to.clone());
+        let serve = |socket, slot: Slot| async move {
+            let admitting = with_pauses(access.admit((socket, &slot), port, &scheduler));
+            match timeout(HANDSHAKE_TIMEOUT, admitting).await {
+                Ok(Some(socket)) => {
+                    slot.protect();
+                    let _ = node.send(socket.detach()).await;
                 }
-            }),
+                Ok(None) => {}
+                Err(_) => access.limits.of(SILENCE).note(slot.owner()),
+            }
+        };
+        let patience = queue_wait_max.saturating_sub(incoming.queued_for());
+        tokio::select! {
+            () = handshakes.spawn_within(patience, socket, serve) => {}
+            () = to.closed() => return,
         }
     }
 }

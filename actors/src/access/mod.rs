@@ -15,6 +15,7 @@ mod who;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use loglog_ingress::{LimitCounters, counted};
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
 use loglog_proto::{ClusterId, NodeId};
@@ -35,6 +36,8 @@ pub(crate) use who::{Caller, Who};
 #[derive(Debug)]
 pub(crate) struct Access {
     pub(crate) audit: Audit,
+    /// How often clients have met each limit of the node's ports.
+    pub(crate) limits: LimitCounters,
     /// Connections of clients that only `access.open` lets in.
     pub(crate) plain_connections: AtomicU64,
     /// `None`: no connection is encrypted.
@@ -68,6 +71,7 @@ impl Access {
         let log = Logger::root(slog::Discard, slog::o!());
         Self {
             audit: Audit::new(&log),
+            limits: LimitCounters::new(&counted::node::ALL),
             plain_connections: AtomicU64::new(0),
             tls: None,
             rights: None,

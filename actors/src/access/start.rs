@@ -47,6 +47,11 @@ impl Access {
             log: log.clone(),
             ..Self::unprotected()
         });
+        let log = log.clone();
+        access.limits.warn_with(move |it| {
+            warn!(log, "{}", it;
+                "limit" => it.limit.name, "owner" => %it.owner, "setting" => it.limit.setting);
+        });
         access.set_members(vec![settings.node.id]);
         if let Some(door) = &access.door {
             door.spawn(files::watch(Arc::downgrade(&access), reloads));

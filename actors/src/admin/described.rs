@@ -97,6 +97,8 @@ metrics! {
 metrics! {
     CONNECTIONS = plain("connections", "Connections of clients. At connection.max, idle ones are \
         closed for new ones.");
+    LIMIT_REACHED = plain("limit_reached", "How often the limit in the label `limit` made a client \
+        wait, refused its request or closed its connection. A warning names client and setting.");
     READ = bytes("read", "Log bytes sent to clients that read.");
     WAITING_READS = plain("waiting_reads", "Reads that wait at the end of the log for new \
         entries.");

@@ -5,11 +5,13 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
+use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use loglog_ingress::Limit;
+use loglog_ingress::counted::{HTTP_REQUEST, SILENCE};
 use loglog_ingress::limits::admin::{HEAD_BYTES_MAX, TIMEOUT};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
 use tokio::time::timeout;
@@ -21,14 +23,24 @@ const HEAD_IS_LATE: &[u8] =
 /// How long a client may take to close after the answer.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Errors are ignored: they concern this client alone, and it notices.
+/// Errors are ignored: they concern this client alone, and it notices. `met` is told of a limit
+/// that the client meets.
 pub(super) async fn serve<F: Future<Output = Reply>>(
     mut socket: impl AsyncRead + AsyncWrite + Unpin,
     answer: impl Fn(Request<Incoming>) -> F,
+    met: impl Fn(Limit),
 ) {
     let service = service_fn(|request| {
         let answer = answer(request);
-        async { Ok::<_, Infallible>(answer.await) }
+        async {
+            let reply = answer.await;
+            match reply.status() {
+                StatusCode::PAYLOAD_TOO_LARGE => met(HTTP_REQUEST),
+                StatusCode::REQUEST_TIMEOUT => met(SILENCE),
+                _ => {}
+            }
+            Ok::<_, Infallible>(reply)
+        }
     });
     let served = http1::Builder::new()
         .keep_alive(false)
@@ -37,10 +49,16 @@ pub(super) async fn serve<F: Future<Output = Reply>>(
         .timer(TokioTimer::new())
         .header_read_timeout(TIMEOUT)
         .max_buf_size(HEAD_BYTES_MAX)
+        .max_header_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(&mut socket), service)
         .await;
-    if served.is_err_and(|error| error.is_timeout()) {
-        let _ = socket.write_all(HEAD_IS_LATE).await;
+    match served {
+        Err(error) if error.is_timeout() => {
+            met(SILENCE);
+            let _ = socket.write_all(HEAD_IS_LATE).await;
+        }
+        Err(error) if error.is_parse_too_large() => met(HTTP_REQUEST),
+        _ => {}
     }
     let _ = socket.shutdown().await;
     // If bytes are unread when a socket is closed, the client may lose the answer.
@@ -58,7 +76,7 @@ mod tests {
         let (mut client, server) = duplex(1 << 16);
         client.write_all(request.as_bytes()).await.unwrap();
         let mut text = String::new();
-        let serving = serve(server, |_| async { Reply::new("here".to_owned()) });
+        let serving = serve(server, |_| async { Reply::new("here".to_owned()) }, drop);
         let ((), read) = tokio::join!(serving, client.read_to_string(&mut text));
         read.unwrap();
         text

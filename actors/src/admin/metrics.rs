@@ -153,6 +153,7 @@ impl NodeCollector {
     fn clients(&self, out: &mut Out<'_>) -> fmt::Result {
         let NodeState { connections, upload_bytes, waiting_reads, .. } = &*self.0;
         out.gauge(&metric::CONNECTIONS, connections.load(Relaxed))?;
+        out.counters(&metric::LIMIT_REACHED, "limit", self.0.access.limits.counts().into_iter())?;
         out.counter(&metric::READ, self.0.measures.read_bytes())?;
         out.gauge(&metric::WAITING_READS, waiting_reads.load(Relaxed))?;
         out.gauge(&metric::UPLOAD_BUFFER, upload_bytes.load(Relaxed))

@@ -5,8 +5,8 @@
 //!   browser, loglog, Prometheus ──HTTP──► thread "admin" ──looks at──► NodeState
 //! ```
 //!
-//! Keeps:  whoever asks gets an answer, however many connections others hold open: an old one
-//!         is closed for it. It ends with the node, and handles no signals, since the
+//! Keeps:  whoever asks gets an answer, however many connections others hold open: one that has
+//!         stalled is closed for it. It ends with the node, and handles no signals, since the
 //!         program around the node may be another's.
 //! Never:  asks an actor and waits for it.
 
@@ -29,10 +29,11 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use loglog_ingress::limits::BACKLOG;
+use loglog_ingress::counted::node::ADMIN_CONNECTIONS;
 use loglog_ingress::limits::admin::{CONNECTIONS_MAX, TIMEOUT};
-use loglog_ingress::{ConnectionTable, ConnectionTasks};
-use loglog_platform::Listener;
+use loglog_ingress::limits::{BACKLOG, SHORT_QUEUE_WAIT_MAX};
+use loglog_ingress::{ConnectionTable, ConnectionTasks, Slot};
+use loglog_platform::{Listener, Socket};
 use slog::{Logger, error};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
@@ -114,6 +115,7 @@ fn run(
 
 async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess) {
     let table = ConnectionTable::new(CONNECTIONS_MAX, CONNECTIONS_MAX);
+    table.count_in(access.limits.of(ADMIN_CONNECTIONS), access.limits.of(ADMIN_CONNECTIONS));
     let mut connections = ConnectionTasks::new(table);
     loop {
         let Ok(socket) = arrivals.next().await else { continue };
@@ -121,10 +123,12 @@ async fn accept_all(mut arrivals: Arrivals, api: Arc<Api>, access: SharedAccess)
         let Some(address) = socket.peer_addr() else { continue };
         // Where it cannot be had, the client is waited for: no worse than without.
         let _ = socket.give_up_after(TIMEOUT);
-        let (api, who) = (Arc::clone(&api), access.behind(&socket));
-        connections.spawn(socket, |socket, slot| async move {
-            http::serve(socket, |request| api.answer(address, &who, request)).await;
-            drop(slot);
-        });
+        let (api, who, limits) = (Arc::clone(&api), access.behind(&socket), access.limits.clone());
+        let serve = |socket: Socket, slot: Slot| async move {
+            let met = |limit| limits.of(limit).note(slot.owner());
+            http::serve(socket, |request| api.answer(address, &who, request), met).await;
+        };
+        let patience = SHORT_QUEUE_WAIT_MAX.saturating_sub(arrivals.queued_for());
+        connections.spawn_within(patience, socket, serve).await;
     }
 }

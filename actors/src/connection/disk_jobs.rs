@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, stream};
-use loglog_ingress::{Owner, Quota};
+use loglog_ingress::{LimitCounter, Owner, Quota};
 use loglog_platform::{blocks_read, machine};
 use loglog_runtime::thread::spawn_here;
 use loglog_runtime::workers::{self, Panicked};
@@ -39,6 +39,11 @@ impl DiskJobs {
     /// Lets `max` jobs run at a time.
     pub(crate) fn new(max: usize) -> Self {
         Self { quota: Quota::new(max), max, jobs: OnceLock::new() }
+    }
+
+    /// Counts each job that has to wait.
+    pub(super) fn count_in(&self, counter: LimitCounter) {
+        self.quota.count_in(counter);
     }
 
     /// Whether so few jobs are in flight that none can be waiting.

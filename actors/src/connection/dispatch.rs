@@ -134,7 +134,9 @@ impl Connection {
         }
         if !uploads.is_empty() {
             // Uploads that the buffer cannot take are answered by their tickets.
-            let _ = self.services.uploads.tell(Uploads { client: self.client, uploads });
+            let (client, owner, access) =
+                (self.client, self.owner, Arc::clone(&self.services.state.access));
+            let _ = self.services.uploads.tell(Uploads { client, owner, access, uploads });
         }
         propose(&self.services.consensus, appends);
         if !offers.is_empty() {

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
 use futures_util::TryStreamExt as _;
+use loglog_ingress::counted::node::{CONNECTIONS, DISK_READS, HELLOS};
 use loglog_ingress::limits::client::unidentified_max;
 use loglog_ingress::limits::{ACCEPT_RETRY_WAIT, SLOW_ACCEPTS_PER_TURN};
 use loglog_ingress::{ConnectionTable, Owner, Slot};
@@ -38,17 +38,12 @@ use crate::view::LogView;
 /// The name of the one actor of this kind in a node.
 pub const NAME: &str = "listener";
 
-/// How often it is told that clients find no slot.
-const TELL_INTERVAL: Duration = Duration::from_secs(60);
-
 pub struct Listener {
     sockets: Arc<ClientSockets>,
     services: Arc<Services>,
     connections: Connections,
     /// Whether accepting fails, and that was told.
     is_failing: bool,
-    /// When it was told that there was no slot.
-    told_full: Option<Instant>,
 }
 
 /// The connections that live. Outlives the listener's restarts.
@@ -169,13 +164,19 @@ impl Connections {
 }
 
 impl Listener {
-    /// Accepts from `sockets`.
-    pub(crate) const fn new(
+    /// Accepts from `sockets`, and has the limits for their clients counted.
+    pub(crate) fn new(
         sockets: Arc<ClientSockets>,
         services: Arc<Services>,
         connections: Connections,
     ) -> Self {
-        Self { sockets, services, connections, is_failing: false, told_full: None }
+        let limits = &services.state.access.limits;
+        for table in [&connections.port, &connections.unix] {
+            table.count_in(limits.of(CONNECTIONS), limits.of(HELLOS));
+        }
+        services.quotas.count_in(limits);
+        services.disk_jobs.count_in(limits.of(DISK_READS));
+        Self { sockets, services, connections, is_failing: false }
     }
 
     /// Starts to accept, and retries after any error: usually no file descriptor is free.
@@ -241,12 +242,6 @@ impl StreamHandler<io::Result<ClientSocket>> for Listener {
                             self.connections.clone().wait_for_threads(),
                         ));
                     }
-                } else if self.told_full.is_none_or(|told| told.elapsed() >= TELL_INTERVAL) {
-                    self.told_full = Some(Instant::now());
-                    warn!(
-                        ctx.log(),
-                        "refused a client: all connections are in use (connection.max)"
-                    );
                 }
             }
             Err(error) => self.note_failure(&error, ctx),

@@ -49,10 +49,13 @@ use actix::{Actor, ActorContext, AsyncContext, Handler, Message, SpawnHandle, St
 use futures_util::stream::unfold;
 use loglog_core::payloads::OwnUploads;
 use loglog_core::payloads::upload::ClientId;
+use loglog_ingress::counted::SILENCE;
+use loglog_ingress::counted::node::TLS_RECORDS;
 use loglog_ingress::limits::client::GONE_AFTER;
 use loglog_ingress::limits::{HANDSHAKE_TIMEOUT, unsent_bytes_max};
-use loglog_ingress::{Owner, Permit, Slot, Turns};
+use loglog_ingress::{Limit, Owner, Permit, Slot, Turns};
 use loglog_platform::SendHalf;
+use loglog_platform::tls::NoData;
 use loglog_proto::RequestId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::{Response, ResponseBody};
@@ -272,6 +275,21 @@ impl Connection {
         self.reply(id, ResponseBody::Refused(refusal));
     }
 
+    fn note_limit(&self, limit: Limit) {
+        self.services.state.access.limits.of(limit).note(self.owner);
+    }
+
+    /// Ends a connection whose socket has failed.
+    fn lose(&self, error: &io::Error, ctx: &mut Ctx<Self>) {
+        if error.kind() == io::ErrorKind::TimedOut {
+            self.note_limit(SILENCE);
+        } else if error.get_ref().is_some_and(|cause| cause.is::<NoData>()) {
+            self.note_limit(TLS_RECORDS);
+        }
+        debug!(ctx.log(), "the client is gone"; "error" => %error);
+        ctx.stop();
+    }
+
     /// Lets reads run, sends replies, and ends a connection that has nothing left to do.
     fn go_on(&mut self, ctx: &mut Ctx<Self>) {
         let in_lane = self.catch_up_with_lane();
@@ -282,8 +300,7 @@ impl Connection {
             while self.read_next(ctx) && !is_over() {}
             let sent = if self.is_flushing { self.settle() } else { self.flush(ctx) };
             if let Err(error) = sent {
-                debug!(ctx.log(), "the client is gone"; "error" => %error);
-                return ctx.stop();
+                return self.lose(&error, ctx);
             }
             // What the flush took may be what the next read was waiting for.
             if !self.can_read() {
@@ -378,7 +395,7 @@ impl Connection {
             connection.is_flushing = false;
             match result {
                 Ok(()) => connection.go_on(ctx),
-                Err(_) => ctx.stop(),
+                Err(error) => connection.lose(&error, ctx),
             }
         }));
     }
@@ -437,7 +454,8 @@ impl Actor for Connection {
             debug!(ctx.log(), "a connection was gone before it began"; "error" => %error);
             ctx.stop();
         }
-        self.hello_timer = ctx.run_later(HANDSHAKE_TIMEOUT, |_, ctx| {
+        self.hello_timer = ctx.run_later(HANDSHAKE_TIMEOUT, |connection, ctx| {
+            connection.note_limit(SILENCE);
             debug!(ctx.log(), "the client did not say hello in time");
             ctx.stop();
         });
@@ -460,10 +478,7 @@ impl StreamHandler<io::Result<Batch>> for Connection {
         match batch {
             Ok(batch) if !self.is_draining => self.dispatch(batch, ctx),
             Ok(_) => {}
-            Err(error) => {
-                debug!(ctx.log(), "the client is gone"; "error" => %error);
-                ctx.stop();
-            }
+            Err(error) => self.lose(&error, ctx),
         }
         ctx.end(begun);
     }

@@ -10,6 +10,7 @@ use actix::AsyncContext;
 use actix::fut::wrap_future;
 use loglog_core::Answer;
 use loglog_core::consensus::AdminRequest;
+use loglog_ingress::counted::node::MANAGE;
 use loglog_ingress::limits::client::SLOW_REQUEST_COST;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, Manage, NameChange};
@@ -101,6 +102,7 @@ impl Connection {
         if credit.is_some() {
             self.in_flight += 1;
         } else {
+            self.note_limit(MANAGE);
             let message = "too many management requests are in flight: wait for their answers";
             self.refuse(id, Refusal::new(Code::Busy, message));
         }

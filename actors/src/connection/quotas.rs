@@ -7,11 +7,12 @@
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
+use loglog_ingress::counted::node as counted;
 use loglog_ingress::limits::client::{
     self, CONNECTION_COST, CONNECTION_MANAGE_MAX, COSTLY_REQUESTS_QUOTA, MANAGE_QUOTA, OWN_COST,
     READS_QUOTA, SLOW_REQUEST_COST,
 };
-use loglog_ingress::{Owner, Permit, Quota};
+use loglog_ingress::{LimitCounter, LimitCounters, Owner, Permit, Quota};
 use tokio::sync::Notify;
 
 /// A node's quotas.
@@ -41,6 +42,8 @@ pub(super) struct RequestQuota {
     /// number of open connections does not bound that memory.
     connections: Quota,
     connection_max: usize,
+    /// Counts the waits at `connection_max`.
+    connection_full: OnceLock<LimitCounter>,
 }
 
 /// One connection's part of a [`RequestQuota`].
@@ -81,6 +84,7 @@ impl Quotas {
             // One owner gets half, and may have all connections.
             connections: Quota::new(2 * connections),
             connection_max,
+            connection_full: OnceLock::new(),
         };
         Self {
             frames: Quota::new(client::frame_quota(bytes)),
@@ -95,6 +99,22 @@ impl Quotas {
                 CONNECTION_MANAGE_MAX * SLOW_REQUEST_COST,
             ),
         }
+    }
+
+    /// Counts how often clients meet these quotas. Refusals of `manage` are counted by its caller.
+    pub(super) fn count_in(&self, limits: &LimitCounters) {
+        for (quota, limit) in [
+            (&self.frames, counted::FRAMES),
+            (&self.pipelines, counted::PIPELINES),
+            (&self.answers, counted::ANSWERS),
+            (&self.reads, counted::READS),
+            (&self.lanes, counted::SHORT_PATH),
+            (&self.listings, counted::LISTS),
+            (&self.appends.shared, counted::REQUESTS),
+        ] {
+            quota.count_in(limits.of(limit));
+        }
+        self.appends.connection_full.get_or_init(|| limits.of(counted::CONNECTION_BYTES));
     }
 }
 
@@ -124,7 +144,14 @@ impl Allowance {
     /// Pays for a payload that an append gets from an upload. The append holds credit already, so
     /// even the largest payload counts for only half of the connection's limit.
     pub(crate) fn try_take_payload(self: &Arc<Self>, bytes: usize) -> Option<Credit> {
-        self.try_take(Cost { total: bytes.min(self.quota.connection_max / 2), unpaid: bytes })
+        let cost = Cost { total: bytes.min(self.quota.connection_max / 2), unpaid: bytes };
+        let credit = self.try_take(cost);
+        if credit.is_none() && self.has_room(cost) {
+            self.quota.shared.empty_permit(self.owner).note_refusal();
+        } else if credit.is_none() {
+            self.connection_full().note(self.owner);
+        }
+        credit
     }
 
     pub(super) fn try_take(self: &Arc<Self>, cost: Cost) -> Option<Credit> {
@@ -135,17 +162,26 @@ impl Allowance {
         if self.may_use_own() && self.own_held.fetch_update(Relaxed, Relaxed, add).is_ok() {
             return Some(self.credit(cost, None));
         }
-        let permit = self.quota.shared.try_take(self.owner, self.shared_cost(cost))?;
+        let permit = self.quota.shared.take_now(self.owner, self.shared_cost(cost))?;
         Some(self.credit(cost, Some(permit)))
     }
 
     /// Waits for the connection's earlier requests, and then for the quota.
     pub(super) async fn take(self: &Arc<Self>, cost: Cost) -> Credit {
-        while !self.has_room(cost) {
-            self.returned.notified().await;
+        if !self.has_room(cost) {
+            let room = async {
+                while !self.has_room(cost) {
+                    self.returned.notified().await;
+                }
+            };
+            self.connection_full().note_wait(self.owner, room).await;
         }
         let permit = self.quota.shared.take(self.owner, self.shared_cost(cost)).await;
         self.credit(cost, Some(permit))
+    }
+
+    fn connection_full(&self) -> LimitCounter {
+        self.quota.connection_full.get().cloned().unwrap_or_default()
     }
 
     /// A batch that is larger than the limit goes alone.

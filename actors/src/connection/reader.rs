@@ -16,7 +16,7 @@ use std::task::{Poll, ready};
 use bytes::BytesMut;
 use futures_util::poll;
 use loglog_ingress::limits::client::{
-    FRAME_SILENCE_MAX, OWN_BYTES, PART_COST, PIPELINE_BUFFER_BYTES,
+    FRAME_SILENCE_MAX, FRAME_WAIT_MAX, OWN_BYTES, PART_COST, PIPELINE_BUFFER_BYTES,
 };
 use loglog_ingress::{Permit, Recall};
 use loglog_platform::ReceiveHalf;
@@ -27,6 +27,7 @@ use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::request::{Request, RequestBody};
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tokio::sync::watch;
+use tokio::time::error::Elapsed;
 use tokio::time::timeout;
 
 use super::awake::Awake;
@@ -54,6 +55,11 @@ const ANSWERS_OF_TURN: usize = 16;
 const ORDER_WEIGHT: usize = 4;
 /// Space for no more requests is reserved ahead, since one small frame may precede a large one.
 const RESERVED_MAX: usize = 1024;
+
+const RECALLED: &str =
+    "this request arrived too slowly while others waited for its memory: send it again";
+const NO_MEMORY: &str = "other large requests hold the memory that this one needs: send it again. \
+    If this is frequent, raise the node's upload.bytes_max";
 
 /// The receiving side of a connection.
 pub(crate) struct RequestReader {
@@ -92,6 +98,8 @@ enum Received {
     Bytes(usize),
     /// Another owner needs the memory of the unfinished frame.
     Recalled,
+    /// The unfinished frame has waited too long for memory.
+    NoMemory,
 }
 
 impl RequestReader {
@@ -143,19 +151,18 @@ impl RequestReader {
             match self.receive().await {
                 Ok(Received::Bytes(0)) => return None,
                 Ok(Received::Bytes(_)) => {}
-                Ok(Received::Recalled) => return Some(Ok(self.refuse_unfinished())),
+                Ok(Received::Recalled) => return Some(Ok(self.refuse_unfinished(RECALLED))),
+                Ok(Received::NoMemory) => return Some(Ok(self.refuse_unfinished(NO_MEMORY))),
                 Err(error) => return Some(Err(error)),
             }
         }
     }
 
     /// Refuses the request that has begun, and holds nothing for what is still to come of it.
-    fn refuse_unfinished(&mut self) -> Batch {
+    fn refuse_unfinished(&mut self, message: &str) -> Batch {
         self.to_skip = self.frame_bytes() - self.received.len();
         let id = id_of_begun(&self.received.split_off(LENGTH).freeze());
         (self.received, self.memory) = (BytesMut::new(), Memory::Own);
-        let message =
-            "this request arrived too slowly while others waited for its memory: send it again";
         let refusal = Refusal::new(Code::Busy, message);
         Batch { refused: vec![(id.unwrap_or(RequestId::new(0)), refusal)], ..Batch::default() }
     }
@@ -180,8 +187,8 @@ impl RequestReader {
             if !self.wait().await? {
                 return Ok(Received::Recalled);
             }
-            if self.to_skip == 0 && !self.has_room() {
-                Box::pin(self.make_room()).await;
+            if self.to_skip == 0 && !self.has_room() && Box::pin(self.make_room()).await.is_err() {
+                return Ok(Received::NoMemory);
             }
             // A socket may look readable and have nothing. Only `wait` has a deadline.
             if let Poll::Ready(read) = poll!(pin!(self.read())) {
@@ -262,7 +269,7 @@ impl RequestReader {
 
     /// Moves the beginning of a frame to memory that has room for more. Only once a frame has
     /// filled the connection's own bytes is its whole length reserved.
-    async fn make_room(&mut self) {
+    async fn make_room(&mut self) -> Result<(), Elapsed> {
         let (has, frame) = (self.received.len(), self.frame_bytes());
         let allowance = self.backpressure.allowance();
         let owner = allowance.expect("before the hello, own memory is enough").owner();
@@ -274,13 +281,14 @@ impl RequestReader {
         } else if has < OWN_FRAME_BYTES {
             (Memory::Own, has)
         } else {
-            let permit = self.quotas.frames.take(owner, frame).await;
+            let permit = timeout(FRAME_WAIT_MAX, self.quotas.frames.take(owner, frame)).await?;
             let recall = Box::new(permit.recallable());
             (Memory::Frame(Arc::new(permit), recall), frame)
         };
         let mut moved = BytesMut::with_capacity(bytes);
         moved.extend_from_slice(&self.received);
         (self.received, self.memory) = (moved, memory);
+        Ok(())
     }
 
     /// How long the frame is that has begun, its length included, as far as that is known.

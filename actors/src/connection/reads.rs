@@ -73,7 +73,9 @@ impl Reads {
 
     /// If there is no room for a new read, ends the wait of the oldest, which is to be looked at.
     pub(crate) fn make_room(&mut self, now: Instant) -> Option<RequestId> {
-        if self.open.len() < CONNECTION_READS_MAX && self.pay_for(self.open.len() + 1) {
+        if self.open.len() >= CONNECTION_READS_MAX {
+            self.permit.note_refusal();
+        } else if self.pay_for(self.open.len() + 1) {
             return None;
         }
         let waiting = self.open.iter_mut().filter(|(_, open)| open.waits_for.is_some());

@@ -13,6 +13,8 @@ use loglog_core::log::batch::Reference;
 use loglog_core::payloads::upload::{ClientId, UploadLimits};
 use loglog_core::payloads::{Appender, Delivery, Join, Joined, LoggedPayload, Want};
 use loglog_core::{Answer, Role};
+use loglog_ingress::Owner;
+use loglog_ingress::counted::node::UPLOADS;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::{peer, request};
 use loglog_runtime::context::Ctx;
@@ -21,6 +23,7 @@ use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
+use crate::access::SharedAccess;
 use crate::messages::{
     Appends, ConsensusSlot, FetchPayloads, FetcherSlot, Payloads, Refusals, SeekUpload,
 };
@@ -69,6 +72,9 @@ pub struct Offer {
 pub struct Uploads {
     /// Whose they are.
     pub client: ClientId,
+    pub(crate) owner: Owner,
+    /// Counts the refusals.
+    pub(crate) access: SharedAccess,
     /// Each with the duty to answer, and the credit of its bytes.
     pub uploads: Vec<(Ticket, request::Upload)>,
 }
@@ -229,7 +235,11 @@ impl Handler<Lend> for UploadBuffer {
 impl Handler<Uploads> for UploadBuffer {
     type Result = ();
 
-    fn handle(&mut self, Uploads { client, uploads }: Uploads, ctx: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        Uploads { client, owner, access, uploads }: Uploads,
+        ctx: &mut Self::Context,
+    ) {
         let refuses = self.view.consensus().is_some_and(|it| it.refuses_uploads);
         let leads = self.view.consensus().is_some_and(|it| it.role == Role::Leader);
         let now = self.now_ms();
@@ -249,7 +259,12 @@ impl Handler<Uploads> for UploadBuffer {
                         false => Answer::Uploaded,
                     }
                 }
-                Err(refusal) => Answer::Refused(refusal),
+                Err(refusal) => {
+                    if refusal.code == Code::Busy {
+                        access.limits.of(UPLOADS).note(owner);
+                    }
+                    Answer::Refused(refusal)
+                }
             };
             answers.push((ticket, answer));
         }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use actix::{Actor, AsyncContext, Handler, StreamHandler};
+use loglog_ingress::counted::node::PEER_CONNECTIONS;
 use loglog_ingress::limits::ACCEPT_RETRY_WAIT;
 use loglog_platform::{Listener, Socket};
 use loglog_runtime::backoff::Restart;
@@ -73,6 +74,7 @@ impl Actor for PeerListener {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         self.parts.faults.on_start(NAME);
+        self.parts.slots.count_in(self.parts.identity.access.limits.of(PEER_CONNECTIONS));
         ctx.show(|listener| {
             let connections = listener.parts.slots.count();
             json!({ "connections": connections, "connections_max": CONNECTIONS_MAX })

@@ -2,10 +2,11 @@
 //! slot whatever others do.
 
 use std::collections::HashMap;
+use std::sync::OnceLock;
 
 use loglog_core::log::control::MEMBERS_MAX;
 use loglog_ingress::limits::peer::{COPIES_MAX, HELLOS_MAX, LINKS_MAX, UNIDENTIFIED_MAX};
-use loglog_ingress::{ConnectionTable, Owner, Slot};
+use loglog_ingress::{ConnectionTable, LimitCounter, Owner, Slot};
 use loglog_proto::RaftId;
 use parking_lot::Mutex;
 
@@ -15,7 +16,10 @@ pub(super) const CONNECTIONS_MAX: usize =
 
 /// The tables. They outlive the listener's restarts.
 #[derive(Default)]
-pub struct PeerSlots(Mutex<HashMap<Purpose, ConnectionTable>>);
+pub struct PeerSlots {
+    tables: Mutex<HashMap<Purpose, ConnectionTable>>,
+    full: OnceLock<LimitCounter>,
+}
 
 /// What a connection is for, as far as that is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -38,10 +42,10 @@ impl PeerSlots {
     /// a flood would live long enough to be judged. Judging a false hello tells this node which one
     /// to expect from the member, whose next attempt then finds a slot.
     pub(super) fn admit(&self, purpose: Purpose, address: Owner) -> Option<Slot> {
-        let mut tables = self.0.lock();
+        let mut tables = self.tables.lock();
         tables.retain(|_, table| table.count() > 0);
         let table = tables.entry(purpose);
-        let of = |max| table.or_insert_with(|| ConnectionTable::new(max, max));
+        let of = |max| table.or_insert_with(|| self.new_table(max));
         match purpose {
             Purpose::Silent => of(UNIDENTIFIED_MAX).admit(address),
             Purpose::Greeted(None) => of(UNIDENTIFIED_MAX).admit_sparing_own(address),
@@ -51,7 +55,20 @@ impl PeerSlots {
         }
     }
 
+    /// Counts each connection that finds its table full.
+    pub(super) fn count_in(&self, counter: LimitCounter) {
+        self.full.get_or_init(|| counter);
+    }
+
+    fn new_table(&self, max: usize) -> ConnectionTable {
+        let table = ConnectionTable::new(max, max);
+        if let Some(full) = self.full.get() {
+            table.count_in(full.clone(), full.clone());
+        }
+        table
+    }
+
     pub(super) fn count(&self) -> usize {
-        self.0.lock().values().map(ConnectionTable::count).sum()
+        self.tables.lock().values().map(ConnectionTable::count).sum()
     }
 }

@@ -17,6 +17,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use loglog_ingress::counted::node::CHECKS;
 use loglog_ingress::limits::client::COSTLY_REQUESTS_QUOTA;
 use loglog_ingress::{Owner, Quota};
 use loglog_proto::check::{Checked, Verdict};
@@ -103,13 +104,15 @@ impl DamageCheck {
         node: UnboundedSender<Suspected>,
         log: Logger,
     ) -> Self {
+        let owners = Quota::new(COSTLY_REQUESTS_QUOTA);
+        owners.count_in(identity.access.limits.of(CHECKS));
         Self {
             view,
             identity,
             measures,
             node,
             running: Arc::default(),
-            owners: Quota::new(COSTLY_REQUESTS_QUOTA),
+            owners,
             rested: Mutex::new(Instant::now()),
             fruitless: Mutex::default(),
             log,

@@ -2,6 +2,7 @@
 //! cluster is accepted.
 
 use std::io::ErrorKind;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -55,10 +56,30 @@ pub(crate) struct Greeting {
     /// The expected cluster; `None` for any.
     pub(crate) cluster: Option<ClusterId>,
     pub(crate) credentials: Credentials,
-    /// The limit for connecting, without the time to look up a name.
+    /// The limit for connecting, without the time to look up a name. It is doubled once the node
+    /// has answered a TLS handshake.
     pub(crate) timeout: Duration,
     /// Shared by all connections of a client.
     pub(crate) backoff: Arc<AddressBackoff>,
+}
+
+/// How far an attempt over TCP has come.
+#[derive(Default)]
+struct Progress {
+    is_accepted: AtomicBool,
+    is_encrypted: AtomicBool,
+    /// The other side has closed the connection without a word.
+    is_cut: AtomicBool,
+}
+
+impl Progress {
+    fn note_error(&self, error: &std::io::Error) {
+        use ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+        if matches!(error.kind(), BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof)
+        {
+            self.is_cut.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 /// Connects to a node and says hello.
@@ -71,33 +92,44 @@ pub(crate) async fn greet(endpoint: &Endpoint, greeting: &Greeting) -> Result<Gr
         if let Err(pause) = admit() {
             sleep(pause.min(PAUSE_WAIT)).await;
             admit().map_err(|pause| {
-                let why = "recent handshakes stalled: check the node and the network";
+                let why = "recent handshakes stalled or were cut: check the node and the network";
                 lost(endpoint, format!("{why}; the next attempt may begin in {pause:.0?}"))
             })?;
         }
     }
-    let is_accepted = AtomicBool::new(false);
-    let ended =
-        patience::timeout(greeting.timeout, exchange(endpoint, greeting, &is_accepted)).await;
+    let progress = Progress::default();
+    let (mut exchanging, mut after) =
+        (pin!(exchange(endpoint, greeting, &progress)), greeting.timeout);
+    let mut ended = patience::timeout(greeting.timeout, &mut exchanging).await;
+    if ended.is_err() && progress.is_encrypted.load(Ordering::Relaxed) {
+        // A new attempt would waste the work of a node that is busy already.
+        ended = patience::timeout(greeting.timeout, exchanging).await;
+        after *= 2;
+    }
     if let Endpoint::Tcp(address) = endpoint {
-        if ended.is_ok() {
-            greeting.backoff.reset(address);
-        } else if is_accepted.load(Ordering::Relaxed) {
-            greeting.backoff.note_timeout(address, Instant::now(), &mut rand::rng());
+        let (backoff, now, rng) = (&greeting.backoff, Instant::now(), &mut rand::rng());
+        match ended {
+            Ok(Err(Error::Lost { .. })) if progress.is_cut.load(Ordering::Relaxed) => {
+                backoff.note_cut(address, now, rng);
+            }
+            Ok(_) => backoff.reset(address),
+            Err(_) if progress.is_accepted.load(Ordering::Relaxed) => {
+                backoff.note_timeout(address, now, rng);
+            }
+            Err(_) => {}
         }
     }
-    ended.unwrap_or_else(|_| Err(too_late(endpoint, greeting.timeout)))
+    ended.unwrap_or_else(|_| Err(too_late(endpoint, after)))
 }
 
 pub(super) fn too_late(endpoint: &Endpoint, after: Duration) -> Error {
     Error::TimedOut { after, last: Some(format!("connecting to {endpoint}")) }
 }
 
-/// Sets `is_accepted` once TCP has connected.
 async fn exchange(
     endpoint: &Endpoint,
     greeting: &Greeting,
-    is_accepted: &AtomicBool,
+    progress: &Progress,
 ) -> Result<Greeted, Error> {
     let credentials = greeting.credentials.token_for(endpoint)?;
     let cluster = greeting.cluster;
@@ -105,11 +137,13 @@ async fn exchange(
     match endpoint {
         Endpoint::Tcp(address) => {
             let greet = |socket| async move {
-                is_accepted.store(true, Ordering::Relaxed);
-                match greeting.credentials.protect(socket).await {
-                    Ok(socket) => say_hello(socket, hello.clone(), endpoint, cluster).await,
-                    Err(error) => Err(lost_or_refused(endpoint, &error)),
-                }
+                progress.is_accepted.store(true, Ordering::Relaxed);
+                let socket = greeting.credentials.protect(socket).await.map_err(|error| {
+                    progress.note_error(&error);
+                    lost_or_refused(endpoint, &error)
+                })?;
+                progress.is_encrypted.fetch_or(socket.is_encrypted(), Ordering::Relaxed);
+                say_hello(socket, hello.clone(), endpoint, cluster, progress).await
             };
             loglog_platform::connect_and(address, greet)
                 .await
@@ -118,7 +152,7 @@ async fn exchange(
         Endpoint::Unix(path) => {
             let connected = loglog_platform::connect_unix(path).await;
             let socket = connected.map_err(|error| lost(endpoint, error))?;
-            say_hello(socket, hello.clone(), endpoint, cluster).await
+            say_hello(socket, hello.clone(), endpoint, cluster, progress).await
         }
         // Uploads to a node in this program go through its address.
         Endpoint::Local(_) => {
@@ -147,6 +181,7 @@ async fn say_hello(
     body: RequestBody,
     endpoint: &Endpoint,
     cluster: Option<ClusterId>,
+    progress: &Progress,
 ) -> Result<Greeted, Error> {
     let mut socket =
         Framed::with_capacity(socket, Codec::<Response>::new(FRAME_BYTES_MAX), RECEIVE_BYTES);
@@ -158,8 +193,14 @@ async fn say_hello(
         Some(Err(error)) if error.kind() == ErrorKind::InvalidData => {
             return Err(Error::Protocol { address: endpoint.to_string(), what: error.to_string() });
         }
-        Some(Err(error)) => return Err(lost_or_refused(endpoint, &error)),
-        None => return Err(lost(endpoint, "closed during the hello")),
+        Some(Err(error)) => {
+            progress.note_error(&error);
+            return Err(lost_or_refused(endpoint, &error));
+        }
+        None => {
+            progress.is_cut.store(true, Ordering::Relaxed);
+            return Err(lost(endpoint, "closed during the hello"));
+        }
     };
     let round_trip = asked.elapsed();
     let welcome = welcome(reply, endpoint, cluster)?;

@@ -6,7 +6,7 @@
 
 mod search;
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -83,6 +83,7 @@ pub(crate) struct Hub {
     /// There are two for the same reason as in [`Slot::opening`].
     inquiries: [tokio::sync::Mutex<Option<Inquiry>>; 2],
     backoff: Arc<AddressBackoff>,
+    has_connected: AtomicBool,
     /// The newest committed end in any answer.
     end: AtomicU64,
     /// How many bytes to read at a time.
@@ -123,6 +124,7 @@ impl Hub {
             informant: Slot::default(),
             inquiries: Default::default(),
             backoff: Arc::default(),
+            has_connected: AtomicBool::new(false),
             end: AtomicU64::new(0),
             window: Mutex::default(),
             uploads: Uploads::new(hub.clone() as Weak<dyn Greeter>),

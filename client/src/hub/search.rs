@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::future::ready;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -11,7 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use loglog_platform::machine;
 use loglog_proto::error::Code;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::{Hub, Route};
 use crate::connection::{Connection, Habits};
@@ -24,6 +25,9 @@ use crate::upload::Greeter;
 const HEAD_START: Duration = Duration::from_millis(150);
 /// How long to wait for a silent node when all others have said that they do not lead.
 pub(super) const LAST_CHANCE: Duration = Duration::from_millis(500);
+
+/// A client's first connect repeats cut handshakes for so many times the limit for one attempt.
+const FIRST_CONNECT_TIMEOUTS: u32 = 3;
 
 impl Hub {
     /// A connection to a suitable node. Opens one if needed.
@@ -53,10 +57,25 @@ impl Hub {
         if let Some(open) = self.open(route) {
             return Ok(open);
         }
-        let found = search(self, route).await?;
+        let began = Instant::now();
+        let found = loop {
+            match (search(self, route).await, self.retry_first_connect_at(began)) {
+                (Err(Error::Unreachable { .. }), Some(at)) => sleep_until(at).await,
+                (found, _) => break found?,
+            }
+        };
+        self.has_connected.store(true, Relaxed);
         slot.set(&found);
         self.watch_members();
         Ok(found)
+    }
+
+    /// Requests repeat a failed search by themselves. The first connect fails at once if no node is
+    /// there, but a node that cuts a handshake is there, and has too many clients just now.
+    fn retry_first_connect_at(&self, began: Instant) -> Option<Instant> {
+        let patience = self.options.connect_timeout.saturating_mul(FIRST_CONNECT_TIMEOUTS);
+        let at = self.backoff.retry_cut_at().filter(|_| !self.has_connected.load(Relaxed))?;
+        (at.max(Instant::now()) - began < patience).then_some(at)
     }
 }
 

@@ -1,13 +1,22 @@
-//! A client that sends many requests at once, or stops sending, gets every answer.
+//! A client that sends many requests at once, stops sending or meets a limit gets every answer.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use loglog_integration_tests::RawClient;
-use loglog_proto::Offset;
+use bytes::BytesMut;
+use loglog_integration_tests::{RawClient, until};
+use loglog_proto::error::Code;
+use loglog_proto::request::{Request, RequestBody};
 use loglog_proto::response::ResponseBody;
+use loglog_proto::{Offset, RequestId};
 
+use crate::kit::access::wait_for_record;
+use crate::kit::admin_metrics::limit_reached;
 use crate::kit::daemon;
-use crate::kit::limits::{DEADLINE, append, appended, bytes, read};
+use crate::kit::gateway::{Gateway, program};
+use crate::kit::kafka::Kafka;
+use crate::kit::limits::{DEADLINE, append, appended, bytes, read, upload};
 
 #[test]
 fn reads_sent_at_once_are_all_answered() {
@@ -78,4 +87,93 @@ fn a_client_that_sends_no_more_gets_what_it_asked_for() {
          {took:?}"
     );
     assert!(took < DEADLINE);
+}
+
+#[test]
+fn a_frame_that_fits_passes_slow_ones_of_its_owner_and_one_that_does_not_gets_busy() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let mut frame = BytesMut::new();
+    Request { id: RequestId::new(9), body: append(1, bytes(16_000_000)) }.encode(&mut frame);
+    // Four of these are one owner's share.
+    let mut slow = [(); 5].map(|()| RawClient::connect(node.address()));
+    let mut neighbour = RawClient::connect(node.address());
+    for client in &mut slow[..4] {
+        // The kernel's buffers take less, so the node has reserved the frame's memory after this.
+        client.send_bytes(&frame[..15_000_000]).unwrap();
+    }
+    let fifth = &mut slow[4];
+    fifth.send_bytes(&frame[..10_000]).unwrap();
+    neighbour.ask(RequestBody::End { linearizable: true });
+    appended(&mut neighbour, append(1, bytes(5000)));
+
+    let answer = fifth.receive().unwrap();
+    assert_eq!(answer.id, RequestId::new(9));
+    assert!(
+        matches!(&answer.body, ResponseBody::Refused(it) if it.code == Code::Busy),
+        "{answer:?}"
+    );
+    fifth.send_bytes(&frame[10_000..]).unwrap();
+    appended(fifth, append(2, bytes(5000)));
+    assert_eq!(limit_reached(node.admin(), "frames"), 1.0);
+    wait_for_record(&node, "127.0.0.1 has met the limit `frames`");
+    wait_for_record(&node, "raise upload.bytes_max");
+}
+
+#[test]
+fn limits_that_a_client_meets_are_counted_and_each_causes_one_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).set("connection.max=2").start();
+    let limits = ["uploads", "reads", "connections"];
+    assert_eq!(limits.map(|limit| limit_reached(node.admin(), limit)), [0.0; 3]);
+    let mut client = RawClient::connect(node.address());
+    let end = appended(&mut client, append(1, bytes(1))).end;
+    for sequence in 1..=4 {
+        client.ask(upload(2, sequence, bytes(12 << 20).unwrap()));
+    }
+    client.send_together((0..1030).map(|_| read(end, 100, 60_000))).unwrap();
+    client.receive().unwrap();
+    client.receive().unwrap();
+    let _others = [(); 5].map(|()| RawClient::silent(node.address()));
+    for limit in limits {
+        until(limit, DEADLINE, || limit_reached(node.admin(), limit) >= 2.0);
+    }
+    wait_for_record(&node, "raise connection.max");
+    for limit in limits {
+        let warnings: Vec<_> =
+            node.records().into_iter().filter(|it| it["limit"] == limit).collect();
+        assert!(matches!(&warnings[..], [one] if one["owner"] == "127.0.0.1"), "{warnings:?}");
+    }
+}
+
+/// The whole answer to a request whose head has so many bytes.
+fn answer_to_head(address: &str, path: &str, length: usize) -> String {
+    let begin = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\nx: ");
+    let head = format!("{begin}{}\r\n\r\n", "x".repeat(length - begin.len() - 4));
+    let (mut socket, mut answer) = (TcpStream::connect(address).unwrap(), Vec::new());
+    socket.set_read_timeout(Some(DEADLINE)).unwrap();
+    socket.write_all(head.as_bytes()).unwrap();
+    // A server that has not read all may reset the connection after its answer.
+    let _ = socket.read_to_end(&mut answer);
+    String::from_utf8(answer).unwrap()
+}
+
+#[test]
+fn each_http_port_takes_a_head_of_its_stated_limit_and_no_byte_more() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let streams = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let kafka = std::process::Command::new(program("loglog-kafka"));
+    let kafka = Kafka::start(kafka, node.address(), &dir.path().join("kafka"));
+    let ports =
+        [(node.admin(), 128 << 10), (streams.address(), 64 << 10), (&kafka.address, 64 << 10)];
+    for (address, limit) in ports {
+        let status = |length| answer_to_head(address, "/health/live", length)[9..12].to_owned();
+        assert_eq!([status(limit), status(limit + 1)], ["200", "431"], "{address}");
+        until("the refusal is counted", DEADLINE, || {
+            let metrics = answer_to_head(address, "/metrics", 100);
+            metrics.contains("_limit_reached_total{limit=\"http_request\"} 1\n")
+        });
+    }
+    until("a warning", DEADLINE, || kafka.output().contains("127.0.0.1 has met the limit"));
 }

@@ -15,6 +15,11 @@ pub(crate) fn scrape(admin: &str) -> (String, Exposition) {
     (reply.body, read)
 }
 
+/// How often clients have met a limit of the node.
+pub(crate) fn limit_reached(admin: &str, limit: &str) -> f64 {
+    scrape(admin).1.value("loglog_limit_reached_total", &[("limit", limit)]).unwrap()
+}
+
 /// Dashboards and alerts go by these names.
 pub(crate) const EXPECTED: &[&str] = &[
     "loglog_append_seconds",
@@ -40,6 +45,7 @@ pub(crate) const EXPECTED: &[&str] = &[
     "loglog_peer_payload_bytes",
     "loglog_peer_sent_bytes",
     "loglog_connections",
+    "loglog_limit_reached",
     "loglog_read_bytes",
     "loglog_waiting_reads",
     "loglog_actor_restarts",

@@ -21,13 +21,15 @@ use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, Connection, ServerConnection};
+use tokio::io::Interest;
+use tokio::net::TcpStream;
 
 pub use certificate::{Certificate, is_host};
 pub use credentials::{ClientAuth, Credentials, CredentialsDir};
 pub use ends::{Ending, Ends};
 use records::Records;
-pub use session::Session;
 use session::Wire;
+pub use session::{NoData, Session};
 
 use crate::socket::Socket;
 
@@ -47,9 +49,34 @@ impl Credentials {
         protocol: &[u8],
         callers: ClientAuth,
     ) -> io::Result<Socket> {
+        self.answer(socket, protocol, callers).await?.finish().await
+    }
+
+    /// The first step of [`Credentials::accept`]: reads the caller's hello, and answers it.
+    ///
+    /// # Errors
+    /// Why the caller is refused, or that it is gone.
+    pub async fn answer<'a>(
+        &self,
+        socket: Socket,
+        protocol: &'a [u8],
+        callers: ClientAuth,
+    ) -> io::Result<Handshake<'a>> {
+        let tcp = socket.into_tcp()?;
+        // A caller that has given up while it waited is not worth a signature.
+        if tcp.ready(Interest::READABLE).await?.is_read_closed() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
         let config = self.server(protocol, callers)?;
         let tls = ServerConnection::new(config).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol).await
+        let mut handshake = Handshake::new(tcp, tls.into(), protocol);
+        while !handshake.tls.wants_write() {
+            handshake.step().await?;
+        }
+        while handshake.tls.wants_write() {
+            handshake.step().await?;
+        }
+        Ok(handshake)
     }
 
     /// Opens a session over a connection to the server that has a certificate for `name`.
@@ -60,7 +87,7 @@ impl Credentials {
         let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         let config = Arc::new(self.client(protocol)?);
         let tls = ClientConnection::new(config, name).map_err(io::Error::other)?;
-        shake_hands(socket, tls.into(), protocol).await
+        Handshake::new(socket.into_tcp()?, tls.into(), protocol).finish().await
     }
 }
 
@@ -105,43 +132,65 @@ impl Credentials {
 /// Limits what a caller sends in a handshake, since rustls keeps it: a hello, and a whole chain.
 const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
 
-async fn shake_hands(socket: Socket, mut tls: Connection, protocol: &[u8]) -> io::Result<Socket> {
-    let tcp = socket.into_tcp()?;
-    let mut received = 0;
-    let mut records = Records::default();
-    while tls.is_handshaking() || tls.wants_write() {
-        if received > HANDSHAKE_BYTES_MAX && matches!(tls, Connection::Server(_)) {
+/// A handshake that has begun.
+#[derive(Debug)]
+pub struct Handshake<'a> {
+    tcp: TcpStream,
+    tls: Connection,
+    protocol: &'a [u8],
+    records: Records,
+    received: usize,
+}
+
+impl<'a> Handshake<'a> {
+    fn new(tcp: TcpStream, tls: Connection, protocol: &'a [u8]) -> Self {
+        Self { tcp, tls, protocol, records: Records::default(), received: 0 }
+    }
+
+    /// Runs the rest of it.
+    ///
+    /// # Errors
+    /// Why one side refuses the other, or that the connection is lost.
+    pub async fn finish(mut self) -> io::Result<Socket> {
+        while self.tls.is_handshaking() || self.tls.wants_write() {
+            self.step().await?;
+        }
+        let Self { tcp, tls, protocol, records, .. } = self;
+        // Not every HTTP client names its protocol. Ours do.
+        if tls.alpn_protocol() != Some(protocol) && protocol != HTTP {
+            Session::new(tls, records, None).close(&tcp);
+            let message = "the other side did not say which protocol it speaks (ALPN)";
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
+        }
+        let certificate = tls.peer_certificates().and_then(<[_]>::first);
+        let certificate = certificate.map(|der| Certificate::read(der)).transpose();
+        let certificate =
+            certificate.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
+        Ok(Socket::over_tls(tcp, Arc::new(Session::new(tls, records, certificate))))
+    }
+
+    /// Sends or receives once.
+    async fn step(&mut self) -> io::Result<()> {
+        let Self { tcp, tls, records, received, .. } = self;
+        if *received > HANDSHAKE_BYTES_MAX && matches!(tls, Connection::Server(_)) {
             let message = format!("its handshake has more than {HANDSHAKE_BYTES_MAX} bytes");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         let ready = if tls.wants_write() {
-            session::send(&mut tls, &mut Wire::Task(&tcp))
+            session::send(tls, &mut Wire::Task(tcp))
         } else {
             tcp.readable().await?;
-            match session::receive(&mut tls, &tcp, &mut records) {
+            match session::receive(tls, tcp, records) {
                 Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
-                more => more.map(|more| received += more),
+                more => more.map(|more| *received += more),
             }
         };
         match ready {
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                if tls.wants_write() {
-                    tcp.writable().await?;
-                }
-            }
-            ready => ready?,
+            Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
+            Err(_) if tls.wants_write() => tcp.writable().await,
+            _ => Ok(()),
         }
     }
-    // Not every HTTP client names its protocol. Ours do.
-    if tls.alpn_protocol() != Some(protocol) && protocol != HTTP {
-        Session::new(tls, records, None).close(&tcp);
-        let message = "the other side did not say which protocol it speaks (ALPN)";
-        return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
-    }
-    let certificate = tls.peer_certificates().and_then(<[_]>::first);
-    let certificate = certificate.map(|der| Certificate::read(der)).transpose();
-    let certificate = certificate.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
-    Ok(Socket::over_tls(tcp, Arc::new(Session::new(tls, records, certificate))))
 }
 
 /// Whether the caller begins with TLS. Waits for its first byte.

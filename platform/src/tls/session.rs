@@ -53,6 +53,11 @@ thread_local! {
     static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; SKEW + BURST_BYTES]);
 }
 
+/// What an [`io::Error`] holds if the session has met the limit on records without data.
+#[derive(Debug, thiserror::Error)]
+#[error("the other side sends too many TLS key updates, empty records or padding")]
+pub struct NoData;
+
 /// What both halves of an encrypted connection work with.
 #[derive(Debug)]
 pub struct Session {
@@ -249,8 +254,7 @@ impl State {
             return Ok(());
         }
         self.waste = usize::MAX;
-        let message = "the other side sends too many TLS key updates, empty records or padding";
-        Err(io::Error::new(io::ErrorKind::InvalidData, message))
+        Err(io::Error::new(io::ErrorKind::InvalidData, NoData))
     }
 
     fn offer(&mut self, pieces: &[IoSlice<'_>], wire: &mut Wire<'_>) -> io::Result<usize> {

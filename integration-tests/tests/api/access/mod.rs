@@ -2,6 +2,7 @@
 
 mod admin;
 mod certificates;
+mod crowds;
 mod neighbours;
 mod peers;
 mod rights;

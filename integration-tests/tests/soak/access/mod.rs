@@ -1,5 +1,6 @@
 //! Who gets in, and what it may do: certificates, tokens and rights, against real processes.
 
+mod crowd;
 mod flood;
 mod peers;
 mod rights;
