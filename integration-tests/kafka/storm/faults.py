@@ -63,6 +63,13 @@ class Faults(Worker):
                 shutil.rmtree(gateway.data)
             yield
 
+    def settle(self) -> None:
+        self.cluster.wait_until_whole()
+        if isinstance(self.cluster, Kafka):
+            # A broker takes longer to start than a scaled client waits.
+            for outage in self.history.outages:
+                outage.ended_at = time.monotonic()
+
     def front_faults(self) -> Kinds:
         def front(how: str) -> Callable[[Server], Fault]:
             return lambda it: broken([(CLIENTS, port(it))], how)

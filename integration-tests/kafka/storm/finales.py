@@ -29,7 +29,7 @@ def outage(faults: Faults) -> None:
             stack.enter_context(kinds[f"node {how}"](victim))
         with faults.history.fault(f"majority {how}", detail, is_total):
             time.sleep(length)
-    faults.cluster.wait_until_whole()
+    faults.settle()
 
 
 def rolling_restart(faults: Faults) -> None:

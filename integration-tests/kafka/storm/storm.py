@@ -113,7 +113,7 @@ class Storm:
             self.faults.join()
         else:
             self.wait_for_writers()
-        self.cluster.wait_until_whole()
+        self.faults.settle()
         for client in self.clients:
             client.is_restless = False
         # A finale is long, and what it tests needs few records.

@@ -118,17 +118,20 @@ class Source:
         self.consumer = client.new_consumer(group, more)
         self.readings: dict[Partition, Reading] = {}
         self.taken: list[Message] = []
+        # The partitions that have given no record since the last rebalance.
+        self.resumed: set[Partition] = set()
 
     def subscribe(self, topics: set[str]) -> None:
         self.consumer.subscribe(sorted(topics), on_assign=self._assigned, on_revoke=self._forget)
 
     def _assigned(self, _: Consumer, partitions: list[TopicPartition]) -> None:
-        names = [(it.topic, it.partition) for it in partitions]
+        names, self.resumed = [(it.topic, it.partition) for it in partitions], set(self.readings)
         self.history.note("assignments in groups", f"{self.client.name} {names}")
 
     def _forget(self, _: Consumer, partitions: list[TopicPartition]) -> None:
         for it in partitions:
             self.readings.pop((it.topic, it.partition), None)
+        self.resumed = set(self.readings)
         self.taken = [it for it in self.taken if (it.topic(), it.partition()) in self.readings]
 
     def take(self) -> list[Message]:
@@ -139,6 +142,13 @@ class Source:
                 self.history.note(f"consumer's error {error.name()}", self.client.name)
                 continue
             partition = (message.topic(), message.partition())
+            if partition in self.resumed:
+                self.resumed.remove(partition)
+                # A rebalance pauses all partitions, and librdkafka resumes them at the position
+                # that it saw then. A record that `poll` was just handing out comes again.
+                if self.readings[partition].records[-1][0] == message.offset():
+                    self.history.note("records repeated by a rebalance", self.client.name)
+                    del self.readings[partition]
             if partition not in self.readings:
                 self.readings[partition] = Reading(self.group, partition)
                 self.history.readings.append(self.readings[partition])
@@ -159,6 +169,7 @@ class Source:
         for partition, start in starts.items():
             self.consumer.seek(TopicPartition(*partition, start))
             del self.readings[partition]
+            self.resumed.discard(partition)
 
 
 def insist(call: Callable[[], None]) -> None:
