@@ -212,8 +212,9 @@ pub mod kafka {
     pub const REQUEST_BYTES_MAX: usize = 100 << 20;
     /// A request or an answer of this size needs no quota. It is enough for a heartbeat or a login.
     pub const OWN_BYTES: usize = 4 << 10;
-    /// Bytes of larger requests, until they are answered.
-    pub const FRAMES_QUOTA: usize = 128 << 20;
+    /// Bytes of larger requests, until they are answered. An owner gets about half of it, which
+    /// leaves room for a large batch beside its largest request.
+    pub const FRAMES_QUOTA: usize = 224 << 20;
     /// Requests of one connection that wait for their answers.
     pub const IN_FLIGHT_MAX: usize = 64;
     /// How long a connection may have no request: Kafka's `connections.max.idle.ms`.

@@ -14,7 +14,7 @@ use crate::state::brokers::choose;
 use crate::testing::commands::{address, alive};
 use crate::testing::scene::{Scene, login};
 use crate::testing::served::{Served, answer, assert_closed, until};
-use crate::testing::wire::{Connection, batch, encode, errors, record, text};
+use crate::testing::wire::{Connection, batch, decode, encode, errors, record, text};
 use crate::{GatewayError, Options};
 
 const NO_ERROR: [i16; 0] = [];
@@ -169,8 +169,17 @@ fn a_stopping_gateway_sends_clients_to_the_others_and_then_ends() {
     let name = scene_of(1).name;
     let scene = Scene::set_up(&mut stopping.connect("all"), &name);
     let (mut client, idle) = (stopping.connect("all"), stopping.connect("all"));
+    let mut unanswered = stopping.connect("all");
+    let waiting = scene.fetch(1, 0).with_min_bytes(1).with_max_wait_ms(30_000);
+    client.send(&encode(12, &waiting)).unwrap();
     stopping.stop();
-    until("it drains", || !codes(&mut client, &scene, (Fetch, 12)).is_empty());
+    let fetched = decode::<FetchRequest>(12, client.receive().unwrap());
+    assert_eq!(fetched.responses[0].partitions[0].error_code, Code::NotLeaderOrFollower.code());
+    let unanswerable = scene.produce(0, batch([record("k", "last")])).with_acks(0);
+    unanswered.send(&encode(9, &unanswerable)).unwrap();
+    // It is not idle, so only the Produce can close it.
+    let _ = unanswered.send(&encode(0, &ApiVersionsRequest::default()));
+    assert_closed(unanswered);
 
     for request in [(Produce, 9), (Fetch, 12)] {
         assert_eq!(codes(&mut client, &scene, request), [Code::NotLeaderOrFollower.code()]);
@@ -193,6 +202,7 @@ fn a_stopping_gateway_sends_clients_to_the_others_and_then_ends() {
     let mut client = other.connect("all");
     until("it is not listed", || client.ask(12, &MetadataRequest::default()).brokers.len() == 1);
     assert_eq!(codes(&mut client, &scene, (EndTxn, 3)), NO_ERROR);
+    assert!(answer(&mut client, &scene, (Fetch, 12)).contains("last"));
 }
 
 #[test]
@@ -207,6 +217,10 @@ fn older_connections_are_refused_the_partitions_of_a_gateway_that_joins() {
         assert_eq!(codes(&mut old, &stays, request), NO_ERROR);
         assert_eq!(codes(&mut first.connect("all"), &moves, request), NO_ERROR);
     }
+    let [mut both, other] = [stays, moves].map(|it| it.produce(0, batch([record("k", "v")])));
+    both.topic_data.extend(other.topic_data);
+    let refusals = errors(&format!("{:?}", old.ask(9, &both)));
+    assert_eq!(refusals, [Code::NotLeaderOrFollower.code(); 2]);
 }
 
 #[test]

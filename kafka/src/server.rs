@@ -14,7 +14,7 @@ use loglog_ingress::{ConnectionTasks, Incoming};
 use redb::Durability;
 use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::announcer::Announcer;
 use crate::command::Command;
@@ -30,6 +30,8 @@ use crate::{checkpoint, connection, retention, timers};
 const GRACE: Duration = Duration::from_secs(2);
 /// The wait before another attempt to start.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
+/// How often the gateway says that it still waits for the log.
+const REMINDER: Duration = Duration::from_secs(30);
 
 /// A gateway that listens.
 pub struct Server {
@@ -200,13 +202,17 @@ impl Runner {
     /// Returns the first error that neither waiting nor a new store cures.
     async fn run(&self, applying: &mut JoinSet<GatewayError>) -> GatewayError {
         let (logger, mut needs_store) = (&self.service.logger, !self.folder.has_store());
+        let mut told = None;
         loop {
             let Err(error) = self.run_once(&mut needs_store, applying).await;
             self.service.gateway.send_replace(None);
             applying.shutdown().await;
             match &error {
                 GatewayError::Log(cause) if cause.is_retryable() => {
-                    warn!(logger, "waiting for the log: {}", cause)
+                    if told.is_none_or(|at: Instant| at.elapsed() > REMINDER) {
+                        warn!(logger, "waiting for the log: {}", cause);
+                        told = Some(Instant::now());
+                    }
                 }
                 GatewayError::Log(_) if error.needs_new_store() => {
                     warn!(logger, "the log was trimmed beyond the store: building a new one");

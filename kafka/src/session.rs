@@ -96,8 +96,8 @@ impl Session {
         Some(Self { service, gateway, host, began_at, current, slot, certificate, memory })
     }
 
-    /// The tenure for a command of this connection. A connection has no command in a later tenure
-    /// than its first, since its client may have moved on in between.
+    /// The tenure for a command of this connection. Once the gateway was declared gone or has stood
+    /// still, the connection has no more commands: its client may have moved on meanwhile.
     pub(crate) fn admit(&self) -> Verdict<Option<Tenure>> {
         require!(is_unchanged(&self.current), BrokerNotAvailable);
         self.gateway.presence.admit()
@@ -127,8 +127,7 @@ impl Session {
     async fn misses_offsets(&self) -> bool {
         let Some(producer) = self.memory.lock().announced_offsets.take() else { return false };
         sleep(OFFSETS_WAIT).await;
-        let state = &self.gateway.replica().state;
-        state.transactions.is_open(producer) && !state.offsets.has_pending(producer)
+        !self.gateway.replica().state.offsets.has_pending(producer)
     }
 
     pub(crate) fn expect_offsets(&self, producer: Option<i64>) {

@@ -66,10 +66,10 @@ pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> 
 async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Permit)> {
     call.may(Right::Read)?;
     let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
-    require!(!gateway.presence.is_leaving(), NotLeaderOrFollower);
     let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
     let (mut needed, mut is_fresh) = (0, false);
     loop {
+        require!(!gateway.presence.is_leaving(), NotLeaderOrFollower);
         let mut changes = Vec::new();
         for (topic, wanted) in wanted(request) {
             if let Ok((id, _)) = gateway.replica().state.topics.find(topic, wanted.partition) {
@@ -99,7 +99,10 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
             return Ok((plan, permit));
         }
         drop((plan, permit));
-        let _ = timeout_at(until, select_all(changes)).await;
+        tokio::select! {
+            _ = timeout_at(until, select_all(changes)) => {}
+            () = gateway.presence.leaving() => {}
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{Answer, Begun, Call, check_not_moved, each_of, why};
 use crate::command::{ByTopic, Command, Produced};
 use crate::error::{Code, Verdict, require};
-use crate::gateway::{Submitted, timed_out};
+use crate::gateway::{Gateway, Submitted, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
 use crate::records::{self, Batch, Inspected};
 use crate::session::{Close, Session};
@@ -90,7 +90,11 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         let mut partitions = response.responses.iter().flat_map(|it| &it.partition_responses);
         match partitions.find_map(|it| Code::try_from_code(it.error_code)) {
             Some(code) => Err(call.close(format!("{code}, which acks=0 gives no way to answer"))),
-            None => Ok(Answer::default()),
+            // Only the close tells such a producer to look for another gateway.
+            None => Ok(Answer {
+                is_last: call.session.gateway.presence.is_leaving(),
+                ..Answer::default()
+            }),
         }
     };
     Ok(Begun { answer: Box::pin(answer), runs_alone })
@@ -105,19 +109,9 @@ async fn inspect(call: &Call<'_>, acks: i16, bytes: Bytes) -> Verdict<Inspected>
 }
 
 /// Whether the topic is kept, if its settings allow the batch.
-fn admit(
-    session: &Session,
-    acks: i16,
-    topic: &str,
-    index: i32,
-    batch: &Inspected,
-) -> Verdict<bool> {
-    let (gateway, replica) = (&session.gateway, session.gateway.replica());
-    let topics = &replica.state.topics;
+fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<bool> {
+    let topics = &gateway.replica().state.topics;
     let (is_kept, settings) = (topics.find(topic, index)?.1.is_kept, &topics.get(topic)?.settings);
-    if acks != 0 {
-        check_not_moved(gateway, &replica, session.began_at, topic, index)?;
-    }
     let (length, max) = (batch.summary.length as u64, settings.batch_bytes_max());
     require!(
         length <= max,
@@ -140,6 +134,19 @@ fn admit(
     Ok(is_kept)
 }
 
+/// Refuses all partitions or none. kafkajs repeats the whole request after a refusal, and shares its
+/// records out anew, which would double those that were taken.
+fn check_served(session: &Session, parts: &ByTopic<Part>) -> Verdict {
+    session.admit()?;
+    let (gateway, replica) = (&session.gateway, session.gateway.replica());
+    for (topic, partitions) in parts {
+        for (index, _) in partitions {
+            check_not_moved(gateway, &replica, session.began_at, topic, *index)?;
+        }
+    }
+    Ok(())
+}
+
 /// Decides which batches are admitted, and shares these out among entries.
 async fn draft(
     call: &Call<'_>,
@@ -148,13 +155,13 @@ async fn draft(
     parts: &mut ByTopic<Part>,
 ) -> Vec<Draft> {
     let (session, gateway) = (call.session, &call.session.gateway);
-    let serves = if acks == 0 { Ok(None) } else { session.admit() };
+    let serves = if acks == 0 { Ok(()) } else { check_served(session, parts) };
     let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
     for (topic, partitions) in parts {
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
             let Ok(batch) = &part.inspected else { continue };
-            let admit = || serves.clone().and_then(|_| admit(session, acks, topic, *index, batch));
+            let admit = || serves.clone().and_then(|()| admit(gateway, topic, *index, batch));
             part.admitted = admit();
             if part.admitted.is_err() && serves.is_ok() && fresh.is_none() {
                 let caught_up = timeout_at(until, gateway.catch_up()).await;

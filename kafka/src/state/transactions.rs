@@ -109,7 +109,7 @@ impl Transactions {
         self.holders.contains_key(&producer)
     }
 
-    pub(crate) fn is_open(&self, producer: i64) -> bool {
+    pub(super) fn is_open(&self, producer: i64) -> bool {
         self.open.contains_key(&producer)
     }
 
