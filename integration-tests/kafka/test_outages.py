@@ -22,7 +22,15 @@ class Outages(Case):
         with Load(self.cluster, "confluent-kafka", [job]) as load:
             until("acknowledgements", lambda: len(job.done) >= 6)
             with self.cluster.without_majority():
-                until("15 s of failed records", lambda: len(job.failed) >= 30, 2 * SECONDS)
+                # The first records expire in the outage, and librdkafka sends the later ones
+                # again in a new epoch. The gap keeps those from expiring just as the log returns.
+                began = time.monotonic()
+                until("the first records", lambda: time.monotonic() > began + 2)
+                load.hold()
+                first = job.unanswered()
+                until("the gap's end", lambda: time.monotonic() > began + 24)
+                load.go()
+                until("the first records to expire", lambda: not first & job.unanswered())
             back = time.monotonic()
             until("a new record", lambda: job.has_succeeded_after(back))
             load.hold()
