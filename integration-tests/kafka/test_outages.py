@@ -7,7 +7,7 @@ import signal
 import time
 
 import clients
-from case import SECONDS, Case, value_of
+from case import Case, value_of
 from cluster import launch, until
 from load import Job, Load, copies, stragglers
 
