@@ -226,13 +226,19 @@ fn older_connections_are_refused_the_partitions_of_a_gateway_that_joins() {
 #[test]
 fn a_connection_is_closed_if_the_offsets_that_it_has_announced_do_not_come() {
     let served = Served::start();
-    let (mut stuck, mut sound) = (served.connect("all"), served.connect("all"));
-    let scenes = ["sound", "stuck"].map(|name| Scene::set_up(&mut served.connect("all"), name));
+    let [mut stuck, mut sound, mut ended] = [(); 3].map(|()| served.connect("all"));
+    let scenes =
+        ["sound", "stuck", "ended"].map(|name| Scene::set_up(&mut served.connect("all"), name));
     answer(&mut sound, &scenes[0], (AddOffsetsToTxn, 3));
     answer(&mut served.connect("all"), &scenes[0], (TxnOffsetCommit, 3));
+    answer(&mut ended, &scenes[2], (AddOffsetsToTxn, 3));
+    answer(&mut ended, &scenes[2], (EndTxn, 3));
+    // librdkafka adds the partitions of its first records only now.
     answer(&mut stuck, &scenes[1], (AddOffsetsToTxn, 3));
+    answer(&mut stuck, &scenes[1], (AddPartitionsToTxn, 3));
     assert_closed(stuck);
     assert_eq!(codes(&mut sound, &scenes[0], (EndTxn, 3)), NO_ERROR);
+    assert_eq!(codes(&mut ended, &scenes[2], (Metadata, 12)), NO_ERROR);
 }
 
 #[test]

@@ -55,7 +55,7 @@ struct Memory {
     offered_ids: VecDeque<String>,
     /// The entry with which this connection last added to a transaction.
     added_at: Option<(ProducerEpoch, u64)>,
-    /// The producer whose last request here has announced offsets.
+    /// The producer that has announced offsets here, until its transaction ends.
     announced_offsets: Option<i64>,
     is_closed: bool,
 }
@@ -125,8 +125,9 @@ impl Session {
     /// librdkafka remembers a group's coordinator even after that broker has left the Metadata. It
     /// then sends no offsets until one of its connections opens or closes.
     async fn misses_offsets(&self) -> bool {
-        let Some(producer) = self.memory.lock().announced_offsets.take() else { return false };
+        let Some(producer) = self.memory.lock().announced_offsets else { return false };
         sleep(OFFSETS_WAIT).await;
+        self.expect_offsets(None);
         !self.gateway.replica().state.offsets.has_pending(producer)
     }
 

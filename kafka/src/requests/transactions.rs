@@ -186,6 +186,7 @@ pub(super) async fn end(call: &Call<'_>, request: EndTxnRequest) -> EndTxnRespon
     let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
     let (producer, commits) = (who.producer, request.committed);
     let command = |began_before| Command::EndTransaction { who, commits, began_before };
+    call.session.expect_offsets(None);
     let outcome = submit_within(call, producer, command).await;
     let ProducerEpoch { id, epoch } = next_producer(&outcome);
     message!(EndTxnResponse {
