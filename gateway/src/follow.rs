@@ -31,6 +31,20 @@ impl LastEntry {
     }
 }
 
+/// Where a store that has applied the log up to `applied` goes on. That is the log's start if a trim
+/// has taken only the cluster's own entries after `applied` (S36).
+pub async fn resume_at(log: &Client, applied: Offset) -> Result<Offset, Error> {
+    let byte = Length::new(1);
+    match log.read(applied, byte).await {
+        Err(Error::Trimmed { start, .. }) => {
+            // Unlike a read of bytes, this passes such a trim.
+            log.entries(applied..start + byte).next().await.transpose()?;
+            Ok(start)
+        }
+        read => read.map(|_| applied),
+    }
+}
+
 /// Waits for an entry, and returns it with those that have arrived behind it. It may be cancelled.
 pub async fn ready_entries(
     follow: &mut (impl FusedStream<Item = Result<Entry, Error>> + Unpin),

@@ -14,7 +14,7 @@ mod waiters;
 
 pub use access::{Gate, bearer_token};
 pub use error::{Damage, StoreError, contained};
-pub use follow::{LastEntry, ready_entries};
+pub use follow::{LastEntry, ready_entries, resume_at};
 pub use port::Port;
 pub use progress::{APPLY_TIMEOUT, Behind, Progress};
 pub use waiters::{Awaited, Outcomes, WaitLists};

@@ -4,8 +4,8 @@ use std::fs::{self, DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use loglog_client::{Client, Ends, Length, Offset};
-use loglog_gateway::StoreError;
+use loglog_client::{Client, Ends, Offset};
+use loglog_gateway::{StoreError, resume_at};
 use redb::Durability;
 use slog::{Logger, info, warn};
 
@@ -56,7 +56,7 @@ impl Folder {
         if let Some(last) = replica.last_entry() {
             last.check(log).await?;
         }
-        log.read(replica.end(), Length::new(1)).await?;
+        resume_at(log, replica.end()).await?;
         Ok((store, replica))
     }
 

@@ -9,8 +9,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::StreamExt as _;
 use hyper::StatusCode;
-use loglog_client::{Client, Entry, Length, Offset};
-use loglog_gateway::{APPLY_TIMEOUT, LastEntry, Outcomes, Progress, WaitLists, ready_entries};
+use loglog_client::{Client, Entry, Offset};
+use loglog_gateway::{
+    APPLY_TIMEOUT, LastEntry, Outcomes, Progress, WaitLists, ready_entries, resume_at,
+};
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -120,7 +122,7 @@ impl Gateway {
             None if options.no_streams_trimmed => start,
             None => Offset::ZERO,
         };
-        log.read(applied, Length::new(1)).await?;
+        let applied = resume_at(log, applied).await?;
         if let Some(name) = &options.cursor {
             log.set_cursor(name, applied).await?;
         }

@@ -1,11 +1,12 @@
-//! A gateway's store is damaged, or holds much less than it did.
+//! A gateway's store is damaged, holds much less than it did, or outlives its log.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use loglog_client::{Client, Offset, block_on};
 use loglog_integration_tests::daemon::signal;
-use loglog_integration_tests::{http, until};
+use loglog_integration_tests::{DaemonOptions, http, until};
 
 use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, node, program};
 
@@ -148,4 +149,27 @@ fn a_store_gives_the_space_of_deleted_streams_back_while_it_serves() {
     drop(gateway);
     let gateway = Gateway::start(dir, node.address(), "").unwrap();
     assert!(gateway.ask("GET", "kept", "", "").body == kept);
+}
+
+#[test]
+fn s36_a_gateway_that_missed_nothing_restarts_after_a_trim_to_a_late_seal() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let options = || DaemonOptions::new(program("loglogd"), dir.join("node")).set("listen.peer=");
+    // Without a limit nothing is sealed, so the cursor lies in the segment of the entries.
+    let node = options().start();
+    let gateway = Gateway::start(dir, node.address(), "").unwrap();
+    gateway.ask("PUT", "ledger", TEXT, "amount 1000");
+    stop(gateway);
+    loglog(dir, &format!("names set reader end --endpoints {}", node.address()));
+    node.stop();
+
+    let node = options().set("keep.age_max=1 s").start();
+    let log = block_on(Client::connect(node.address())).unwrap();
+    until("the stream has left the log", DEADLINE, || {
+        block_on(log.ends()).unwrap().start > Offset::ZERO
+    });
+    let gateway = Gateway::start(dir, node.address(), "--cursor streams").unwrap();
+    gateway.ask("POST", "ledger", TEXT, ", and 5");
+    assert_eq!(gateway.ask("GET", "ledger", "", "").body, "amount 1000, and 5");
 }
