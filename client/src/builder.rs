@@ -90,7 +90,8 @@ impl ClientBuilder {
 
     /// The limit for opening one connection, without the time to look up its name. By default 5 s.
     /// A node that has answered the TLS handshake gets that time twice. If a crowded node cuts the
-    /// first connection, [`ClientBuilder::connect`] tries again for three times this limit.
+    /// first connection, [`ClientBuilder::connect`] tries again for three times this limit, or
+    /// without TLS for half of it.
     pub fn connect_timeout(mut self, timeout: Duration) -> Self {
         self.hub.connect_timeout = timeout;
         self

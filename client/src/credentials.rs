@@ -19,6 +19,10 @@ pub(crate) struct Credentials {
 }
 
 impl Credentials {
+    pub(crate) const fn has_tls(&self) -> bool {
+        self.tls.is_some()
+    }
+
     /// Takes those of a folder with `ca.crt`, `tls.crt` and `tls.key`.
     pub(crate) fn set_tls(&mut self, dir: &Path) -> Result<(), FileError> {
         self.tls = Some(Arc::new(CredentialsDir::open(dir)?));
