@@ -33,7 +33,7 @@ pub(super) fn check(history: &History, found: &mut Vec<Violation>) {
 
 /// How many answers there are to judge.
 pub(super) fn answers(history: &History) -> u64 {
-    (history.cursors.iter().filter_map(|it| answer(it)).count() + history.writers.len()) as u64
+    (history.cursors.iter().filter_map(answer).count() + history.writers.len()) as u64
 }
 
 const fn answer(request: &CursorRequest) -> Option<(Tick, Option<Offset>)> {
