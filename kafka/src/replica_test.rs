@@ -93,7 +93,7 @@ impl Dice {
             28 => Command::DeleteGroup { group: "g".into() },
             29 => Command::DeleteOffsets { group: "g".into(), partitions: partitions(&[index]) },
             30 if flag => forget(earlier),
-            30 if at % 8 == 0 => Command::Switch,
+            30 if at.is_multiple_of(8) => Command::Switch,
             30 => Command::Expire(Expiry {
                 sequences_before: earlier,
                 ids_before: self.offset(Some(at / 3)),

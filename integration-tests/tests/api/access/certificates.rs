@@ -174,7 +174,7 @@ fn certs_shows_addresses_and_says_what_it_replaces() {
         let first = command(&format!("{whose} log.example.com 127.0.0.2 ::1"));
         assert!(!first.contains("replace"), "{first}");
         let names = "log.example.com 127.0.0.2 ::1";
-        assert_says(&command("list"), names);
+        assert_says(command("list"), names);
         let second = command(whose);
         assert!(second.contains("replace") && second.contains(names), "{second}");
         assert!(!command("list").contains("127.0.0.2"));
