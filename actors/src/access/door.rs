@@ -50,16 +50,10 @@ pub(crate) enum Port {
     Admin,
 }
 
-/// Starts the thread for handshakes.
+/// Starts the thread for handshakes. It keeps the usual priority: with a lower one, a busy machine
+/// would leave it too little time for the crowd that comes after a restart.
 pub(super) fn start() -> io::Result<Thread> {
-    let door = Thread::start("handshakes")?;
-    // Under a flood of handshakes, connected clients go first. Only Linux keeps this to one thread.
-    if cfg!(target_os = "linux") {
-        door.handle().run(|| {
-            let _ = rustix::process::nice(5);
-        });
-    }
-    Ok(door)
+    Thread::start("handshakes")
 }
 
 /// Connections of a port, as they come.
@@ -212,7 +206,7 @@ async fn refuse(mut socket: Socket, port: Port, refusal: Refusal) -> io::Result<
 }
 
 /// Lets this thread sleep for a moment after each costly step of a handshake. The kernel would let
-/// it run on for milliseconds, whatever its priority, while a client's request waits for its core.
+/// it run on for milliseconds, while a client's request waits for its core.
 async fn with_pauses<T>(handshake: impl Future<Output = T>) -> T {
     let mut handshake = pin!(handshake);
     poll_fn(|context| {
