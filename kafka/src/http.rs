@@ -174,8 +174,8 @@ fn permit(
 
 async fn ready(service: &Service) -> Result<Arc<Gateway>, Failure> {
     let gateway = service.gateway.borrow().clone().filter(|it| !it.presence.is_leaving());
-    let gateway =
-        gateway.ok_or_else(|| unavailable("the gateway is still reading the log, or stops"))?;
+    let why = "the gateway waits for the log, reads it, or stops: its standard error says which";
+    let gateway = gateway.ok_or_else(|| unavailable(why))?;
     match timeout(READY_WAIT, gateway.catch_up()).await {
         Ok(Ok(())) => Ok(gateway),
         _ => Err(unavailable("the gateway lags behind the log, or reaches no leader")),

@@ -242,6 +242,20 @@ fn a_connection_is_closed_if_the_offsets_that_it_has_announced_do_not_come() {
 }
 
 #[test]
+fn missing_offsets_close_their_connection_only_once_their_dead_coordinator_is_replaced() {
+    let served = Served::start();
+    let mut names = (0..).map(|it| format!("t{it}"));
+    // A scene announces offsets for this group.
+    let name = names.find(|it| choose(1..=2, &format!("{it}-other"), 0) == Some(2)).unwrap();
+    let mut stuck = served.connect("all");
+    let scene = Scene::set_up(&mut stuck, &name);
+    block_on(served.log.client().append(alive(2, None).encode(0, &[]))).unwrap();
+    answer(&mut stuck, &scene, (AddOffsetsToTxn, 3));
+    assert_closed(stuck);
+    assert!(served.commands().iter().any(|it| matches!(it, Command::Gone { id: 2, .. })));
+}
+
+#[test]
 fn commits_renew_the_session_of_their_member() {
     let served = Served::start();
     let (mut client, scene) = (served.connect("all"), Scene::named("t"));

@@ -24,9 +24,9 @@ const OFFERED_IDS_MAX: usize = 64;
 /// How long a connection may have no request while the gateway drains. Its client takes the close
 /// as a reason to ask for Metadata, which the gateway still answers.
 const UNUSED_IN_DRAIN: Duration = Duration::from_secs(1);
-/// How long a transaction's offsets may follow their announcement. librdkafka looks for another
-/// coordinator at most once a second.
-const OFFSETS_WAIT: Duration = Duration::from_secs(2);
+/// How long a transaction's offsets may follow their announcement. A living gateway appends an
+/// `Alive` within this time, and librdkafka looks for another coordinator at most once a second.
+const OFFSETS_WAIT: Duration = Duration::from_millis(2500);
 
 /// Why a connection ends.
 #[derive(Debug)]
@@ -55,8 +55,8 @@ struct Memory {
     offered_ids: VecDeque<String>,
     /// The entry with which this connection last added to a transaction.
     added_at: Option<(ProducerEpoch, u64)>,
-    /// The producer that has announced offsets here, until its transaction ends.
-    announced_offsets: Option<i64>,
+    /// The producer that has announced offsets here, and their group, until its transaction ends.
+    announced_offsets: Option<(i64, String)>,
     is_closed: bool,
 }
 
@@ -123,16 +123,29 @@ impl Session {
     }
 
     /// librdkafka remembers a group's coordinator even after that broker has left the Metadata. It
-    /// then sends no offsets until one of its connections opens or closes.
+    /// then sends no offsets until one of its connections opens or closes, and asks only once for
+    /// another coordinator. So this waits until the one that it would be told of proves to live.
     async fn misses_offsets(&self) -> bool {
-        let Some(producer) = self.memory.lock().announced_offsets else { return false };
-        sleep(OFFSETS_WAIT).await;
+        let Some((producer, group)) = self.memory.lock().announced_offsets.clone() else {
+            return false;
+        };
+        let coordinator = || self.gateway.replica().state.brokers.coordinator(&group);
+        let is_missing = loop {
+            let before = coordinator();
+            sleep(OFFSETS_WAIT).await;
+            if self.gateway.replica().state.offsets.has_pending(producer) {
+                break false;
+            }
+            if before.zip(coordinator()).is_some_and(|(old, new)| old.0 == new.0 && old.1 < new.1) {
+                break true;
+            }
+        };
         self.expect_offsets(None);
-        !self.gateway.replica().state.offsets.has_pending(producer)
+        is_missing
     }
 
-    pub(crate) fn expect_offsets(&self, producer: Option<i64>) {
-        self.memory.lock().announced_offsets = producer;
+    pub(crate) fn expect_offsets(&self, announced: Option<(i64, String)>) {
+        self.memory.lock().announced_offsets = announced;
     }
 
     pub(crate) fn owner(&self) -> Owner {

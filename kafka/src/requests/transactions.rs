@@ -10,7 +10,7 @@ use super::offsets::position;
 use super::{Call, each_of};
 use crate::command::{ByTopic, Command, ProducerEpoch, Transactional};
 use crate::error::{Code, Refusal, Verdict, require};
-use crate::limits::TRANSACTION_MS_MAX;
+use crate::limits::{NAME_BYTES_MAX, TRANSACTION_MS_MAX};
 use crate::state::Outcome;
 
 /// From this version on, EndTxn and TxnOffsetCommit follow version 2 of transactions.
@@ -111,7 +111,9 @@ pub(super) async fn add_offsets(
 ) -> AddOffsetsToTxnResponse {
     let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
     let added = add(call, who, Vec::new()).await;
-    call.session.expect_offsets(added.is_ok().then_some(request.producer_id.0));
+    let may_follow = added.is_ok() && request.group_id.len() <= NAME_BYTES_MAX;
+    let announced = may_follow.then(|| (request.producer_id.0, request.group_id.to_string()));
+    call.session.expect_offsets(announced);
     message!(AddOffsetsToTxnResponse { error_code: call.code(&added) })
 }
 

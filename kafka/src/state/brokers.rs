@@ -62,6 +62,11 @@ impl Brokers {
         choose(self.living.keys().copied(), name, 0) == Some(id)
     }
 
+    /// The gateway that coordinates this name, and the offset of its last `Alive`.
+    pub(crate) fn coordinator(&self, name: &str) -> Option<(i32, u64)> {
+        choose(self.living.keys().copied(), name, 0).map(|id| (id, self.living[&id].alive_at))
+    }
+
     /// Whether another gateway than `id` has joined at offset `since` or later, and leads this
     /// partition.
     pub(crate) fn has_moved(&self, id: i32, since: u64, topic: &str, index: i32) -> bool {
