@@ -49,9 +49,10 @@ impl Storm {
             return false;
         };
         let follows = ["leader", "follower", "learner"].contains(&status.role.as_str());
-        // Simulated clocks jump all the time.
-        let is_clock = |trouble: &String| trouble.starts_with("the clock of node");
-        let is_well = status.trouble.as_ref().is_none_or(is_clock);
+        // Simulated clocks jump all the time, and trims pass the cursors that clients have left.
+        let is_usual =
+            |it: &String| it.starts_with("the clock of node") || it.starts_with("cursor");
+        let is_well = status.trouble.as_ref().is_none_or(is_usual);
         if !follows || !is_well || Offset::new(status.committed) < end {
             return false;
         }
