@@ -33,12 +33,17 @@ type Tail = (&'static str, fn(&mut Vec<u8>), bool);
 const TAILS: [Tail; 7] = [
     ("half of it", |group| group.truncate(14_000), true),
     ("a few bytes of it", |group| group.truncate(20), false),
-    ("all but its last byte", |group| group.truncate(group.len() - 1), true),
+    ("all but its last byte", cut_last_byte, true),
     ("all but its first page", |group| zero(group, 0), false),
     ("all but a page in its midst", |group| zero(group, 3), true),
     ("its first page and its last", |group| (1..6).for_each(|page| zero(group, page)), true),
     ("its last page alone", |group| (0..6).for_each(|page| zero(group, page)), false),
 ];
+
+/// The group ends with a CRC, whose last bytes can be zeros. Without these it would be whole.
+fn cut_last_byte(group: &mut Vec<u8>) {
+    group.truncate(group.iter().rposition(|byte| *byte != 0).unwrap());
+}
 
 /// A page of the file, which begins with the group's page for short.
 fn zero(group: &mut [u8], page: usize) {
