@@ -136,7 +136,8 @@ def check_failures(history: History) -> Violations:
 def check_commits(history: History) -> Violations:
     newest: dict[tuple[str, Partition], int] = {}
     for group, partition, offset in history.commits:
-        if offset < (before := newest.get((group, partition), 0)):
+        before = newest.get((group, partition), 0)
+        if offset < before and (group, partition, offset) not in history.overtaken_commits:
             yield "rewound", f"'{group}' fell in {partition} from offset {before} to {offset}"
         newest[group, partition] = offset
 

@@ -64,6 +64,9 @@ class History:
     readings: list[Reading] = field(default_factory=list)
     # A group, and an offset that was seen to be committed. Each group's are in the order of time.
     commits: list[tuple[str, Partition, int]] = field(default_factory=list)
+    # Those that a consumer has committed after a higher one. librdkafka repeats a refused
+    # automatic commit after a pause, and does not hold back the next one meanwhile.
+    overtaken_commits: set[tuple[str, Partition, int]] = field(default_factory=set)
     outages: list[Outage] = field(default_factory=list)
     # A gateway, and the offset and the digest from its /state.
     digests: list[tuple[str, int, str]] = field(default_factory=list)

@@ -123,6 +123,13 @@ class Checker(unittest.TestCase):
         self.history.commits.append(("one", IN, 4))
         self.finds("rewound")
 
+    def test_a_committed_offset_falls_only_to_one_that_its_consumer_committed_late(self) -> None:
+        self.history.commits += [("one", IN, 5), ("one", IN, 3)]
+        self.history.overtaken_commits |= {("one", IN, 4), ("two", IN, 3), ("one", LEFT, 3)}
+        self.finds("rewound")
+        self.history.overtaken_commits.add(("one", IN, 3))
+        self.finds()
+
     def test_lines_in_logs(self) -> None:
         self.history.logs["one"] = "thread 'main' panicked at\nthe store is damaged"
         self.finds("crashed", "damaged")

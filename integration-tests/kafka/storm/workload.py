@@ -115,7 +115,8 @@ class Source:
 
     def __init__(self, client: Client, group: str, more: dict[str, Any]) -> None:
         self.client, self.history, self.group = client, client.history, group
-        self.consumer = client.new_consumer(group, more)
+        self.consumer = client.new_consumer(group, {"on_commit": self._committed, **more})
+        self.highest_commits: dict[Partition, int] = {}
         self.readings: dict[Partition, Reading] = {}
         self.taken: list[Message] = []
         # The partitions that have given no record since the last rebalance.
@@ -124,6 +125,17 @@ class Source:
     def subscribe(self, topics: set[str]) -> None:
         self.consumer.subscribe(sorted(topics), on_assign=self._assigned, on_revoke=self._forget)
 
+    def _committed(self, error: KafkaError | None, offsets: list[TopicPartition]) -> None:
+        for it in offsets:
+            if error or it.error or it.offset < 0:
+                continue
+            partition = (it.topic, it.partition)
+            if it.offset < self.highest_commits.get(partition, 0):
+                self.history.note("commits overtaken in their consumer", self.client.name)
+                self.history.overtaken_commits.add((self.group, partition, it.offset))
+            else:
+                self.highest_commits[partition] = it.offset
+
     def _assigned(self, _: Consumer, partitions: list[TopicPartition]) -> None:
         names, self.resumed = [(it.topic, it.partition) for it in partitions], set(self.readings)
         self.history.note("assignments in groups", f"{self.client.name} {names}")
@@ -131,6 +143,7 @@ class Source:
     def _forget(self, _: Consumer, partitions: list[TopicPartition]) -> None:
         for it in partitions:
             self.readings.pop((it.topic, it.partition), None)
+            self.highest_commits.pop((it.topic, it.partition), None)
         self.resumed = set(self.readings)
         self.taken = [it for it in self.taken if (it.topic(), it.partition()) in self.readings]
 
