@@ -76,11 +76,11 @@ def listed(suite: Path) -> list[str]:
     wrong = known ^ set(named) | {number for number in named if named.count(number) > 1}
     if wrong:
         sys.exit(f"{LIST} must name each test of the suite once: check {' '.join(sorted(wrong))}")
-    return whole + [
-        f"{entry['tests']}:{part}"
-        for entry in TESTS["left_out"]
-        for part in entry.get("parts_that_run", [])
-    ]
+    return whole + parts_of("parts_that_run")
+
+
+def parts_of(key: str) -> list[str]:
+    return [f"{it['tests']}:{part}" for it in TESTS["left_out"] for part in it.get(key, [])]
 
 
 def failure(output: str, code: int, part: str) -> str | None:
@@ -143,7 +143,8 @@ def run(tests: list[str], suite: Path, jobs: int) -> None:
     with Cluster(nodes=3, gateways=3, flags=["--partitions=4"]) as cluster:
         passed: dict[str, bool] = {}
         bulk = [test for test in tests if test in TESTS["run"]["bulk"]]
-        timed = [test for test in tests if test in TESTS["run"]["timed"]]
+        timed = TESTS["run"]["timed"].split() + parts_of("timed_parts")
+        timed = [test for test in tests if test in timed]
         # High numbers begin, since they take longest.
         for batch in sorted(set(tests) - {*bulk, *timed}, reverse=True), bulk, timed:
             with ThreadPoolExecutor(jobs) as pool:
