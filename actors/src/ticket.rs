@@ -146,6 +146,7 @@ impl Ticket {
         match (route.audit.get(), &answer) {
             (Some(change), Answer::Managed(managed)) => change.answered(&managed.message),
             (Some(change), Answer::Cursor(offset)) => change.answered(format_args!("at {offset}")),
+            (Some(change), Answer::Holds(_)) => change.answered("done"),
             (Some(change), Answer::Refused(why)) => change.answered(format_args!("refused: {why}")),
             _ => {}
         }
@@ -158,6 +159,10 @@ impl Ticket {
                 ResponseBody::Managed(managed)
             }
             Answer::Cursor(offset) => ResponseBody::Cursor(offset),
+            Answer::Holds(mut holds) => {
+                holds.retention_start = route.state.view.retention_start();
+                ResponseBody::Holds(holds)
+            }
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),
         };
         (route, Response { id: self.id, body })

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use loglog_core::log::names::{Cursor, NamedWriters};
+use loglog_core::log::names::{Cursor, HoldSet, NamedWriters};
 use loglog_core::{Committed, ConsensusStatus, PeerProgress, Role};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::MemberStatus;
@@ -72,6 +72,9 @@ pub struct LogView {
     is_overdue: AtomicBool,
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
+    holds: Mutex<HoldSet>,
+    /// See [`Plan::start_without_holds`](loglog_core::log::retention::Plan::start_without_holds).
+    retention_start: Mutex<Offset>,
     cursors: Mutex<Option<Arc<CursorSnapshot>>>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
     awaited: AtomicU64,
@@ -238,7 +241,25 @@ impl LogView {
         (offset < start).then(|| (name, (start - offset).get()))
     }
 
-    pub(crate) fn publish_names(&self, writers: &NamedWriters, slowest: Option<&Cursor>) {
+    pub(crate) fn holds(&self) -> HoldSet {
+        Arc::clone(&self.holds.lock())
+    }
+
+    pub(crate) fn retention_start(&self) -> Offset {
+        *self.retention_start.lock()
+    }
+
+    pub(crate) fn publish_retention_start(&self, start: Offset) {
+        *self.retention_start.lock() = start;
+    }
+
+    pub(crate) fn publish_names(
+        &self,
+        writers: &NamedWriters,
+        slowest: Option<&Cursor>,
+        holds: &HoldSet,
+    ) {
+        *self.holds.lock() = Arc::clone(holds);
         *self.names.lock() = (Arc::clone(writers), slowest.cloned());
     }
 

@@ -6,7 +6,7 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::table;
 use loglog_cli_common::tell;
-use loglog_client::{Client, Cursor, Error, Name, Offset};
+use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
 
 use crate::moment;
 use crate::read::{From, explain};
@@ -33,7 +33,26 @@ pub(crate) enum Names {
     Release {
         /// The name of the cursor or writer
         name: String,
+        /// Also delete a cursor that has a hold, such as a gateway's. The next trim may then destroy
+        /// all topics or streams
+        #[arg(long)]
+        accept_loss: bool,
     },
+}
+
+/// A name as `list` shows it.
+#[derive(serde::Serialize)]
+struct Listed {
+    #[serde(flatten)]
+    name: Name,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hold: Option<Offset>,
+}
+
+impl Listed {
+    fn new(name: Name, holds: &Holds) -> Self {
+        Self { hold: holds.get(&name.name).map(|it| it.hold), name }
+    }
 }
 
 pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
@@ -42,6 +61,9 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
         Names::List { json } => {
             let names = client.names().await.map_err(|error| stop(&error))?;
             let mut output = Output::new();
+            let holds = client.holds().await.map_err(|error| stop(&error))?;
+            let listed = names.into_iter().map(|it| Listed::new(it, &holds));
+            let names: Vec<_> = listed.collect();
             if json {
                 output.json(&names)?;
             } else {
@@ -51,8 +73,12 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
             output.flush()
         }
         Names::Set { name, offset } => set(&client, &name, offset).await,
-        Names::Release { name } => {
+        Names::Release { name, accept_loss } => {
             let existed = exists(&client, &name).await;
+            if accept_loss {
+                let released = client.release_hold_accepting_loss(&name).await;
+                released.map_err(|error| stop_change(&error))?;
+            }
             client.release(&name).await.map_err(|error| stop_change(&error))?;
             if matches!(existed, Ok(false)) {
                 tell!("loglog: there is no name {name:?}: `loglog names list` shows all");
@@ -115,14 +141,15 @@ fn shown(name: &str) -> String {
     if is_plain { name.to_owned() } else { quoted }
 }
 
-fn for_people(names: &[Name], start: u64) -> String {
+fn for_people(names: &[Listed], start: u64) -> String {
     let heading = ["name", "kind", "position", "writer"];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
-    for it in names {
-        let kind = match it.offset {
-            Some(offset) if offset < start => "cursor, has lost entries",
-            Some(_) => "cursor",
-            None => "writer",
+    for Listed { name: it, hold } in names {
+        let kind = match (it.offset, hold) {
+            (_, Some(hold)) => &format!("cursor, holds the log from {hold}"),
+            (Some(offset), _) if offset < start => "cursor, has lost entries",
+            (Some(_), _) => "cursor",
+            (None, _) => "writer",
         };
         let position = it.offset.or(it.last).map_or("none".to_owned(), |it| it.to_string());
         let writer = it.writer.map_or("-".to_owned(), |writer| writer.to_string());
@@ -139,6 +166,7 @@ mod tests {
     fn names_are_a_table() {
         let writer = Name { name: "orders".into(), last: Some(7), ..Name::default() };
         let cursor = Name { name: "mailer".into(), offset: Some(40), ..Name::default() };
+        let [writer, cursor] = [writer, cursor].map(|name| Listed { name, hold: None });
         assert_eq!(
             for_people(&[writer, cursor], 40),
             "name    kind    position  writer\norders  writer         7  -\n\
@@ -155,7 +183,8 @@ mod tests {
             ("mail\u{200b}er", r#""mail\u{200b}er""#),
             ("\"mailer\"", r#""\"mailer\"""#),
         ] {
-            let table = for_people(&[Name { name: name.into(), ..Name::default() }], 0);
+            let name = Name { name: name.into(), ..Name::default() };
+            let table = for_people(&[Listed { name, hold: None }], 0);
             assert!(table.contains(&format!("\n{expected}  ")), "{table}");
         }
     }

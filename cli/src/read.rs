@@ -100,9 +100,18 @@ pub(crate) struct FormArgs {
     /// Other entries are printed as they are. -n counts entries
     #[arg(long)]
     events: bool,
+
+    /// Also print the entries that services such as the gateways append for themselves
+    #[arg(long)]
+    service_entries: bool,
 }
 
 impl FormArgs {
+    /// The client whose readers get the entries to print.
+    pub(crate) fn reader(&self, client: Client) -> Client {
+        if self.service_entries { client.with_service_entries() } else { client }
+    }
+
     pub(crate) const fn form(&self) -> Form {
         let shape = match (self.hex, self.json) {
             (true, _) => Shape::Hex,
@@ -122,10 +131,10 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         max: args.max.unwrap_or(u64::MAX),
     };
     if let Some(path) = &args.path {
-        return files::run(path, args.from, wanted);
+        return files::run(path, args.from, wanted, args.form.service_entries);
     }
     let start = async || {
-        let client = at.connect().await?;
+        let client = args.form.reader(at.connect().await?);
         // Linearizable, so that it includes entries that were just appended.
         let ends = if args.stale { client.known_ends().await } else { client.ends().await };
         let ends = ends.map_err(|error| no_leader(stop(&error)))?;

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::SystemTime;
@@ -14,11 +15,9 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
 use loglog_cli_common::tell;
-use loglog_proto::entry::{EntryRef, Prefix, encode_into};
+use loglog_proto::entry::{Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::seal::{clients_end, is_seal};
-use loglog_proto::versions::{LATE_SEALS, SEALS};
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Incarnation, Length, NodeId, Offset, RaftId};
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
@@ -28,6 +27,8 @@ use tokio::runtime::Handle;
 use crate::moment;
 use crate::progress::progress;
 use crate::recover::{draw_identity, warn_of_missing_names};
+
+mod controls;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
 const PARALLEL: usize = 4;
@@ -50,14 +51,31 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = moment::parse, conflicts_with = "end")]
     until: Option<SystemTime>,
 
-    /// Leave out the segments before this offset. The last 256 MiB are always restored, since they
-    /// hold the names of writers and cursors
-    #[arg(long, value_name = "OFFSET")]
-    from: Option<Offset>,
+    /// Leave out the segments before this offset, or with `hold` those before the gateways' data.
+    /// The last 256 MiB are always restored, since they contain the names of writers and cursors
+    #[arg(long, value_name = "OFFSET|hold")]
+    from: Option<From>,
 
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
+}
+
+#[derive(Clone, Copy)]
+enum From {
+    At(Offset),
+    Hold,
+}
+
+impl FromStr for From {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text {
+            "hold" => Ok(Self::Hold),
+            text => text.parse().map(Self::At).map_err(|_| "expected an offset, or 'hold'"),
+        }
+    }
 }
 
 /// What the threads of a restore share.
@@ -67,7 +85,7 @@ struct Job {
     cluster: ClusterId,
     bar: ProgressBar,
     has_failed: AtomicBool,
-    /// An archive's description does not tell the level that seals need.
+    /// An archive's description does not tell the level that its control entries need.
     level: AtomicU32,
 }
 
@@ -117,7 +135,17 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
         None => args.end,
     };
     let all = archive.range();
-    let (from, end) = (args.from.unwrap_or_default(), end.unwrap_or(all.end));
+    let end = end.unwrap_or(all.end);
+    let hold = if args.from.is_some() { controls::lowest_hold(archive, end).await? } else { None };
+    let from = match (args.from, &hold) {
+        (Some(From::At(from)), _) => from,
+        (Some(From::Hold), Some((hold, _))) => *hold,
+        (Some(From::Hold), None) => {
+            let message = "the archived log has no hold: name an offset, or leave --from out";
+            return Err(Stop::new(Exit::NotFound, message));
+        }
+        (None, _) => Offset::ZERO,
+    };
     let not_found = |message| Err(Stop::new(Exit::NotFound, message));
     let until = args.until.map(moment::in_utc);
     if let Some(time) = &until
@@ -148,6 +176,19 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
             all.end,
             from.max(all.start)
         ));
+    }
+    // What the archive lacks is lost anyway, and must not keep the rest from being restored.
+    let is_left_out = |hold| {
+        let mut kept = archive.segments().into_iter();
+        hold < segments[0].start
+            && kept.any(|it| it.contains(&hold))
+            && archive.holes().iter().all(|hole| hole.end <= hold || hole.start >= end)
+    };
+    if let Some((hold, name)) = hold.filter(|(hold, _)| is_left_out(*hold)) {
+        return Err(Stop::failed(format!(
+            "{name:?} holds the log from offset {hold} on, for data that its service needs: \
+             restore with --from hold"
+        )));
     }
     if let Some(time) = until
         && end == all.end
@@ -218,13 +259,7 @@ impl Job {
         let header = SegmentHeader { cluster: self.cluster, ..scanned.header };
         let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
         while let Some(mut bytes) = scan.next().await? {
-            if scanned.end == range.start
-                && let Ok(first) = EntryRef::decode(range.start, &bytes)
-                && is_seal(first.prefix.kind, first.payload)
-            {
-                let is_late = clients_end(first.prefix.kind, first.payload).is_some();
-                self.level.fetch_max(if is_late { LATE_SEALS } else { SEALS }, Relaxed);
-            }
+            self.level.fetch_max(controls::level_needed(scanned.end, &bytes), Relaxed);
             scanned = scan.scanned();
             if scanned.end == range.end
                 && let Some(closed) = close_batch(range.end, &bytes)

@@ -64,7 +64,7 @@ struct Start {
 }
 
 async fn start(args: &Args, at: &Endpoints) -> Outcome<Start> {
-    let client = at.connect().await?;
+    let client = args.form.reader(at.connect().await?);
     let checkpoint = match &args.cursor {
         Some(name) => Some(Checkpoint::find(&client, name, args.from, args.follow).await?),
         None => None,

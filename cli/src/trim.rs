@@ -9,7 +9,7 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::tell;
-use loglog_client::{Change, Managed, Offset};
+use loglog_client::{Change, HeldCursor, Managed, Offset};
 
 use crate::members::{How, ask, show};
 
@@ -20,7 +20,7 @@ const CLOCKS_DIFFER_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Args {
     /// Remove the segments that end at or before this offset. A reader that has read all entries
     /// before the offset can still continue. Each new leader begins a segment, so `end` may remove
-    /// every entry
+    /// every entry. It stops at a hold, such as that of a gateway
     #[arg(long, value_name = "N|end", required_unless_present = "older_than")]
     before: Option<Before>,
 
@@ -75,7 +75,11 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         Before::End => client.end().await.map_err(|error| stop(&error))?,
     };
     let managed = ask(&client, Change::Trim(offset), args.how.dry_run).await?;
-    for words in remarks(before, &managed, args.how.dry_run) {
+    // The trim is done, so a failure here costs only the explanation.
+    let holds = client.holds().await.map(|it| it.holds).unwrap_or_default();
+    let held = holds.first().filter(|it| it.hold < offset);
+    let before = if held.is_some() { Before::End } else { before };
+    for words in remarks(before, &managed, args.how.dry_run).into_iter().chain(held.map(stopped)) {
         tell!("loglog: {words}");
     }
     if args.how.json {
@@ -106,6 +110,13 @@ fn common_time(members: &Managed, own: SystemTime) -> Result<SystemTime, String>
         ));
     }
     Ok(own.min(leaders))
+}
+
+fn stopped(HeldCursor { name, hold, .. }: &HeldCursor) -> String {
+    format!(
+        "the trim stops before offset {hold}: {name:?} holds the log from there on, for data that \
+         its service still needs. See docs/operations/retention.md#holds"
+    )
 }
 
 /// What to say besides the new start.

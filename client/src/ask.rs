@@ -73,7 +73,7 @@ pub(crate) async fn ask(
 fn is_of_names(body: &RequestBody) -> bool {
     match body {
         RequestBody::Manage(it) => matches!(it.what, Change::Names | Change::Name(_)),
-        body => matches!(body, RequestBody::OpenCursor(_)),
+        body => matches!(body, RequestBody::OpenCursor(_) | RequestBody::Holds(_)),
     }
 }
 

@@ -26,12 +26,23 @@ pub struct Client {
 struct Shared {
     hub: Arc<Hub>,
     append: PipelineOptions,
+    role: Role,
     plain: Shelf,
     /// Conditional appends have a pipeline of their own, and go one at a time: a conflict would
     /// delay all appends behind it.
     conditional: Shelf,
     /// A permit for each request about names that is in flight.
-    name_requests: Semaphore,
+    name_requests: Arc<Semaphore>,
+}
+
+/// What a client has to do with service entries (S48).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    User,
+    /// It reads them.
+    Observer,
+    /// It reads and appends them.
+    Service,
 }
 
 /// A shared pipeline. It is replaced if the runtime that it ran in has ended.
@@ -70,9 +81,47 @@ impl Ends {
 
 impl Client {
     pub(crate) fn new(hub: Arc<Hub>, append: PipelineOptions) -> Self {
+        Self::with_role(hub, append, Role::User, Arc::new(Semaphore::new(NAME_REQUESTS_MAX)))
+    }
+
+    fn with_role(
+        hub: Arc<Hub>,
+        append: PipelineOptions,
+        role: Role,
+        name_requests: Arc<Semaphore>,
+    ) -> Self {
         let (plain, conditional) = (Shelf::default(), Shelf::default());
-        let name_requests = Semaphore::new(NAME_REQUESTS_MAX);
-        Self { shared: Arc::new(Shared { hub, append, plain, conditional, name_requests }) }
+        Self { shared: Arc::new(Shared { hub, append, role, plain, conditional, name_requests }) }
+    }
+
+    fn in_role(&self, role: Role) -> Self {
+        let Shared { hub, append, name_requests, .. } = &*self.shared;
+        Self::with_role(Arc::clone(hub), *append, role, Arc::clone(name_requests))
+    }
+
+    /// A client on the same connections whose appends are **service entries**, and whose readers
+    /// get such entries, too. Other clients' readers skip service entries, and no expected end
+    /// counts them. So a program can keep its own commands in a log without disturbing its users.
+    /// Entries of a [`NamedWriter`](crate::NamedWriter) are never service entries.
+    #[must_use]
+    pub fn as_service(&self) -> Self {
+        self.in_role(Role::Service)
+    }
+
+    /// A client on the same connections whose readers also get
+    /// [service entries](Client::as_service). Its own appends are a user's.
+    #[must_use]
+    pub fn with_service_entries(&self) -> Self {
+        self.in_role(Role::Observer)
+    }
+
+    pub(crate) fn reads_service_entries(&self) -> bool {
+        self.shared.role != Role::User
+    }
+
+    fn start_pipeline(&self, options: PipelineOptions, after_failure: AfterFailure) -> Pipeline {
+        let is_service = self.shared.role == Role::Service;
+        Pipeline::start(Arc::clone(self.hub()), options, after_failure, is_service)
     }
 
     pub(crate) async fn ask(
@@ -108,12 +157,12 @@ impl Client {
         payload: impl Into<Bytes>,
         options: AppendOptions,
     ) -> Result<Appended, AppendError> {
-        let Shared { hub, append, plain, conditional, .. } = &*self.shared;
+        let Shared { append, plain, conditional, .. } = &*self.shared;
         let pipeline = match options.expect_end {
-            None => plain.get(|| Pipeline::start(hub.clone(), *append, AfterFailure::GoOn)),
+            None => plain.get(|| self.start_pipeline(*append, AfterFailure::GoOn)),
             Some(_) => conditional.get(|| {
                 let options = PipelineOptions { entries_max: 1, ..*append };
-                Pipeline::start(hub.clone(), options, AfterFailure::GoOn)
+                self.start_pipeline(options, AfterFailure::GoOn)
             }),
         };
         pipeline.append_with(payload, options).await?.await
@@ -122,7 +171,7 @@ impl Client {
     /// A pipeline with a writer of its own.
     #[must_use]
     pub fn pipeline(&self, options: PipelineOptions) -> Pipeline {
-        Pipeline::start(self.shared.hub.clone(), options, AfterFailure::Stop)
+        self.start_pipeline(options, AfterFailure::Stop)
     }
 
     /// The start and end of the log. The answer is linearizable: it covers everything that was
@@ -164,6 +213,21 @@ impl Client {
             }
             answer => Err(answer.unexpected()),
         }
+    }
+
+    /// Whether the client was given the log's archive.
+    #[must_use]
+    pub fn has_archive(&self) -> bool {
+        self.hub().options().archive.is_some()
+    }
+
+    /// The offsets that the log's archive has, if the client was given one.
+    ///
+    /// # Errors
+    /// [`Error`] if the archive cannot be read, or is that of another log.
+    pub async fn archived(&self) -> Result<Option<std::ops::Range<Offset>>, Error> {
+        let Some(archive) = self.archive().await? else { return Ok(None) };
+        archive.known_ends().await.map(|ends| Some(ends.start..ends.end))
     }
 
     /// The client of the log's archive, if it was given one.

@@ -2,6 +2,7 @@
 //! trim took anything that was not read.
 
 use loglog_proto::entry::{EntryError, PREFIX, Prefix};
+use loglog_proto::service::{self, Found, SEARCH_BYTES_MAX, SEARCH_STEP};
 use loglog_proto::{Length, Offset, TermTag, seal};
 
 use crate::error::Error;
@@ -26,9 +27,34 @@ pub(crate) async fn has_entry(
     }
 }
 
+/// Whether no user's entry lay between `at` and the later `start` of the log (S48).
+pub(crate) async fn has_missed_nothing(
+    log: &impl Log,
+    at: Offset,
+    start: Offset,
+) -> Result<bool, Error> {
+    let (mut start, mut from) = (start, start);
+    while from < start + SEARCH_BYTES_MAX {
+        match log.read_with(ReadOptions::at(from).limit(SEARCH_STEP)).await {
+            Ok(data) => match service::search(from, &data.bytes) {
+                Found::NoUsers(range) if range.start <= at => return Ok(true),
+                Found::NotYet(next) => from = next,
+                Found::NoUsers(_) | Found::Nothing => break,
+            },
+            // Services trim often.
+            Err(Error::Trimmed { start: later, .. }) if later > from => {
+                (start, from) = (later, later)
+            }
+            Err(error) if error.is_retryable() => return Err(error),
+            Err(_) => break,
+        }
+    }
+    has_missed_no_client(log, at, start).await
+}
+
 /// Whether only the cluster's own entries lay between `at` and the later `start` of the log. A late
 /// seal at the start tells that (S36).
-pub(crate) async fn has_missed_nothing(
+pub(crate) async fn has_missed_no_client(
     log: &impl Log,
     at: Offset,
     start: Offset,

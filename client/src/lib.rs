@@ -61,6 +61,7 @@
 //! | replicate state | [`StateMachine`], [`Replica`]; see [`state_machine`] |
 //! | have one leader among programs | [`Lease`]; see [`lease`] |
 //! | copy one log into another | [`Copier`] |
+//! | share a log with other programs, as a service | [`Client::as_service`], [`Client::set_hold`]; see [`checkpoint`] |
 //! | test without a node | [`MemoryLog`], and the trait [`Log`] |
 //!
 //! One address of a cluster is enough. Appends find the leader, and any node serves reads. Whatever
@@ -80,6 +81,7 @@ mod ask;
 mod backoff;
 mod block_on;
 mod builder;
+pub mod checkpoint;
 mod client;
 #[cfg(test)]
 mod client_test;
@@ -94,6 +96,7 @@ mod damage_test;
 mod endpoints;
 mod error;
 mod history;
+mod holds;
 mod hub;
 pub mod lease;
 mod legacy;
@@ -141,6 +144,7 @@ pub use state_machine::{
 
 pub use loglog_proto::entry::EntryError;
 pub use loglog_proto::error::{Code, Detail, Refusal};
+pub use loglog_proto::holds::{HeldCursor, Holds};
 pub use loglog_proto::manage::{Change, Managed, MemberStatus, Name, NameChange, NewMember};
 pub use loglog_proto::response::{ActorStatus, Appended, Data, Status, Welcome};
 pub use loglog_proto::{ClusterId, Length, NodeId, Offset, Sequence, TermTag, WriterId};

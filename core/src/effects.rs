@@ -6,6 +6,7 @@ use std::fmt;
 use std::time::Duration;
 
 use loglog_proto::error::Refusal;
+use loglog_proto::holds::Holds;
 use loglog_proto::manage::Managed;
 use loglog_proto::peer::{PeerStanding, RaftMessage};
 use loglog_proto::response::Appended;
@@ -181,5 +182,6 @@ pub enum Answer {
     Managed(Box<Managed>),
     /// The position of the cursor that was opened.
     Cursor(Offset),
+    Holds(Box<Holds>),
     Refused(Refusal),
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::request::RequestBody;
 use sha2::{Digest as _, Sha256};
@@ -87,6 +88,11 @@ fn needs(body: &RequestBody) -> Option<Right> {
         RequestBody::Upload(_) | RequestBody::Append(_) => Some(Right::Append),
         RequestBody::Fault { .. } => Some(Right::Manage),
         RequestBody::Manage(manage) => needs_to_manage(manage),
+        RequestBody::Holds(request) => match **request {
+            HoldRequest::List => None,
+            HoldRequest::Set(_) => Some(Right::Append),
+            HoldRequest::Release(_) => Some(Right::Manage),
+        },
     }
 }
 

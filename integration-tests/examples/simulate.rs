@@ -8,7 +8,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use loglog_integration_tests::storm::{Counts, Detail, Fault, Options, Report, Verdict, run};
+use loglog_integration_tests::storm::{
+    Counts, Detail, Fault, Options, Report, Verdict, run, run_services,
+};
 use parking_lot::Mutex;
 
 /// As in `loglogd`. With the C library's a simulation takes a tenth longer.
@@ -37,6 +39,9 @@ struct Args {
     /// Only these faults strike, each as often as it can.
     #[arg(long, value_parser = fault, value_delimiter = ',', conflicts_with = "dial")]
     only: Vec<Fault>,
+    /// Runs the storm of holds and service entries, which has programs and faults of its own.
+    #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink"])]
+    services: bool,
     /// Fails if fewer hours than these count.
     #[arg(long, default_value_t = 0.0)]
     at_least: f64,
@@ -140,10 +145,14 @@ fn main() -> ExitCode {
                         dials: args.dial.clone(),
                         detail,
                     };
-                    let verdict = run(&options);
+                    let verdict =
+                        if args.services { run_services(&options) } else { run(&options) };
                     let mut total = total.lock();
                     total.time += verdict.time;
                     tell(&options, &verdict);
+                    if args.services && verdict.result.is_err() {
+                        println!("Add --services to that command.");
+                    }
                     match &verdict.result {
                         Ok(report) => total.add(verdict.time, report),
                         Err(_) => {

@@ -49,6 +49,8 @@ pub const WRITER_MEMORY: Length = Length::new(256 << 20);
 
 /// How many names the log remembers, and how long each may be, in bytes.
 pub const NAMES_MAX: usize = 4096;
+/// So many of them may have a hold. Each service lists all holds several times a second.
+pub const HOLDS_MAX: usize = 256;
 pub const NAME_BYTES_MAX: usize = 128;
 
 const _: () = assert!(BATCH_BYTES <= BATCH_BYTES_MAX);

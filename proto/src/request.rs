@@ -7,6 +7,7 @@ use bytes::{Bytes, BytesMut};
 use crate::certificates::Token;
 use crate::crc32c;
 use crate::frame::{FrameError, Reader, Writer};
+use crate::holds::HoldRequest;
 use crate::ids::{ClusterId, RequestId, Sequence, WriterId};
 use crate::legacy;
 use crate::limits::{PAYLOAD_BYTES_MAX, WRITER_SEQUENCES_MAX};
@@ -34,6 +35,7 @@ pub(crate) mod kind {
     pub(crate) const MANAGE: u8 = 8;
     pub(crate) const CHECK: u8 = 9;
     pub(crate) const OPEN_CURSOR: u8 = 10;
+    pub(crate) const HOLDS: u8 = 11;
     pub(crate) const REPLY: u8 = 64;
     pub(crate) const REFUSED: u8 = 127;
 }
@@ -83,6 +85,7 @@ pub enum RequestBody {
         offset: Offset,
     },
     OpenCursor(OpenCursor),
+    Holds(Box<HoldRequest>),
 }
 
 /// Asks for a cursor's position, and creates the cursor if its name is new. The leader does both in
@@ -329,6 +332,11 @@ impl Request {
                 to.map(&**manage);
                 to.finish();
             }
+            RequestBody::Holds(request) => {
+                let mut to = begin(out, kind::HOLDS, 1);
+                to.map(&**request);
+                to.finish();
+            }
             RequestBody::Check { offset } => {
                 let mut to = begin(out, kind::CHECK, 1);
                 to.uint(offset.get());
@@ -432,6 +440,9 @@ impl Request {
             }
             kind::MANAGE => {
                 return Ok(Self { id, body: RequestBody::Manage(Box::new(from.map("manage")?)) });
+            }
+            kind::HOLDS => {
+                return Ok(Self { id, body: RequestBody::Holds(Box::new(from.map("holds")?)) });
             }
             kind::CHECK => {
                 from.expect(1)?;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::Checked;
 use crate::error::{Code, Detail, Refusal};
 use crate::frame::{FrameError, Frames, Reader, Writer, frames};
+use crate::holds::Holds;
 use crate::ids::{ClusterId, NodeId, RequestId};
 use crate::limits::{
     FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
@@ -48,6 +49,7 @@ pub enum ResponseBody {
     Checked(Box<Checked>),
     /// The position of the cursor that was opened.
     Cursor(Offset),
+    Holds(Box<Holds>),
     Refused(Refusal),
 }
 
@@ -347,6 +349,11 @@ impl Response {
                 to.map(&**checked);
                 to.finish();
             }
+            ResponseBody::Holds(holds) => {
+                let mut to = begin(out, kind::HOLDS, 1);
+                to.map(&**holds);
+                to.finish();
+            }
             ResponseBody::Cursor(offset) => {
                 let mut to = begin(out, kind::OPEN_CURSOR, 1);
                 to.uint(offset.get());
@@ -390,6 +397,9 @@ impl Response {
                     id,
                     body: ResponseBody::Managed(Box::new(from.map("managed")?)),
                 });
+            }
+            kind::HOLDS => {
+                return Ok(Self { id, body: ResponseBody::Holds(Box::new(from.map("holds")?)) });
             }
             kind::CHECK => {
                 return Ok(Self {

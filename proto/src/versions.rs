@@ -23,7 +23,7 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | --- | --- |
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 /// | 3 | [seals](crate::seal) |
-/// | 4 | version 2 of the gateways' commands, [late seals](crate::seal) |
+/// | 4 | [holds](crate::holds), [service entries](crate::service), [late seals](crate::seal), version 2 of the gateways' commands |
 pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_2 };
 
 /// The level from which on leaders write times and names into the log.
@@ -37,6 +37,12 @@ pub const GATEWAYS_2: u32 = 4;
 
 /// The level from which on leaders also seal behind the cluster's own entries.
 pub const LATE_SEALS: u32 = 4;
+
+/// The level from which on cursors may have holds.
+pub const HOLDS: u32 = 4;
+
+/// The level from which on leaders tell where the last user's entry before service entries ends.
+pub const SERVICE_ENTRIES: u32 = 4;
 
 /// The newest level that archivers and readers of archives must know. They refuse a level that they
 /// do not know, so they are told no higher one.

@@ -184,7 +184,7 @@ class ReplicaBase(Generic[State]):
 
     def _await_entry(self, at: int) -> Steps[Entry]:
         """Waits with a reader of its own, so that other calls can use the replica meanwhile."""
-        reader = self._idle_reader.pop(at, None) or self._open_log().follow(at)
+        reader = self._idle_reader.pop(at, None) or self._open_log().follow(at, False)
         call = reader.next()
         self._replica.fail_on_close(call)
         try:

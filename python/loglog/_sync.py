@@ -61,13 +61,18 @@ class Log(LogBase):
         """Many appends at a time, in order: much faster than one after the other."""
         return Pipeline(self._log.pipeline().wait())
 
-    def read(self, start: int | None = None, end: int | None = None) -> Entries:
-        """The entries between two offsets: by default all that the log has when reading begins."""
-        return Entries(self._log.read(start, end))
+    def read(
+        self, start: int | None = None, end: int | None = None, *, service_entries: bool = False
+    ) -> Entries:
+        """The entries between two offsets: by default all that the log has when reading begins.
 
-    def follow(self, start: int | None = None) -> Entries:
+        Those that services such as the gateways append for themselves need `service_entries`.
+        """
+        return Entries(self._log.read(start, end, service_entries))
+
+    def follow(self, start: int | None = None, *, service_entries: bool = False) -> Entries:
         """The entries from an offset or the log's start on, and new ones, through any outage."""
-        return Entries(self._log.follow(start))
+        return Entries(self._log.follow(start, service_entries))
 
     def start(self) -> int:
         """The first offset that is not trimmed."""

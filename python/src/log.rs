@@ -45,6 +45,11 @@ impl Log {
         Self { client: Owned::new(client), appends: PipelineOptions::default() }
     }
 
+    fn reader(&self, service_entries: bool) -> PyResult<Client> {
+        let client = self.client.get()?;
+        Ok(if service_entries { client.with_service_entries() } else { client.clone() })
+    }
+
     fn call<T, F>(&self, with: impl FnOnce(Client) -> F) -> PyResult<Call>
     where
         T: for<'py> IntoPyObject<'py> + Send + 'static,
@@ -71,16 +76,21 @@ impl Log {
         self.call(|log| async move { Ok(Pipeline(Owned::new(Arc::new(log.pipeline(options))))) })
     }
 
-    fn read(&self, start: Option<u64>, end: Option<u64>) -> PyResult<Entries> {
+    fn read(
+        &self,
+        start: Option<u64>,
+        end: Option<u64>,
+        service_entries: bool,
+    ) -> PyResult<Entries> {
         let range = (
             start.map(Offset::new).map_or(Unbounded, Included),
             end.map(Offset::new).map_or(Unbounded, Excluded),
         );
-        Ok(Entries::new(Reader::Range(self.client.get()?.entries(range))))
+        Ok(Entries::new(Reader::Range(self.reader(service_entries)?.entries(range))))
     }
 
-    fn follow(&self, start: Option<u64>) -> PyResult<Entries> {
-        let log = self.client.get()?.clone();
+    fn follow(&self, start: Option<u64>, service_entries: bool) -> PyResult<Entries> {
+        let log = self.reader(service_entries)?;
         Ok(Entries::new(match start {
             Some(start) => Reader::Follow(log.follow(Offset::new(start))),
             None => Reader::Starting(Box::pin(async move {

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_proto::entry::{Kind, PREFIX, Prefix};
-use loglog_proto::{Length, Offset};
+use loglog_proto::entry::{PREFIX, Prefix};
+use loglog_proto::{Length, Offset, service};
 use loglog_runtime::workers;
 use loglog_storage::LogReader;
 use serde::Serialize;
@@ -71,12 +71,13 @@ fn newest(reader: &LogReader, committed: Offset) -> Vec<Entry> {
             break;
         }
         let Some((at, prefix, payload)) = before(reader, end) else { break };
-        if prefix.kind == Kind::Data {
+        if service::is_users(&prefix) {
             let is_cut = payload.len() < prefix.payload_len as usize;
             let (offset, payload_bytes) = (at.get(), prefix.payload_len);
             entries.push(Entry { offset, payload_bytes, text: legible(&payload, is_cut) });
         }
-        end = at;
+        // Only service entries lie in between, and there may be millions.
+        end = service::users_end(prefix.kind, &payload).map_or(at, |users| users.min(at));
     }
     entries
 }

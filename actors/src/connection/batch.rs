@@ -147,6 +147,7 @@ pub(super) fn cost(request: &Request) -> (usize, usize) {
         | RequestBody::Manage(_)
         | RequestBody::Check { .. }
         | RequestBody::OpenCursor(_)
+        | RequestBody::Holds(_)
         | RequestBody::Read(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status

@@ -127,6 +127,7 @@ impl Connection {
                 RequestBody::Manage(manage) => self.manage(id, *manage, ctx),
                 RequestBody::Check { offset } => self.check(id, offset, ctx),
                 RequestBody::OpenCursor(open) => self.open_cursor(id, open, ctx),
+                RequestBody::Holds(request) => self.holds(id, *request, ctx),
             }
         }
         if !ends.is_empty() {

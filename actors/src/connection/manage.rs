@@ -77,12 +77,14 @@ fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal>
     Err(Refusal::not_leader(leader.map(|leader| leader.client_address)))
 }
 
-/// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43).
+/// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43). It
+/// stops at the lowest hold (S47).
 async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<AdminRequest, Refusal> {
     let turn = Some((&services.trim_searches, owner));
     let end = services.state.view.committed();
+    let hold = services.state.view.holds().first().map(|(hold, _)| *hold);
     let Some(age) = services.never_before else {
-        return services.with_log(turn, end, move |log| log.trim(before).0).await;
+        return services.with_log(turn, end, move |log| log.trim_within(before, hold).0).await;
     };
     check_leads(&services.state.view, &services.identity)?;
     let Some(now_ms) = services.order(AdminRequest::List).await?.clock_ms else {
@@ -91,7 +93,7 @@ async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<Admin
         return Err(Refusal::new(Code::Unavailable, message));
     };
     let checked = move |log: CommittedLog| {
-        let (order, start) = log.trim(before);
+        let (order, start) = log.trim_within(before, hold);
         let young = log.offset_at(Duration::from_millis(now_ms).saturating_sub(age));
         if start <= young.max(log.start()) {
             return Ok(order);

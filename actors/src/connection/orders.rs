@@ -13,6 +13,7 @@ use loglog_core::consensus::AdminRequest;
 use loglog_ingress::counted::node::MANAGE;
 use loglog_ingress::limits::client::SLOW_REQUEST_COST;
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
 use loglog_proto::request::OpenCursor;
 use loglog_proto::response::ResponseBody;
@@ -93,6 +94,22 @@ impl Connection {
             route.audit(change);
         }
         self.order(Ticket::new(&route, id), AdminRequest::OpenCursor(open), false);
+    }
+
+    pub(super) fn holds(&mut self, id: RequestId, request: HoldRequest, ctx: &Ctx<Self>) {
+        let Some(credit) = self.open_order(id) else { return };
+        let route = self.route(credit.into(), ctx);
+        let change = match &request {
+            HoldRequest::List => None,
+            HoldRequest::Set(held) => self.audit_if_foreign(&held.name, &request),
+            HoldRequest::Release(_) => {
+                Some(self.services.state.access.audit.change(&self.caller, &request))
+            }
+        };
+        if let Some(change) = change {
+            route.audit(change);
+        }
+        self.order(Ticket::new(&route, id), AdminRequest::Holds(request), false);
     }
 
     /// Takes the credit that an order holds until it is answered, or refuses it.

@@ -36,6 +36,7 @@ impl Connection {
         checked.inspect_err(|Refusal { message, .. }| match body {
             RequestBody::Manage(manage) => audit.refused(&self.caller, manage, message),
             RequestBody::OpenCursor(open) => audit.refused(&self.caller, open, message),
+            RequestBody::Holds(request) => audit.refused(&self.caller, request, message),
             _ => audit.refused(&self.caller, "a request", message),
         })
     }
@@ -49,6 +50,7 @@ impl Connection {
                 self.check_name(change.name())
             }
             RequestBody::OpenCursor(open) => self.check_name(&open.name),
+            RequestBody::Holds(request) => request.name().map_or(Ok(()), |it| self.check_name(it)),
             _ => Ok(()),
         }
     }

@@ -339,7 +339,8 @@ impl RequestReader {
                         body:
                             RequestBody::Manage(_)
                             | RequestBody::Check { .. }
-                            | RequestBody::OpenCursor(_),
+                            | RequestBody::OpenCursor(_)
+                            | RequestBody::Holds(_),
                         ..
                     }) => ORDER_WEIGHT,
                     _ => 1,

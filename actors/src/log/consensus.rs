@@ -267,7 +267,11 @@ impl Actor for Consensus {
             true
         });
         self.parts.peers.links.set_life(self.core.status().accepted.life);
-        self.parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
+        self.parts.view.publish_names(
+            self.core.named_writers(),
+            self.core.slowest_cursor(),
+            self.core.hold_set(),
+        );
         self.turn(ctx);
         self.parts.view.publish_cursors(self.core.cursors());
         self.tick_later(ctx);
@@ -368,7 +372,11 @@ impl Consensus {
             }
             Effect::PublishStatus => self.publish_status(ctx),
             Effect::PublishCommitted(committed) => {
-                parts.view.publish_names(self.core.named_writers(), self.core.slowest_cursor());
+                parts.view.publish_names(
+                    self.core.named_writers(),
+                    self.core.slowest_cursor(),
+                    self.core.hold_set(),
+                );
                 parts.view.publish_committed(committed);
                 parts.waiters.iter().for_each(WaitersHandle::grown);
             }

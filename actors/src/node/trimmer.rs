@@ -86,6 +86,7 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
             Err(refusal) => {
                 debug!(log, "this node does not trim now"; "reason" => %refusal);
                 view.publish_retention(None, false);
+                view.publish_retention_start(Offset::ZERO);
                 // A node that begins to lead must trim before the log has grown much.
                 let grown = view.committed() + services.identity.segment_bytes_max;
                 drop(timeout(INTERVAL, view.committed_beyond(grown)).await);
@@ -111,19 +112,22 @@ async fn trim(
     let is_full = view.consensus().is_some_and(|it| it.is_majority_full);
     let mut retention =
         remembered.take().unwrap_or_else(|| Retention::new(keep, started.elapsed()));
-    let names = known.names.clone();
-    let planning = move |log| (retention.plan(&log, now, &names, is_full), retention);
-    let (Plan { trim, hold, full_at, is_overdue }, retention) =
+    let (holds, mut names) = (view.holds(), known.names.clone());
+    names.retain(|it| holds.iter().all(|(_, held)| **held != it.name));
+    let lowest_hold = holds.first().map(|(hold, _)| *hold);
+    let planning = move |log| (retention.plan(&log, now, &names, lowest_hold, is_full), retention);
+    let (Plan { trim, hold, start_without_holds, full_at, is_overdue }, retention) =
         services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
     let needs_upgrade = keep.age_max.is_some() && known.level < SEALS;
+    view.publish_retention_start(start_without_holds);
     view.publish_retention(hold, is_overdue && !needs_upgrade);
     if needs_upgrade && !std::mem::replace(advised, true) {
         warn!(log, "{NEEDS_UPGRADE}");
     }
     if let Some(order) = trim {
-        let passed = match order {
-            AdminRequest::Trim { clients_end, .. } => clients_end.get(),
+        let passed = match &order {
+            AdminRequest::Trim { passed, .. } => passed.start.get(),
             _ => u64::MAX,
         };
         let trimmed = known.start..services.order(order).await?.start.min(passed);

@@ -13,12 +13,13 @@ use loglog_client::Entry;
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
 use loglog_proto::marks;
+use loglog_proto::service::is_marked;
 use loglog_storage::{InspectedEntry, Item, inspect};
 
 use crate::read::{From, Wanted};
 
 /// Prints the data entries at `path`.
-pub(super) fn run(path: &Path, from: From, wanted: Wanted) -> Outcome {
+pub(super) fn run(path: &Path, from: From, wanted: Wanted, has_service_entries: bool) -> Outcome {
     let from = match from {
         From::Start => Offset::ZERO,
         From::At(offset) => offset,
@@ -32,6 +33,7 @@ pub(super) fn run(path: &Path, from: From, wanted: Wanted) -> Outcome {
     let mut found = Found {
         output: Output::new(),
         wanted,
+        has_service_entries,
         from,
         first: None,
         time: None,
@@ -61,6 +63,7 @@ fn is_named_as_segment(path: &Path) -> bool {
 struct Found {
     output: Output,
     wanted: Wanted,
+    has_service_entries: bool,
     from: Offset,
     /// What the last time mark says.
     time: Option<SystemTime>,
@@ -85,6 +88,8 @@ impl Found {
             Item::Entry(_) | Item::Damage { .. } if self.is_skipped => {}
             Item::Entry(entry) if entry.offset < self.from => self.pass(entry),
             Item::Entry(entry) if !entry.crc_ok => self.damaged(entry.offset),
+            Item::Entry(entry)
+                if !self.has_service_entries && is_marked(entry.writer, entry.sequence) => {}
             Item::Entry(entry) if entry.kind == Kind::Data => return self.entry(entry),
             Item::Damage { offset, .. } if *offset >= self.from => self.damaged(*offset),
             Item::Segment { header, path, .. } => {

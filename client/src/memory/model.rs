@@ -9,7 +9,7 @@ use loglog_proto::entry::{Kind, OVERHEAD};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::request::Append;
 use loglog_proto::response::Appended;
-use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId};
+use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId, service};
 
 #[derive(Clone, Debug)]
 pub(crate) struct ModelEntry {
@@ -141,9 +141,11 @@ impl<T> ModelNode<T> {
         {
             return Err(Refusal::sequence_taken(last));
         }
-        // The cluster's own entries break no condition.
-        let clients_last = self.entries.iter().rfind(|entry| entry.writer != WriterId::NONE);
-        let unchanged = clients_last.map_or(self.start, |entry| entry.at.end)..=self.end;
+        // The cluster's own entries and service entries break no condition.
+        let users_last = self.entries.iter().rfind(|entry| {
+            entry.writer != WriterId::NONE && !service::is_marked(entry.writer, entry.sequence)
+        });
+        let unchanged = users_last.map_or(self.start, |entry| entry.at.end)..=self.end;
         match append.expect_end {
             Some(expected) if !unchanged.contains(&expected) => {
                 Err(Refusal::conflict(expected, self.end))

@@ -7,10 +7,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{BufMut as _, Bytes};
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::holds::{HeldCursor, HoldRequest, Holds};
 use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
 use loglog_proto::manage::{Managed, Name, NameChange};
 use loglog_proto::request::OpenCursor;
 use loglog_proto::response::ResponseBody;
+use loglog_proto::versions::LEVELS;
 use loglog_proto::{Offset, Sequence, WriterId};
 
 use super::model::ModelNode;
@@ -22,6 +24,15 @@ const SOME_NAMES: [u8; 2] = [4, 0];
 enum Named {
     Writer(WriterId),
     Cursor(Offset),
+    Held { cursor: Offset, hold: Offset, live_bytes: u64 },
+}
+
+/// The request that waits for a change, which decides the form of the answer.
+#[derive(Clone, Copy, Debug)]
+enum Asked {
+    Change,
+    Open,
+    Holds,
 }
 
 /// A change whose entry is not committed yet.
@@ -32,8 +43,7 @@ struct Uncommitted<T> {
     /// `None` releases the name.
     named: Option<Named>,
     receiver: Option<T>,
-    /// Whether the request opens a cursor.
-    opens: bool,
+    asked: Asked,
 }
 
 /// `T` identifies the receiver of an answer.
@@ -72,7 +82,13 @@ impl<T> Names<T> {
     ) -> Result<(), Refusal> {
         let (name, named) = (change.name().to_owned(), self.plan(log, change)?);
         let (end, receiver) = (self.append(log, &name, named), Some(receiver));
-        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, opens: false });
+        self.uncommitted.push_back(Uncommitted {
+            end,
+            name,
+            named,
+            receiver,
+            asked: Asked::Change,
+        });
         Ok(())
     }
 
@@ -84,16 +100,59 @@ impl<T> Names<T> {
         OpenCursor { name, start }: OpenCursor,
         receiver: T,
     ) -> Result<(), Refusal> {
-        let (end, named) = if let Some(saved @ Named::Cursor(_)) = self.latest.get(&name) {
-            (self.uncommitted.back().map_or(Offset::ZERO, |last| last.end), Some(*saved))
-        } else {
-            let offset = start.unwrap_or(log.start());
-            let named = self.plan(log, &NameChange::Cursor { name: name.clone(), offset })?;
-            (self.append(log, &name, named), named)
+        let (end, named) =
+            if let Some(saved @ (Named::Cursor(_) | Named::Held { .. })) = self.latest.get(&name) {
+                (self.uncommitted.back().map_or(Offset::ZERO, |last| last.end), Some(*saved))
+            } else {
+                let offset = start.unwrap_or(log.start());
+                let named = self.plan(log, &NameChange::Cursor { name: name.clone(), offset })?;
+                (self.append(log, &name, named), named)
+            };
+        let receiver = Some(receiver);
+        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, asked: Asked::Open });
+        Ok(())
+    }
+
+    /// Appends the entry for a change of a hold (S47). [`Names::commit`] returns the answer.
+    pub(super) fn hold(
+        &mut self,
+        log: &mut ModelNode<T>,
+        request: &HoldRequest,
+        receiver: T,
+    ) -> Result<(), Refusal> {
+        let name = request.name().unwrap_or_default().to_owned();
+        let known = self.latest.get(&name).copied();
+        let (end, named) = match (request, known) {
+            (HoldRequest::Release(_), Some(Named::Held { .. })) => {
+                (self.append(log, &name, None), None)
+            }
+            (HoldRequest::List | HoldRequest::Release(_), _) => {
+                (self.uncommitted.back().map_or(Offset::ZERO, |last| last.end), known)
+            }
+            (HoldRequest::Set(wanted), _) => {
+                let HeldCursor { mut cursor, mut hold, live_bytes, .. } = *wanted;
+                self.plan(
+                    log,
+                    &NameChange::Cursor { name: name.clone(), offset: hold.max(cursor) },
+                )?;
+                if let Some(Named::Held { cursor: saved, hold: held, .. }) = known {
+                    (cursor, hold) = (cursor.max(saved), hold.max(held));
+                } else if hold < log.start() {
+                    return Err(Refusal::trimmed(hold, log.start()));
+                }
+                let named = Some(Named::Held { cursor, hold, live_bytes });
+                (self.append(log, &name, named), named)
+            }
         };
         let receiver = Some(receiver);
-        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, opens: true });
+        self.uncommitted.push_back(Uncommitted { end, name, named, receiver, asked: Asked::Holds });
         Ok(())
+    }
+
+    /// How far a trim may go.
+    pub(super) fn within_holds(&self, before: Offset) -> Offset {
+        let holds = held_cursors(&self.committed).into_iter().chain(held_cursors(&self.latest));
+        holds.map(|it| it.hold).fold(before, Offset::min)
     }
 
     /// Returns the end of the change's entry.
@@ -106,15 +165,24 @@ impl<T> Names<T> {
     pub(super) fn commit(&mut self, log: &mut ModelNode<T>) -> Vec<(T, ResponseBody)> {
         let count = self.uncommitted.partition_point(|change| change.end <= log.committed());
         let mut answers = Vec::new();
-        for Uncommitted { name, named, receiver, opens, .. } in self.uncommitted.drain(..count) {
+        for Uncommitted { name, named, receiver, asked, .. } in self.uncommitted.drain(..count) {
             if let Some(Named::Writer(id)) = set(&mut self.committed, &name, named) {
                 log.release_writer(id);
             }
             if let Some(Named::Writer(id)) = named {
                 log.keep_writer(id);
             }
-            let answer = match named {
-                Some(Named::Cursor(offset)) if opens => ResponseBody::Cursor(offset),
+            let answer = match (asked, named) {
+                (Asked::Open, Some(Named::Cursor(cursor) | Named::Held { cursor, .. })) => {
+                    ResponseBody::Cursor(cursor)
+                }
+                (Asked::Holds, _) => {
+                    let mut told = Holds::default();
+                    (told.holds, told.level) = (held_cursors(&self.committed), LEVELS.newest);
+                    (told.start, told.end) = (log.start(), log.committed());
+                    (told.free_bytes, told.least_free_bytes) = (u64::MAX, u64::MAX);
+                    ResponseBody::Holds(Box::new(told))
+                }
                 _ => ResponseBody::Managed(Box::new(saved(log, &name, named))),
             };
             answers.extend(receiver.map(|receiver| (receiver, answer)));
@@ -140,12 +208,15 @@ impl<T> Names<T> {
             _ if name.is_empty() || name.len() > NAME_BYTES_MAX => {
                 bad(format!("a name has 1 to {NAME_BYTES_MAX} bytes, not {}", name.len()))
             }
+            (NameChange::Release(_), Some(Named::Held { .. })) => {
+                bad(format!("'{name}' has a hold: to give its data up, accept the loss"))
+            }
             (NameChange::Release(_), _) => Ok(None),
             (_, None) if self.latest.len() >= NAMES_MAX => bad(format!(
                 "there are {NAMES_MAX} names already, the most there can be: release those that \
                  nobody needs"
             )),
-            (NameChange::Writer { .. }, Some(Named::Cursor(_))) => {
+            (NameChange::Writer { .. }, Some(Named::Cursor(_) | Named::Held { .. })) => {
                 bad(format!("'{name}' is the name of a cursor: choose another"))
             }
             (NameChange::Cursor { .. }, Some(Named::Writer(_))) => {
@@ -154,6 +225,9 @@ impl<T> Names<T> {
             (NameChange::Writer { .. }, Some(writer)) => Ok(Some(*writer)),
             (NameChange::Writer { .. }, None) => {
                 Ok(Some(Named::Writer(WriterId::new(rand::random::<u64>().max(1)))))
+            }
+            (NameChange::Cursor { offset, .. }, Some(&Named::Held { hold, live_bytes, .. })) => {
+                Ok(Some(Named::Held { cursor: *offset, hold, live_bytes }))
             }
             (NameChange::Cursor { offset, .. }, _) => Ok(Some(Named::Cursor(*offset))),
         }
@@ -168,13 +242,27 @@ fn set(names: &mut BTreeMap<String, Named>, name: &str, named: Option<Named>) ->
     }
 }
 
+fn held_cursors(names: &BTreeMap<String, Named>) -> Vec<HeldCursor> {
+    let held = names.iter().filter_map(|(name, named)| match *named {
+        Named::Held { cursor, hold, live_bytes } => {
+            Some(HeldCursor::new(name, hold, cursor, live_bytes))
+        }
+        _ => None,
+    });
+    let mut held: Vec<_> = held.collect();
+    held.sort_by_key(|it| it.hold);
+    held
+}
+
 fn describe<T>(log: &ModelNode<T>, name: &str, named: Named) -> Name {
     let name = Name { name: name.to_owned(), ..Name::default() };
     match named {
         Named::Writer(id) => {
             Name { writer: Some(id), last: log.last_committed(id).map(Sequence::get), ..name }
         }
-        Named::Cursor(offset) => Name { offset: Some(offset.get()), ..name },
+        Named::Cursor(cursor) | Named::Held { cursor, .. } => {
+            Name { offset: Some(cursor.get()), ..name }
+        }
     }
 }
 
@@ -196,6 +284,9 @@ fn encode<T>(log: &ModelNode<T>, name: &str, named: Option<Named>) -> Bytes {
             Some(last) => (2, vec![id.get(), last.get()]),
         },
         Some(Named::Cursor(offset)) => (3, vec![offset.get()]),
+        Some(Named::Held { cursor, hold, live_bytes }) => {
+            (4, vec![cursor.get(), hold.get(), live_bytes])
+        }
     };
     let mut payload = SOME_NAMES.to_vec();
     payload.put_u8(u8::try_from(name.len()).expect("the name's length was checked"));

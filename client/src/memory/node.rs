@@ -174,6 +174,11 @@ impl MemoryState {
                 let Inner { model, names, .. } = &mut *self.lock();
                 return names.open(model, open, (to.clone(), id)).err().map(ResponseBody::Refused);
             }
+            RequestBody::Holds(request) => {
+                let Inner { model, names, .. } = &mut *self.lock();
+                let asked = names.hold(model, &request, (to.clone(), id));
+                return asked.err().map(ResponseBody::Refused);
+            }
             RequestBody::Manage(manage) => match *manage {
                 Manage { what: Change::Trim(before), dry_run } => self.trim(before, dry_run),
                 Manage { what: Change::Names, .. } => {
@@ -183,9 +188,9 @@ impl MemoryState {
                 Manage { what: Change::Name(change), dry_run } => {
                     return self.change_name(&change, dry_run, (to.clone(), id));
                 }
-                Manage { what: Change::List | Change::Since { .. }, .. } => {
-                    ResponseBody::Managed(Box::default())
-                }
+                Manage {
+                    what: Change::List | Change::Since { .. } | Change::Segment(_), ..
+                } => ResponseBody::Managed(Box::default()),
                 _ => refused(Code::Forbidden, "a log in memory has no members to manage"),
             },
             _ => refused(Code::BadRequest, "a log in memory does not do that"),
@@ -257,6 +262,7 @@ impl MemoryState {
         if before > end {
             return ResponseBody::Refused(Refusal::beyond_end(before, end));
         }
+        let before = inner.names.within_holds(before);
         let start =
             if dry_run { inner.model.start_if_trimmed(before) } else { inner.model.trim(before) };
         let message = format!("the log starts at {start}");

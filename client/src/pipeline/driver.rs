@@ -20,7 +20,7 @@ use super::inbox::{Inbox, Mail};
 use super::learn;
 use super::options::PipelineOptions;
 use super::silence::Silence;
-use super::state::{AfterFailure, Effects, Learnt, LinkId, LinkLimits, State, Wish};
+use super::state::{Effects, Learnt, LinkId, LinkLimits, State, Wish};
 use crate::append_error::AppendError;
 use crate::connection::{Appender, Connection, Reply, ReplySink};
 use crate::error::Error;
@@ -63,7 +63,7 @@ pub(super) struct Completion {
 
 /// A completion, and how many appends came before it.
 #[derive(Debug)]
-struct Token {
+pub(super) struct Token {
     completion: Completion,
     ordinal: u64,
 }
@@ -115,14 +115,14 @@ impl Driver {
     pub(super) fn new(
         hub: Arc<Hub>,
         options: PipelineOptions,
-        after_failure: AfterFailure,
+        state: State<Token>,
         budget: Arc<Semaphore>,
         inbox: Arc<Inbox>,
     ) -> Self {
         Self {
             feed: hub.uploads().feed(options.bytes_max),
             hub,
-            state: State::new(options, after_failure, rand::random()),
+            state,
             budget,
             events: Arc::clone(&inbox).into(),
             inbox,

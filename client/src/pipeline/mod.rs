@@ -33,6 +33,7 @@ use driver::{Command, Completion, Driver};
 use inbox::Inbox;
 pub use options::{AppendOptions, PipelineOptions};
 pub(crate) use state::AfterFailure;
+use state::State;
 
 /// What an append takes in memory besides its payload.
 const APPEND_COST: usize = 256;
@@ -68,6 +69,7 @@ impl Pipeline {
         hub: Arc<Hub>,
         options: PipelineOptions,
         after_failure: AfterFailure,
+        is_service: bool,
     ) -> Self {
         let options = PipelineOptions {
             bytes_max: options
@@ -79,7 +81,9 @@ impl Pipeline {
         let budget = Arc::new(Semaphore::new(options.bytes_max));
         let inbox = Arc::new(Inbox::default());
         let runtime = hub.runtime().clone();
-        let driver = Driver::new(hub, options, after_failure, budget.clone(), inbox.clone());
+        let state = State::new(options, after_failure, rand::random());
+        let state = if is_service { state.of_service() } else { state };
+        let driver = Driver::new(hub, options, state, budget.clone(), inbox.clone());
         let home = runtime.spawn(driver.run());
         Self { inbox, budget, options, was_step: AtomicBool::new(false), home, runtime }
     }

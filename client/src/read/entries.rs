@@ -166,7 +166,7 @@ impl Reading {
             let in_range = ready.partition_point(|entry: &Entry| entry.offset < place.to);
             if let Some(beyond) = ready.get(in_range) {
                 // The position must not pass entries that the caller never gets.
-                place.splitter = Splitter::new(beyond.offset, self.options.checked);
+                place.splitter.skip_to(beyond.offset);
                 ready.truncate(in_range);
             }
             self.progress.set(place.splitter.at());
@@ -249,7 +249,8 @@ impl Reading {
         };
         let sources = Sources::new(self.client.hub(), from);
         let sources = if self.from.is_none() { sources.at_start() } else { sources };
-        let splitter = Splitter::new(from, self.options.checked);
+        let splitter = Splitter::new(from, self.options.checked)
+            .service_entries(self.client.reads_service_entries());
         Ok(ActiveRead { to, splitter, sources, ahead: None, failed: None })
     }
 }

@@ -36,6 +36,13 @@ impl PartialEq for Entry {
 }
 
 impl Entry {
+    /// Whether a service has appended it for itself. Readers get such entries only if they
+    /// [ask for them](crate::Client::with_service_entries).
+    #[must_use]
+    pub const fn is_service(&self) -> bool {
+        loglog_proto::service::is_marked(self.writer, self.sequence)
+    }
+
     /// Whether it takes, renews or releases a [`Lease`](crate::Lease). Such entries reach every
     /// reader, and most readers skip them. The payload alone decides, as it does for contenders.
     #[must_use]

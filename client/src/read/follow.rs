@@ -42,7 +42,8 @@ impl Client {
 
     /// As [`Client::follow`], with options.
     pub fn follow_with(&self, from: Offset, options: EntriesOptions) -> Follow {
-        let splitter = Splitter::new(from, options.checked);
+        let splitter =
+            Splitter::new(from, options.checked).service_entries(self.reads_service_entries());
         let sources = Sources::new(self.hub(), from);
         let progress = Progress::new(Some(from));
         let following = Following {
@@ -177,7 +178,7 @@ fn ends_earlier(error: &Error) -> bool {
 
 impl Follow {
     /// Where another reader would continue this one. Unlike [`Entry::end`], it also passes the
-    /// log's internal entries, such as saved cursors, while [`Follow::next`] waits.
+    /// log's internal entries and skipped service entries, while [`Follow::next`] waits.
     #[must_use]
     pub fn at(&self) -> Offset {
         self.0.at().expect("following begins at a known offset")

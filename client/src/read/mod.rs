@@ -27,7 +27,7 @@ pub use splitter::Splitter;
 use crate::client::Client;
 use crate::connection::Connection;
 use crate::error::Error;
-use crate::history::has_missed_nothing;
+use crate::history::{has_missed_no_client, has_missed_nothing};
 use crate::hub::Route;
 use crate::manage::managed;
 
@@ -118,7 +118,10 @@ impl Client {
     async fn pass_trim(&self, splitter: &mut Splitter, error: Error) -> Result<(), Error> {
         if let Error::Trimmed { start, .. } = error
             && splitter.at() < start
-            && Box::pin(has_missed_nothing(self, splitter.at(), start)).await?
+            && match self.reads_service_entries() {
+                true => Box::pin(has_missed_no_client(self, splitter.at(), start)).await?,
+                false => Box::pin(has_missed_nothing(self, splitter.at(), start)).await?,
+            }
         {
             splitter.skip_to(start);
             return Ok(());

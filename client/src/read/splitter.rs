@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use bytes::{Bytes, BytesMut};
 use loglog_proto::entry::{EntryError, EntryRef, Kind, PREFIX, Prefix, SUFFIX};
 use loglog_proto::{Length, Offset};
-use loglog_proto::{marks, walk};
+use loglog_proto::{marks, service, walk};
 
 use super::Entry;
 
@@ -23,13 +23,26 @@ pub struct Splitter {
     /// What the last time mark says.
     time: Option<SystemTime>,
     checked: bool,
+    has_service_entries: bool,
 }
 
 impl Splitter {
     /// `at` is the offset of the first byte to come.
     #[must_use]
     pub fn new(at: Offset, checked: bool) -> Self {
-        Self { at, head: BytesMut::new(), before: None, time: None, checked }
+        Self {
+            at,
+            head: BytesMut::new(),
+            before: None,
+            time: None,
+            checked,
+            has_service_entries: false,
+        }
+    }
+
+    /// Sets whether it returns service entries, too.
+    pub(crate) fn service_entries(self, has_service_entries: bool) -> Self {
+        Self { has_service_entries, ..self }
     }
 
     /// Where the next entry begins.
@@ -70,13 +83,13 @@ impl Splitter {
                 let entry = walk.next_entry()?;
                 self.at = walk.at();
                 self.before = whole.last_chunk().copied();
-                out.extend(entry.and_then(|entry| data(&whole, entry, &mut self.time)));
+                out.extend(entry.and_then(|entry| self.take(&whole, entry)));
             }
         }
         let mut walk = self.walk(&bytes);
         let stop = loop {
             match walk.next_entry() {
-                Ok(Some(entry)) => out.extend(data(&bytes, entry, &mut self.time)),
+                Ok(Some(entry)) => out.extend(self.take(&bytes, entry)),
                 Ok(None) => break Ok(()),
                 Err(error) => break Err(error),
             }
@@ -92,7 +105,7 @@ impl Splitter {
 
     /// Continues with the entry at `at`, without the bytes before it.
     pub(crate) fn skip_to(&mut self, at: Offset) {
-        *self = Self::new(at, self.checked);
+        *self = Self::new(at, self.checked).service_entries(self.has_service_entries);
     }
 
     /// Begins again after the last complete entry, because the bytes were damaged.
@@ -106,6 +119,12 @@ impl Splitter {
             return Ok(PREFIX);
         }
         Ok(Prefix::decode(self.at, &self.head)?.entry_len().as_usize())
+    }
+
+    fn take(&mut self, whole: &Bytes, entry: EntryRef<'_>) -> Option<Entry> {
+        let is_skipped = !self.has_service_entries
+            && service::is_marked(entry.prefix.writer, entry.prefix.sequence);
+        if is_skipped { None } else { data(whole, entry, &mut self.time) }
     }
 
     fn walk<'a>(&self, bytes: &'a [u8]) -> walk::Entries<'a> {

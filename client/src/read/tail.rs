@@ -2,7 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 use loglog_proto::entry::{EntryError, Kind, SUFFIX, len_from_suffix};
-use loglog_proto::{Length, Offset, walk};
+use loglog_proto::{Length, Offset, service, walk};
 
 use super::ReadOptions;
 use super::sources::{Sources, note};
@@ -84,7 +84,15 @@ impl Client {
             };
             at = entry.offset;
             sources.reset();
-            left -= u64::from(entry.prefix.kind == Kind::Data);
+            if self.reads_service_entries() {
+                left -= u64::from(entry.prefix.kind == Kind::Data);
+            } else if let Some(end) = service::users_end(entry.prefix.kind, entry.payload) {
+                // Only service entries lie in between, and they may take terabytes.
+                (at, bytes) = (end.max(ends.start).min(at), Bytes::new());
+                continue;
+            } else {
+                left -= u64::from(service::is_users(&entry.prefix));
+            }
             let kept = bytes.len() - entry.len().as_usize();
             bytes.truncate(kept);
         }

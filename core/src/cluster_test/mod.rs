@@ -261,7 +261,8 @@ impl Cluster {
             | Answer::Uploaded
             | Answer::End { .. }
             | Answer::Managed(_)
-            | Answer::Cursor(_) => {}
+            | Answer::Cursor(_)
+            | Answer::Holds(_) => {}
         }
     }
 
@@ -416,7 +417,7 @@ impl Cluster {
             index: first.log_id.index,
             previous_term: before.log_id.term,
         };
-        self.request(at, AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset });
+        self.request(at, AdminRequest::Trim { asked: to.offset, to, passed: to.offset..to.offset });
     }
 
     fn tick(&mut self, at: usize) {

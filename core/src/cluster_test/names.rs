@@ -61,7 +61,7 @@ fn s46_an_outcome_without_an_entry_waits_for_a_majority() {
             AdminRequest::Trim {
                 asked: Offset::ZERO,
                 to: LogStart::GENESIS,
-                clients_end: Offset::ZERO,
+                passed: Offset::ZERO..Offset::ZERO,
             },
             false,
         ),

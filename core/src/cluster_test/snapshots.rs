@@ -145,7 +145,7 @@ fn s25_an_install_never_drops_what_was_acknowledged_meanwhile() {
         index: first.log_id.index,
         previous_term: before.log_id.term,
     };
-    cluster.request(a, AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset });
+    cluster.request(a, AdminRequest::Trim { asked: to.offset, to, passed: to.offset..to.offset });
     for _ in 0..20 {
         cluster.sync(a);
         cluster.sync(l);

@@ -1,8 +1,12 @@
 //! Admin requests: what an operator asks of the log.
 
+use std::ops::Range;
+
 use loglog_proto::entry::Kind;
+use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::NameChange;
 use loglog_proto::request::OpenCursor;
+use loglog_proto::service::{self, Found, SEARCH_BYTES_MAX, SEARCH_STEP};
 use loglog_proto::{Length, NodeId, Offset, seal};
 use loglog_storage::{LogReader, LogStart, SegmentInfo};
 
@@ -24,8 +28,9 @@ pub enum AdminRequest {
         asked: Offset,
         /// What that comes to.
         to: LogStart,
-        /// A reader from here on has missed nothing. It lies before `to` if a late seal is there.
-        clients_end: Offset,
+        /// A reader in this range has missed no user's entry, and goes on at its end. It is empty
+        /// unless a late seal is at `to`, or service entries lie before it.
+        passed: Range<Offset>,
     },
     /// Change the members.
     Members(MemberChange),
@@ -42,6 +47,8 @@ pub enum AdminRequest {
     Name(NameChange),
     /// Tell a cursor's position, after creating the cursor if its name is new.
     OpenCursor(OpenCursor),
+    /// List the holds, or change one.
+    Holds(HoldRequest),
 }
 
 impl AdminRequest {
@@ -55,6 +62,13 @@ impl AdminRequest {
     /// backwards to that entry.
     #[must_use]
     pub fn trim(reader: &LogReader, before: Offset, committed: Offset) -> Self {
+        let (to, clients_end) = Self::new_start(reader, before, committed);
+        let passed = without_users(reader, to.offset, committed).unwrap_or(clients_end..to.offset);
+        Self::Trim { asked: before, to, passed }
+    }
+
+    /// Also returns the offset from which on no client's entry is trimmed.
+    fn new_start(reader: &LogReader, before: Offset, committed: Offset) -> (LogStart, Offset) {
         let segments = reader.segments();
         // One that begins where the committed end is may hold nothing that stays.
         let is_before =
@@ -72,11 +86,24 @@ impl AdminRequest {
             };
             let later = segments.iter().filter(|it| it.header.base_offset > clients_end);
             if let Some(sealed) = later.filter(|it| is_before(it)).find(says_so) {
-                return Self::Trim { asked: before, to: LogStart::of(&sealed.header), clients_end };
+                return (LogStart::of(&sealed.header), clients_end);
             }
         }
-        Self::Trim { asked: before, to, clients_end: to.offset }
+        (to, to.offset)
     }
+}
+
+/// The range around a segment's `base` that has no user's entry, if the log tells it there (S48).
+fn without_users(reader: &LogReader, base: Offset, committed: Offset) -> Option<Range<Offset>> {
+    let mut at = base;
+    while at < committed.min(base + SEARCH_BYTES_MAX) {
+        match service::search(at, &reader.read(at, SEARCH_STEP.as_usize(), committed).ok()?) {
+            Found::NoUsers(range) => return Some(range),
+            Found::NotYet(next) => at = next,
+            Found::Nothing => break,
+        }
+    }
+    None
 }
 
 /// Where the last client's entry before `before` ends, or the log begins if there is none. `None`

@@ -307,6 +307,12 @@ impl Members {
         self.own_space(local).min(self.majority_space(local))
     }
 
+    /// What the voter with the least space can take.
+    pub(super) fn least_space(&self, local: &LocalNode) -> Space {
+        let others = local.meta.membership.voters.iter().filter(|it| it.id != local.id());
+        others.map(|it| self.space_of(local, it.id)).fold(self.own_space(local), Space::min)
+    }
+
     /// Whether this node has the space for so many bytes more.
     pub(super) fn has_room(&self, local: &LocalNode, wanted: u64) -> bool {
         self.own_space(local) >= Some(wanted)

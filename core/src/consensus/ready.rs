@@ -151,6 +151,10 @@ impl<T> Consensus<T> {
         let offset = self.local.raw.mut_store().push(entry, length);
         if let [NewEntry { kind, payload, .. }] = &entries[..] {
             self.times.note(offset, *kind, payload);
+            self.writers.note_own(*kind, payload);
+        }
+        if let Some(first) = entries.first() {
+            self.leader.note_batch(id.term, offset, first, self.local.meta.segment_bytes_max);
         }
         if self.local.has_others() {
             self.uncommitted.push(id, &entries);

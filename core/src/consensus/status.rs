@@ -9,7 +9,7 @@ use super::clocks::LOG_AHEAD_FROM;
 use super::trouble::Trouble;
 use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
-use crate::log::names::{Cursor, NamedWriters};
+use crate::log::names::{Cursor, HoldSet, NamedWriters};
 
 /// How consensus stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -171,6 +171,12 @@ impl<T> Consensus<T> {
     /// The committed cursors, the slowest first.
     pub fn cursors(&self) -> impl Iterator<Item = &Cursor> {
         self.writers.names.cursors()
+    }
+
+    /// The committed holds.
+    #[must_use]
+    pub const fn hold_set(&self) -> &HoldSet {
+        self.writers.names.holds()
     }
 
     /// The committed cursor that is furthest behind.

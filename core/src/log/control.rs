@@ -8,8 +8,11 @@
 //!                                                  or 1 writer u64
 //!                                                  or 2 writer u64, last sequence u64
 //!                                                  or 3 cursor's offset u64
+//!                                                  or 4 cursor's offset, hold, live bytes, all u64
+//!                                                  or 5 opened cursor's offset u64
 //!     seal        5
 //!     late seal   5, end of the last client's entry u64
+//!     users' end  6, end of the last user's entry u64
 //!     snapshot    start, end offset u64, segment limit u64, membership's index u64, level u32,
 //!                 members
 //!
@@ -30,6 +33,7 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use loglog_proto::limits::{NAMES_MAX, POSITION_MAX};
 use loglog_proto::seal::SEAL;
+use loglog_proto::service::USERS_END;
 use loglog_proto::versions::LEVELS;
 use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId, legacy, marks};
 use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
@@ -65,6 +69,8 @@ pub enum Control {
     Seal,
     /// The same, and no client's entry lies between this offset and the seal (S36).
     LateSeal(Offset),
+    /// No user's entry lies between this offset and this entry (S48).
+    UsersEnd(Offset),
 }
 
 /// What takes the place of a log that is no longer to be had from its beginning (S25): its bytes
@@ -112,6 +118,10 @@ impl Control {
                 out.put_u8(SEAL);
                 out.put_u64_le(clients_end.get());
             }
+            Self::UsersEnd(end) => {
+                out.put_u8(USERS_END);
+                out.put_u64_le(end.get());
+            }
             Self::Time(time) => {
                 out.put_u8(marks::TIME);
                 out.put_u64_le(marks::millis(*time));
@@ -150,6 +160,7 @@ impl Control {
             }
             Some(SEAL) if from.0.is_empty() => Some(Self::Seal),
             Some(SEAL) => from.u64().map(Offset::new).map(Self::LateSeal),
+            Some(USERS_END) => from.u64().map(Offset::new).map(Self::UsersEnd),
             Some(NAMES) => from.statement().map(Self::Names),
             _ => None,
         };
@@ -264,6 +275,14 @@ fn put_name(out: &mut BytesMut, name: &str, named: Option<Named>) {
             out.put_u8(3);
             out.put_u64_le(offset.get());
         }
+        Some(Named::Held { cursor, hold, live_bytes }) => {
+            out.put_u8(4);
+            [cursor.get(), hold.get(), live_bytes].into_iter().for_each(|it| out.put_u64_le(it));
+        }
+        Some(Named::Opened(offset)) => {
+            out.put_u8(5);
+            out.put_u64_le(offset.get());
+        }
     }
 }
 
@@ -355,6 +374,12 @@ impl Fields<'_> {
                     Some(Named::Writer { id, last })
                 }
                 3 => Some(Named::Cursor(Offset::new(self.position()?))),
+                4 => Some(Named::Held {
+                    cursor: Offset::new(self.position()?),
+                    hold: Offset::new(self.position()?),
+                    live_bytes: self.u64()?,
+                }),
+                5 => Some(Named::Opened(Offset::new(self.position()?))),
                 _ => return None,
             };
             names.push((name, named));

@@ -11,7 +11,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
+use loglog_proto::holds::{HeldCursor, SAVED_CURSORS_TOLD};
+use loglog_proto::limits::{HOLDS_MAX, NAME_BYTES_MAX, NAMES_MAX};
 use loglog_proto::manage::{Name, NameChange};
 use loglog_proto::{Length, Offset, Sequence, WriterId};
 
@@ -22,7 +23,7 @@ pub(crate) const STATEMENT_BYTES_MAX: usize = 32 << 10;
 /// that this causes then end soon.
 const FREED_PER_WRITTEN_MIN: usize = 4;
 
-/// The most bytes that a name takes in a statement.
+/// The most bytes that a name takes in a statement. The few with a hold take eight more.
 pub(crate) const fn bytes_of(name: &str) -> usize {
     name.len() + 18
 }
@@ -37,6 +38,26 @@ pub enum Named {
     },
     /// How far a reader has got.
     Cursor(Offset),
+    /// A cursor that its reader has opened and never saved. So it is no archiver's, even at the
+    /// base of a segment.
+    Opened(Offset),
+    /// A cursor with a hold (S47).
+    Held { cursor: Offset, hold: Offset, live_bytes: u64 },
+}
+
+impl Named {
+    /// The offset of a cursor of any kind.
+    pub(crate) const fn cursor(self) -> Option<Offset> {
+        match self {
+            Self::Writer { .. } => None,
+            Self::Cursor(cursor) | Self::Opened(cursor) | Self::Held { cursor, .. } => Some(cursor),
+        }
+    }
+
+    #[must_use]
+    pub const fn hold(self) -> Option<Offset> {
+        if let Self::Held { hold, .. } = self { Some(hold) } else { None }
+    }
 }
 
 /// What a control entry says of names; `None` releases one.
@@ -53,6 +74,9 @@ pub type NamedWriters = Arc<BTreeMap<WriterId, Arc<str>>>;
 /// A cursor's offset and name.
 pub type Cursor = (Offset, Arc<str>);
 
+/// The offset and name of each hold. A change makes a new set, so other threads may keep this one.
+pub type HoldSet = Arc<BTreeSet<Cursor>>;
+
 /// Changes of names that are not committed yet. They lie over the committed names, which are too
 /// many to be copied for each change.
 #[derive(Debug, Default)]
@@ -60,6 +84,8 @@ pub(crate) struct Uncommitted {
     changed: BTreeMap<String, Option<Named>>,
     /// By how many the names grow.
     added: isize,
+    /// The lowest hold that any of them has set.
+    lowest_hold: Option<Cursor>,
 }
 
 impl Uncommitted {
@@ -68,12 +94,18 @@ impl Uncommitted {
         for (name, named) in statement.names {
             let was_there = self.get(committed, &name).is_some();
             self.added += isize::from(named.is_some()) - isize::from(was_there);
+            let hold = named.and_then(Named::hold).map(|hold| (hold, name.as_str().into()));
+            self.lowest_hold = self.lowest_hold.take().into_iter().chain(hold).min();
             self.changed.insert(name, named);
         }
     }
 
     pub(crate) fn get(&self, committed: &Names, name: &str) -> Option<Named> {
         self.changed.get(name).copied().unwrap_or_else(|| committed.names.get(name).copied())
+    }
+
+    pub(crate) fn lowest_hold(&self) -> Option<Cursor> {
+        self.lowest_hold.clone()
     }
 
     fn has_writer(&self, writer: WriterId) -> bool {
@@ -88,8 +120,9 @@ impl Uncommitted {
 pub struct Names {
     names: BTreeMap<String, Named>,
     pub(crate) writers: NamedWriters,
-    /// The cursors among them, by their offsets.
+    /// The cursors without a hold, by their offsets.
     cursors: BTreeSet<Cursor>,
+    holds: HoldSet,
     /// Where all names stood last. The leader's own may not be committed yet.
     stated_at: Offset,
 }
@@ -107,6 +140,7 @@ impl Names {
             self.stated_at = self.stated_at.max(offset);
             self.writers = NamedWriters::default();
             self.cursors.clear();
+            self.holds = HoldSet::default();
             before = std::mem::take(&mut self.names);
         }
         for (name, named) in statement.names {
@@ -121,7 +155,9 @@ impl Names {
                 }
                 Arc::make_mut(&mut self.writers).insert(*id, name.as_str().into());
             }
-            if let Named::Cursor(offset) = named {
+            if let Some(hold) = named.hold() {
+                Arc::make_mut(&mut self.holds).insert((hold, name.as_str().into()));
+            } else if let Some(offset) = named.cursor() {
                 self.cursors.insert((offset, name.as_str().into()));
             }
             self.names.insert(name, named);
@@ -132,7 +168,12 @@ impl Names {
         let released = self.names.remove(name);
         match released {
             Some(Named::Writer { id, .. }) => drop(Arc::make_mut(&mut self.writers).remove(&id)),
-            Some(Named::Cursor(offset)) => drop(self.cursors.remove(&(offset, name.into()))),
+            Some(Named::Cursor(offset) | Named::Opened(offset)) => {
+                self.cursors.remove(&(offset, name.into()));
+            }
+            Some(Named::Held { hold, .. }) => {
+                Arc::make_mut(&mut self.holds).remove(&(hold, name.into()));
+            }
             None => {}
         }
         released
@@ -140,6 +181,36 @@ impl Names {
 
     pub(crate) fn cursors(&self) -> impl Iterator<Item = &Cursor> {
         self.cursors.iter()
+    }
+
+    #[must_use]
+    pub const fn holds(&self) -> &HoldSet {
+        &self.holds
+    }
+
+    pub(crate) fn held_cursors(&self) -> Vec<HeldCursor> {
+        let held = self.holds.iter().filter_map(|(_, name)| match *self.names.get(&**name)? {
+            Named::Held { cursor, hold, live_bytes } => {
+                Some(HeldCursor::new(&**name, hold, cursor, live_bytes))
+            }
+            _ => None,
+        });
+        held.collect()
+    }
+
+    /// See [`Holds::saved_cursors`](loglog_proto::holds::Holds::saved_cursors).
+    pub(crate) fn lowest_saved_cursors(&self, start: Offset) -> Vec<(Offset, String)> {
+        let mut lowest = Vec::<(Offset, String)>::new();
+        for (at, name) in self.cursors.range((start, Arc::from(""))..) {
+            if lowest.len() == SAVED_CURSORS_TOLD {
+                break;
+            }
+            let is_new = lowest.last().is_none_or(|last| last.0 < *at);
+            if is_new && matches!(self.names.get(&**name), Some(Named::Cursor(_))) {
+                lowest.push((*at, name.to_string()));
+            }
+        }
+        lowest
     }
 
     /// The cursor that is furthest behind.
@@ -160,7 +231,7 @@ impl Names {
     pub(crate) fn last_of(&self, writer: WriterId) -> Option<Option<Sequence>> {
         match self.names.get(&**self.writers.get(&writer)?)? {
             Named::Writer { last, .. } => Some(*last),
-            Named::Cursor(_) => None,
+            _ => None,
         }
     }
 
@@ -199,7 +270,7 @@ impl Names {
     ) -> Vec<Statement> {
         let now = |named: &Named| match *named {
             Named::Writer { id, last } => Named::Writer { id, last: newest(id).or(last) },
-            cursor @ Named::Cursor(_) => cursor,
+            cursor => cursor,
         };
         let (mut statements, mut names, mut bytes) = (Vec::new(), Vec::new(), 0);
         for (name, named) in &self.names {
@@ -230,9 +301,15 @@ impl Names {
             return bad(format!("a name has 1 to {NAME_BYTES_MAX} bytes, not {}", name.len()));
         }
         let named = match (change, known) {
+            (NameChange::Release(_), Some(Named::Held { hold, .. })) => {
+                return bad(format!(
+                    "'{name}' has a hold, which protects its service's data from offset {hold} on. \
+                     To give that data up, run `loglog names release` with --accept-loss"
+                ));
+            }
             (NameChange::Release(_), _) => None,
             (NameChange::Writer { .. }, Some(writer @ Named::Writer { .. })) => Some(writer),
-            (NameChange::Writer { .. }, Some(Named::Cursor(_))) => {
+            (NameChange::Writer { .. }, Some(_)) => {
                 return bad(format!("'{name}' is the name of a cursor: choose another"));
             }
             (NameChange::Cursor { .. }, Some(Named::Writer { .. })) => {
@@ -245,6 +322,9 @@ impl Names {
                 }
                 Some(Named::Writer { id: *id, last: None })
             }
+            (NameChange::Cursor { offset, .. }, Some(Named::Held { hold, live_bytes, .. })) => {
+                Some(Named::Held { cursor: *offset, hold, live_bytes })
+            }
             (NameChange::Cursor { offset, .. }, _) => Some(Named::Cursor(*offset)),
         };
         let count = self.names.len().saturating_add_signed(uncommitted.added);
@@ -255,6 +335,29 @@ impl Names {
             ));
         }
         Ok(Statement { is_full: false, names: vec![(name.to_owned(), named)] })
+    }
+
+    /// As [`Self::plan`], for a hold. Neither it nor its cursor moves back.
+    pub(crate) fn plan_hold(
+        &self,
+        uncommitted: &Uncommitted,
+        wanted: &HeldCursor,
+    ) -> Result<Statement, Refusal> {
+        let HeldCursor { name, mut hold, mut cursor, live_bytes, .. } = wanted.clone();
+        self.plan(uncommitted, &NameChange::Cursor { name: name.clone(), offset: cursor })?;
+        let coming = uncommitted.changed.values().flatten().filter_map(|it| it.hold()).count();
+        match uncommitted.get(self, &name) {
+            Some(Named::Held { cursor: saved, hold: held, .. }) => {
+                (hold, cursor) = (hold.max(held), cursor.max(saved));
+            }
+            _ if self.holds.len() + coming >= HOLDS_MAX => {
+                let message = format!("there are {HOLDS_MAX} holds already, the most there can be");
+                return Err(Refusal::new(Code::BadRequest, message));
+            }
+            _ => {}
+        }
+        let held = Named::Held { cursor, hold, live_bytes };
+        Ok(Statement { is_full: false, names: vec![(name, Some(held))] })
     }
 
     /// The names for an operator.
@@ -270,7 +373,7 @@ impl Names {
             Named::Writer { id, last } => {
                 Name { writer: Some(id), last: last.map(Sequence::get), ..name }
             }
-            Named::Cursor(offset) => Name { offset: Some(offset.get()), ..name },
+            cursor => Name { offset: cursor.cursor().map(Offset::get), ..name },
         })
     }
 }

@@ -81,6 +81,16 @@ impl CommittedLog {
         }
     }
 
+    /// As [`Self::trim`], but it stops at `hold` (S47).
+    #[must_use]
+    pub fn trim_within(&self, before: Offset, hold: Option<Offset>) -> (AdminRequest, Offset) {
+        let (mut order, start) = self.trim(hold.map_or(before, |hold| hold.min(before)));
+        if let AdminRequest::Trim { asked, .. } = &mut order {
+            *asked = before;
+        }
+        (order, start)
+    }
+
     /// The first byte that is kept.
     #[must_use]
     pub fn start(&self) -> Offset {
@@ -93,6 +103,8 @@ impl CommittedLog {
 pub struct Plan {
     pub trim: Option<AdminRequest>,
     pub hold: Option<Hold>,
+    /// Where the log would begin if no cursor had a hold (S47).
+    pub start_without_holds: Offset,
     /// More is to be trimmed once the log is committed beyond this offset.
     pub full_at: Option<Offset>,
     /// All entries are too old, but the last one's end lies inside a segment, which stays until a
@@ -139,12 +151,14 @@ impl Retention {
     }
 
     /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing while a
-    /// majority `is_full`, since they cannot move either.
+    /// majority `is_full`, since they cannot move either. `names` are those without a hold, and no
+    /// trim passes the `lowest_hold`.
     pub fn plan(
         &mut self,
         log: &CommittedLog,
         now: Option<Duration>,
         names: &[Name],
+        lowest_hold: Option<Offset>,
         is_full: bool,
     ) -> Plan {
         self.started = self.started.or(now.map(|now| now.saturating_sub(self.uptime)));
@@ -162,10 +176,12 @@ impl Retention {
             let left = now.map_or(self.keep.hold_max, |now| self.hold_left(at, log, now));
             (!left.is_zero()).then_some((at, name, left))
         });
-        let (order, to) = log.trim(held.map_or(due, |(at, ..)| at));
+        let before = held.map_or(due, |(at, ..)| at);
+        let start_without_holds = log.trim(before).1;
+        let (order, to) = log.trim_within(before, lowest_hold);
         let hold = held.map(|(_, name, left)| Hold {
             cursor: name.clone(),
-            bytes: (due - to.max(start)).get(),
+            bytes: (due - start_without_holds.max(start)).get(),
             left_s: left.as_secs(),
         });
         let full_at = |max: Length| {
@@ -177,10 +193,10 @@ impl Retention {
             && self.aged.found == log.end
             && self.keep.never_before <= self.keep.age_max
             && last_clients_end(&log.reader, log.end).is_some_and(|at| start < at && at < log.end);
-        Plan { trim: (to > start).then_some(order), hold, full_at, is_overdue }
+        Plan { trim: (to > start).then_some(order), hold, start_without_holds, full_at, is_overdue }
     }
 
-    /// From the end of the last client's entry that is due, to where the log would begin without
+    /// From the end of the last user's entry that is due, to where the log would begin without
     /// cursors.
     fn due(&mut self, log: &CommittedLog, now: Option<Duration>) -> Range<Offset> {
         let by_size = self.keep.bytes_max.map(|max| {
@@ -192,7 +208,7 @@ impl Retention {
             due = due.min(self.unprotected.older_than(age, log, now));
         }
         match log.trim(due) {
-            (AdminRequest::Trim { clients_end, .. }, to) => clients_end..to,
+            (AdminRequest::Trim { passed, .. }, to) => passed.start.min(to)..to,
             (_, to) => to..to,
         }
     }

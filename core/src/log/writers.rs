@@ -12,10 +12,10 @@ use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher as _;
 
 use foldhash::quality::RandomState;
-use loglog_proto::entry::OVERHEAD;
+use loglog_proto::entry::{Kind, OVERHEAD};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::response::Appended;
-use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId};
+use loglog_proto::{Length, Offset, Sequence, TermTag, WriterId, service};
 
 use self::weights::Weights;
 use crate::log::append::{Append, Digest};
@@ -38,6 +38,12 @@ pub struct Writers {
     tail: VecDeque<Noted>,
     /// The end of the last client's entry before `tail`, or where the table begins.
     settled_end: Offset,
+    /// The end of the last user's entry before `tail`, unless the log has not told it yet (S48).
+    settled_users_end: Option<Offset>,
+    /// The end of the last user's entry in `tail`, or of one that has left it by a commit.
+    newest_users_end: Option<Offset>,
+    /// Where the table begins.
+    begin: Offset,
     /// How far back entries are remembered at most (D of S27).
     memory: Length,
     /// How far back they may be for the table not to outgrow its memory.
@@ -80,6 +86,12 @@ struct Noted {
     end: Offset,
     writer: WriterId,
     sequence: Sequence,
+}
+
+impl Noted {
+    fn users_end(&self) -> Option<Offset> {
+        (!service::is_marked(self.writer, self.sequence)).then_some(self.end)
+    }
 }
 
 /// An entry, without its writer. As small as can be: there are millions.
@@ -130,6 +142,9 @@ impl Writers {
             sweep: VecDeque::new(),
             tail: VecDeque::new(),
             settled_end: seen_from,
+            settled_users_end: None,
+            newest_users_end: None,
+            begin: seen_from,
             memory,
             weights: Weights::new(seen_from),
             sequences_max,
@@ -258,7 +273,18 @@ impl Writers {
         entry.records.push_back(record);
         entry.uncommitted += 1;
         entry.is_last_crc_ambiguous = false;
-        self.tail.push_back(Noted { offset, end: record.appended().end, writer, sequence });
+        let noted = Noted { offset, end: record.appended().end, writer, sequence };
+        self.newest_users_end = noted.users_end().or(self.newest_users_end);
+        self.tail.push_back(noted);
+    }
+
+    /// Notes an entry that no client wrote. It may tell of the log before the table's begin, which
+    /// is committed, so nothing needs to be undone if the entry is truncated.
+    pub fn note_own(&mut self, kind: Kind, payload: &[u8]) {
+        if self.settled_users_end.is_none() {
+            self.settled_users_end =
+                service::users_end(kind, payload).filter(|end| *end <= self.begin);
+        }
     }
 
     /// Forgets what was noted at `end` and behind: it was never proposed, or it was truncated.
@@ -279,6 +305,7 @@ impl Writers {
                 self.weights.remove(offset, entry.records.back().map(|last| last.offset));
             }
         }
+        self.newest_users_end = self.tail.iter().rev().find_map(Noted::users_end);
     }
 
     /// Everything before `committed` is in the log for ever: what nobody can ask for any more
@@ -292,6 +319,8 @@ impl Writers {
             let is_in_run = |it: &&Noted| it.writer == writer && it.offset < committed;
             let count = self.tail.iter().take_while(is_in_run).count();
             let Noted { end, sequence, .. } = self.tail[count - 1];
+            let users_end = self.tail.range(..count).rev().find_map(Noted::users_end);
+            self.settled_users_end = users_end.or(self.settled_users_end);
             self.tail.drain(..count);
             self.settled_end = end;
             self.names.appended(writer, sequence);
@@ -364,11 +393,25 @@ impl Writers {
         self.tail.back().map_or(self.settled_end, |last| last.end)
     }
 
-    /// An expected end holds while only the cluster's own entries lie behind it.
+    /// No user's entry lies behind this offset, the uncommitted tail included.
+    pub(crate) fn users_end(&self) -> Offset {
+        self.newest_users_end.or(self.settled_users_end).unwrap_or(self.begin)
+    }
+
+    /// Whether service entries follow the last user's entry.
+    pub(crate) fn ends_with_service(&self) -> bool {
+        self.users_end() < self.clients_end()
+    }
+
+    /// An expected end holds while only the cluster's own entries and service entries lie behind
+    /// it.
     fn expected(&self, append: &Append, end: Offset) -> Decision {
         let clients_end = self.clients_end();
         // What lies before the window may be forgotten on another node.
         let since = if append.is_legacy { end } else { clients_end.max(self.window(end)).min(end) };
+        // Behind service entries, each segment tells the users' end to every node.
+        let since =
+            if self.ends_with_service() && !append.is_legacy { self.users_end() } else { since };
         match append.expect_end {
             Some(expected) if !(since..=end).contains(&expected) => {
                 Decision::Refuse(Refusal::conflict(expected, end))

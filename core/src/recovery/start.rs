@@ -85,6 +85,7 @@ pub fn read_history(
                 writers.record(&reference, entry.payload, entry.offset, term);
             } else {
                 times.note(entry.offset, kind, entry.payload);
+                writers.note_own(kind, entry.payload);
                 // The clock in a noop may look like a statement.
                 if kind == Kind::Control
                     && entry.end() <= mark

@@ -15,6 +15,7 @@ mod judge;
 mod names;
 mod operator;
 mod promises;
+mod services;
 mod state;
 mod strokes;
 mod told;
@@ -39,6 +40,7 @@ use self::dials::Dials;
 pub use self::dials::{Counts, Fault};
 use self::disk::GROUP;
 use self::promises::Promises;
+pub use self::services::run_services;
 pub use self::state::Report;
 use self::state::{Operator, Storm};
 

@@ -34,6 +34,7 @@ mod notify;
 mod observability;
 mod pipes;
 mod releases;
+mod services;
 mod short_path;
 mod simulator;
 mod stranger;

@@ -45,7 +45,7 @@ use loglog_proto::Sequence;
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::response::Appended;
 
-use super::{FRUITLESS_ROUNDS, Identity, Link, Mode, Stage, State, Then, Written};
+use super::{FRUITLESS_ROUNDS, Link, Mode, Stage, State, Then, Written};
 use crate::append_error::AppendError;
 
 impl<T> State<T> {
@@ -163,7 +163,7 @@ impl<T> State<T> {
                 self.skip_behind_failure();
                 continue;
             }
-            self.identity = Identity::draw(&mut self.rng, self.identity.generation + 1);
+            self.identity = self.identity.successor(&mut self.rng);
             self.identity.must_learn = true;
             for waiting in &mut self.queue {
                 waiting.sequence = self.identity.number();

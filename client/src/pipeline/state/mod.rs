@@ -33,7 +33,7 @@ use bytes::Bytes;
 use loglog_proto::error::{Detail, Refusal};
 use loglog_proto::request::Append;
 use loglog_proto::response::Appended;
-use loglog_proto::{Offset, Sequence, WriterId};
+use loglog_proto::{Offset, Sequence, WriterId, service};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -94,6 +94,11 @@ impl<T> State<T> {
             moved: Duration::ZERO,
             effects: Effects::default(),
         }
+    }
+
+    /// Makes the appends of a new state service entries.
+    pub(crate) fn of_service(self) -> Self {
+        Self { identity: self.identity.of_service(), ..self }
     }
 
     /// Whether every append has its outcome.
@@ -592,6 +597,17 @@ impl Identity {
             must_learn: false,
             is_shared: false,
         }
+    }
+
+    fn of_service(self) -> Self {
+        Self { writer: service::marked(self.writer), next: service::FIRST_SEQUENCE.get(), ..self }
+    }
+
+    /// The writer that takes this one's place.
+    fn successor(&self, rng: &mut SmallRng) -> Self {
+        let drawn = Self::draw(rng, self.generation + 1);
+        let is_service = service::is_marked(self.writer, Sequence::new(self.next));
+        if is_service { drawn.of_service() } else { drawn }
     }
 
     /// The next sequence.

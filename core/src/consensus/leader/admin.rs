@@ -13,7 +13,7 @@ use raft::ProgressState;
 use super::hand_over::hand_over;
 use super::names::NameChanges;
 use super::trial::new_voters;
-use super::{Decided, IS_NEW, Leader, Proposed, ProposedRequest};
+use super::{Decided, IS_NEW, Leader, Proposed, ProposedRequest, Reply};
 use crate::cluster::membership;
 use crate::cluster::membership::{ClusterView, MemberChange, PROMOTION_LAG_MAX, Plan, Reached};
 use crate::consensus::apply::conf_change;
@@ -72,7 +72,7 @@ impl<T> Leader<T> {
                     token,
                     message,
                     name: None,
-                    opened_at: None,
+                    reply: Reply::Managed,
                     is_of_members,
                 });
             }
@@ -98,7 +98,8 @@ impl<T> Leader<T> {
             | Control::Time(_)
             | Control::Names(_)
             | Control::Seal
-            | Control::LateSeal(_) => Vec::new(),
+            | Control::LateSeal(_)
+            | Control::UsersEnd(_) => Vec::new(),
             Control::Members { voters, learners, .. } => {
                 membership::steps(&local.meta.membership, voters, learners)
             }
@@ -143,6 +144,7 @@ impl<T> Consensus<T> {
     /// Decides about the admin requests that wait.
     pub(in crate::consensus) fn decide_requests(&mut self, turn: &mut Turn<T>) {
         self.end_trial(turn);
+        self.settle_segment(false, turn);
         let mut names = NameChanges::new();
         while let Some((token, request, dry_run)) = self.leader.admin_requests.pop_front() {
             if let AdminRequest::Lead(node) = request
@@ -156,8 +158,10 @@ impl<T> Consensus<T> {
                 turn.answers.push((token, Answer::Managed(Box::new(managed))));
                 continue;
             }
-            let is_of_names =
-                matches!(request, AdminRequest::Name(_) | AdminRequest::OpenCursor(_));
+            let is_of_names = matches!(
+                request,
+                AdminRequest::Name(_) | AdminRequest::OpenCursor(_) | AdminRequest::Holds(_)
+            );
             let confirm = |this: &mut Self, names: &mut NameChanges<T>, token, answer| {
                 if is_of_names {
                     names.confirm(token, answer);
@@ -174,20 +178,23 @@ impl<T> Consensus<T> {
                 }
                 Ok(Decided::Listed) => self.leader.read_index.names(token),
                 Ok(Decided::Found(offset)) => names.confirm(token, Answer::Cursor(offset)),
+                Ok(Decided::Holds) => names.confirm(token, Answer::Holds(self.holds())),
                 Ok(Decided::Propose { control, message }) if dry_run => {
                     let managed = self.would(&control, message);
                     confirm(self, &mut names, token, Answer::Managed(Box::new(managed)));
                 }
                 Ok(Decided::Propose { control: Control::Names(change), message }) => {
-                    let opens = matches!(request, AdminRequest::OpenCursor(_));
-                    if names.add(&self.writers.names, token, change, message, opens) {
+                    if names.add(&self.writers.names, token, change, message, &request) {
                         self.change_names(&mut names, turn);
                     }
                 }
                 Ok(Decided::Propose { control, message }) => {
+                    // A trim moves cursors, and must not overwrite what is planned for them.
+                    self.change_names(&mut names, turn);
                     self.seal_before(&control, turn);
-                    if let AdminRequest::Trim { to, clients_end, .. } = &request {
-                        self.move_cursors(*clients_end..to.offset, turn);
+                    if let AdminRequest::Trim { passed, .. } = &request {
+                        self.settle_segment(true, turn);
+                        self.move_cursors(passed.clone(), turn);
                     }
                     if let Control::Trim(start) = &control
                         && self.writers.names.are_due_before_trim(
@@ -252,12 +259,24 @@ impl<T> Consensus<T> {
                 if *asked > self.local.committed.offset {
                     return beyond_end(&self.local, *asked);
                 }
+                let hold = self.lowest_hold(names).filter(|(hold, _)| hold < asked);
+                if let Some((hold, name)) = &hold
+                    && to.offset > start.max(*hold)
+                {
+                    // The next attempt is rounded down to the hold, once that is committed.
+                    let message = format!("'{name}' has just got a hold at {hold}: try again");
+                    return Err(Refusal::new(Code::Busy, message));
+                }
+                let held = hold.map(|(hold, name)| {
+                    let start = start.max(to.offset);
+                    format!("the log begins at {start}: '{name}' holds it from {hold} on")
+                });
                 if to.offset <= start {
                     let message = format!(
                         "the log begins at {start} already: its first segment holds {asked}, or \
                          the end of the last entry before"
                     );
-                    return Ok(Decided::Told(self.managed(message)));
+                    return Ok(Decided::Told(self.managed(held.unwrap_or(message))));
                 }
                 // A trim may write all names again, so a flood of them would stall appends.
                 if self.leader.proposed_requests.iter().any(|it| it.name.is_none()) {
@@ -272,7 +291,10 @@ impl<T> Consensus<T> {
                         to.offset
                     )
                 };
-                Ok(Decided::Propose { control: Control::Trim(*to), message })
+                Ok(Decided::Propose {
+                    control: Control::Trim(*to),
+                    message: held.unwrap_or(message),
+                })
             }
             AdminRequest::Members(change) => self.decide_members(change, dry_run, Index::ZERO),
             AdminRequest::Upgrade(level) => self.decide_level(*level),
@@ -280,6 +302,7 @@ impl<T> Consensus<T> {
             AdminRequest::Cursors => self.list_names(),
             AdminRequest::Name(change) => self.decide_name(&self.moved_to_start(change), names),
             AdminRequest::OpenCursor(open) => self.decide_open(open, names),
+            AdminRequest::Holds(request) => self.decide_hold(request, names),
             AdminRequest::Lead(node) => {
                 let managed = self.decide_lead(*node, dry_run)?;
                 // The hand-over would end the round.
@@ -405,14 +428,16 @@ impl<T> Consensus<T> {
         while let Some(it) =
             self.leader.proposed_requests.pop_front_if(|it| it.log_id.index <= index)
         {
-            if let Some(offset) = it.opened_at {
-                turn.answers.push((it.token, Answer::Cursor(offset)));
-                continue;
-            }
-            let name = it.name.and_then(|name| self.writers.names.find(&name));
-            let names = name.into_iter().collect();
-            let managed = Managed { names, ..self.managed(it.message) };
-            turn.answers.push((it.token, Answer::Managed(Box::new(managed))));
+            let answer = match it.reply {
+                Reply::Opened(offset) => Answer::Cursor(offset),
+                Reply::Holds => Answer::Holds(self.holds()),
+                Reply::Managed => {
+                    let name = it.name.and_then(|name| self.writers.names.find(&name));
+                    let names = name.into_iter().collect();
+                    Answer::Managed(Box::new(Managed { names, ..self.managed(it.message) }))
+                }
+            };
+            turn.answers.push((it.token, answer));
         }
     }
 
@@ -426,9 +451,11 @@ impl<T> Consensus<T> {
         let message = format!("it would be done: {message}");
         match control {
             Control::Trim(start) => Managed { start: start.offset.get(), ..self.managed(message) },
-            Control::Time(_) | Control::Names(_) | Control::Seal | Control::LateSeal(_) => {
-                self.managed(message)
-            }
+            Control::Time(_)
+            | Control::Names(_)
+            | Control::Seal
+            | Control::LateSeal(_)
+            | Control::UsersEnd(_) => self.managed(message),
             Control::Members { level, voters, learners } => {
                 let index = self.local.raw.store().last().index.next();
                 Managed { level: *level, ..self.describe(message, index, voters, learners) }

@@ -8,6 +8,7 @@ mod announce;
 mod catch_up;
 mod gather;
 mod hand_over;
+mod holds;
 mod links;
 mod names;
 mod pieces;
@@ -16,6 +17,7 @@ mod queue;
 mod read_index;
 mod seals;
 mod trial;
+mod users_end;
 mod window;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -38,6 +40,7 @@ use self::queue::AppendQueue;
 use self::read_index::ReadIndexQueue;
 use self::seals::Seals;
 use self::trial::Trial;
+use self::users_end::LastSegment;
 use self::window::Window;
 use super::local::LocalNode;
 use super::turn::Turn;
@@ -62,6 +65,7 @@ pub(super) struct Leader<T> {
     /// While it leads others.
     recent: inline::Recent,
     seals: Seals,
+    last_segment: LastSegment,
     /// Old batches that the shell reads for raft-rs.
     fetching: Vec<(u64, Index, GetEntriesContext)>,
     fetches: u64,
@@ -94,9 +98,17 @@ struct ProposedRequest<T> {
     message: String,
     /// The name that is changed.
     name: Option<String>,
-    /// The position of a cursor that the request creates by opening it.
-    opened_at: Option<Offset>,
+    reply: Reply,
     is_of_members: bool,
+}
+
+/// The form of the answer to an admin request.
+#[derive(Clone, Copy)]
+enum Reply {
+    Managed,
+    /// The position of a cursor that the request creates by opening it.
+    Opened(Offset),
+    Holds,
 }
 
 /// What a decision about an admin request comes to.
@@ -109,6 +121,8 @@ enum Decided {
     Listed,
     /// The cursor exists at this offset, if this node still leads.
     Found(Offset),
+    /// The holds are listed if this node still leads.
+    Holds,
     Propose {
         control: Control,
         message: String,
@@ -133,6 +147,7 @@ impl<T> Leader<T> {
             repeats_next: 0,
             recent: inline::Recent::new(settings.recent_bytes_max),
             seals: Seals::default(),
+            last_segment: LastSegment::default(),
             fetching: Vec::new(),
             fetches: 0,
             sent_reads: BTreeMap::new(),

@@ -7,14 +7,14 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
 use loglog_proto::request::OpenCursor;
-use loglog_proto::versions::TIMES_AND_NAMES;
-use loglog_proto::{Offset, Term, WriterId};
+use loglog_proto::versions::{SERVICE_ENTRIES, TIMES_AND_NAMES};
+use loglog_proto::{Offset, Term, WriterId, service};
 use rand::Rng;
 
 use super::admin::beyond_end;
-use super::{Decided, IS_NEW, ProposedRequest};
-use crate::consensus::Consensus;
+use super::{Decided, IS_NEW, ProposedRequest, Reply};
 use crate::consensus::turn::Turn;
+use crate::consensus::{AdminRequest, Consensus};
 use crate::effects::Answer;
 use crate::log::control::Control;
 use crate::log::names::{Named, Names, STATEMENT_BYTES_MAX, Statement, Uncommitted, bytes_of};
@@ -36,7 +36,7 @@ struct PlannedRequest<T> {
     token: T,
     message: String,
     name: String,
-    opened_at: Option<Offset>,
+    reply: Reply,
 }
 
 impl<T> NameChanges<T> {
@@ -64,24 +64,29 @@ impl<T> NameChanges<T> {
         Ok(Decided::Listed)
     }
 
-    /// Plans a change that was decided for a request that `opens` a cursor, or for another one.
-    /// Returns whether one entry can take no more.
+    /// The changes that are in the log or planned. `in_log` is asked at most once for each entry.
+    pub(super) fn uncommitted(&mut self, in_log: impl FnOnce() -> Uncommitted) -> &Uncommitted {
+        self.uncommitted.get_or_insert_with(in_log)
+    }
+
+    /// Plans a change that was decided for `request`. Returns whether one entry can take no more.
     pub(super) fn add(
         &mut self,
         names: &Names,
         token: T,
         change: Statement,
         message: String,
-        opens: bool,
+        request: &AdminRequest,
     ) -> bool {
-        let opened_at = match change.names.first() {
-            Some((_, Some(Named::Cursor(offset)))) if opens => Some(*offset),
-            _ => None,
+        let reply = match (request, change.names.first().and_then(|it| it.1?.cursor())) {
+            (AdminRequest::OpenCursor(_), Some(offset)) => Reply::Opened(offset),
+            (AdminRequest::Holds(_), _) => Reply::Holds,
+            _ => Reply::Managed,
         };
         let name = change.names.first().map_or_else(String::new, |it| it.0.clone());
         self.planned.extend(change.names.iter().cloned());
         self.planned_bytes += bytes_of(&name);
-        self.waiting.push(PlannedRequest { token, message, name, opened_at });
+        self.waiting.push(PlannedRequest { token, message, name, reply });
         if let Some(uncommitted) = &mut self.uncommitted {
             uncommitted.note(names, change);
         }
@@ -90,7 +95,7 @@ impl<T> NameChanges<T> {
 }
 
 impl<T> Consensus<T> {
-    fn uncommitted_names(&self) -> Uncommitted {
+    pub(super) fn uncommitted_names(&self) -> Uncommitted {
         let mut uncommitted = Uncommitted::default();
         for (_, control) in self.local.raw.store().coming_controls() {
             if let Control::Names(statement) = control {
@@ -98,6 +103,11 @@ impl<T> Consensus<T> {
             }
         }
         uncommitted
+    }
+
+    /// What a name stands for after all that is in the log or planned.
+    pub(super) fn named_at_end(&self, name: &str, changes: &mut NameChanges<T>) -> Option<Named> {
+        changes.uncommitted(|| self.uncommitted_names()).get(&self.writers.names, name)
     }
 
     /// The names after all that is in the log.
@@ -131,15 +141,19 @@ impl<T> Consensus<T> {
         open: &OpenCursor,
         changes: &mut NameChanges<T>,
     ) -> Result<Decided, Refusal> {
-        let uncommitted = changes.uncommitted.get_or_insert_with(|| self.uncommitted_names());
-        let saved = match uncommitted.get(&self.writers.names, &open.name) {
-            Some(Named::Cursor(offset)) => Some(offset),
-            _ => None,
-        };
+        let saved = self.named_at_end(&open.name, changes).and_then(Named::cursor);
         let offset = saved.or(open.start).unwrap_or(self.local.meta.start.offset);
         let save = self.moved_to_start(&NameChange::Cursor { name: open.name.clone(), offset });
         match (self.decide_name(&save, changes)?, saved) {
             (Decided::Propose { .. }, Some(offset)) => Ok(Decided::Found(offset)),
+            (Decided::Propose { control: Control::Names(mut change), message }, None) => {
+                if self.local.meta.membership.level >= SERVICE_ENTRIES {
+                    for (_, named) in &mut change.names {
+                        *named = named.and_then(Named::cursor).map(Named::Opened);
+                    }
+                }
+                Ok(Decided::Propose { control: Control::Names(change), message })
+            }
             // That the name is new may rest on a release that is only planned.
             (Decided::Never(refusal), _) => Err(refusal),
             (decided, _) => Ok(decided),
@@ -170,9 +184,10 @@ impl<T> Consensus<T> {
         let mut change = change.clone();
         if let NameChange::Writer { id, .. } = &mut change {
             // A client that chose the id could name another's writer, and block it.
-            *id = WriterId::new(self.local.rng.random()).with_prefix(Some(id.prefix()));
+            let drawn = service::unmarked(WriterId::new(self.local.rng.random()));
+            *id = drawn.with_prefix(Some(id.prefix()));
         }
-        let uncommitted = changes.uncommitted.get_or_insert_with(|| self.uncommitted_names());
+        let uncommitted = changes.uncommitted(|| self.uncommitted_names());
         let control = Control::Names(self.writers.names.plan(uncommitted, &change)?);
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
     }
@@ -212,7 +227,7 @@ impl<T> Consensus<T> {
                     token: it.token,
                     message: it.message,
                     name: Some(it.name),
-                    opened_at: it.opened_at,
+                    reply: it.reply,
                     is_of_members: false,
                 });
                 self.leader.proposed_requests.extend(requests);

@@ -279,6 +279,7 @@ impl<T> Consensus<T> {
             }
             self.tell_time(turn);
             self.keep_names(turn);
+            self.tell_users_end_before_append(turn);
             let bytes = self.leader.propose_batch(
                 &mut self.local,
                 &mut self.members,

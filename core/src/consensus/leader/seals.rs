@@ -82,8 +82,8 @@ impl<T> Consensus<T> {
         }
     }
 
-    /// Before a trim to a late seal, moves the cursors in `passed` to its end. They have missed
-    /// nothing, and this way readers of earlier releases go on, too.
+    /// Before a trim, moves the cursors in `passed` to its end. They have missed no user's entry,
+    /// and this way readers of earlier releases go on, too.
     pub(super) fn move_cursors(&mut self, passed: Range<Offset>, turn: &mut Turn<T>) {
         if passed.is_empty() || self.members.disk_full(&self.local, 0) {
             return;

@@ -110,7 +110,7 @@ impl<T> Consensus<T> {
             Ok(Decided::Never(refusal)) | Err(refusal) => {
                 self.leader.read_index.refuse(token, refusal, self.local.committed.offset);
             }
-            Ok(Decided::ToldAtOnce(_) | Decided::Listed | Decided::Found(_)) => {
+            Ok(Decided::ToldAtOnce(_) | Decided::Listed | Decided::Found(_) | Decided::Holds) => {
                 unreachable!("no change of members comes to that")
             }
         }

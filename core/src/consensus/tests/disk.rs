@@ -39,7 +39,7 @@ fn s36_a_trim_up_to_what_is_not_committed_yet_is_refused_for_now() {
     let beyond = |bytes| AdminRequest::Trim {
         asked: end + Length::new(bytes),
         to: LogStart::GENESIS,
-        clients_end: Offset::ZERO,
+        passed: Offset::ZERO..Offset::ZERO,
     };
     shell.consensus.manage(2, beyond(35), false);
     shell.consensus.manage(3, beyond(36), false);

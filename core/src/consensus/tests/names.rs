@@ -196,7 +196,7 @@ fn s41_many_names_stand_in_small_entries_of_which_none_releases_the_others() {
     let to = LogStart { offset, index: saved.index.next(), previous_term: saved.term };
     shell.consensus.manage(
         0,
-        AdminRequest::Trim { asked: offset, to, clients_end: to.offset },
+        AdminRequest::Trim { asked: offset, to, passed: to.offset..to.offset },
         false,
     );
     shell.settle();
@@ -228,7 +228,7 @@ fn s41_names_stand_behind_the_place_to_which_the_log_is_trimmed() {
     for token in [2, 3] {
         shell.consensus.manage(
             token,
-            AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset },
+            AdminRequest::Trim { asked: to.offset, to, passed: to.offset..to.offset },
             false,
         );
     }
@@ -253,7 +253,7 @@ fn a_trim_that_is_under_way_holds_up_no_other_change() {
         LogStart { offset: shell.synced_end(), index: last.index.next(), previous_term: last.term };
     shell.consensus.manage(
         1,
-        AdminRequest::Trim { asked: to.offset, to, clients_end: to.offset },
+        AdminRequest::Trim { asked: to.offset, to, passed: to.offset..to.offset },
         false,
     );
     for token in [2, 3] {

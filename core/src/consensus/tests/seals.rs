@@ -27,6 +27,7 @@ fn after(shell: &mut Shell, seconds: u64) -> String {
             Control::Seal => '|',
             Control::LateSeal(_) => '/',
             Control::Time(_) => 't',
+            Control::UsersEnd(_) => 'u',
             Control::Names(_) => 'n',
             Control::Members { .. } => 'm',
             Control::Trim(_) => 'x',
@@ -98,7 +99,7 @@ fn s36_a_trim_always_follows_a_seal_and_a_cursor_at_a_limited_rate() {
     let NewBatch { log_id, offset, .. } = shell.written[2];
     let to = LogStart { offset, index: log_id.index, previous_term: log_id.term };
     assert_eq!(
-        request(shell, AdminRequest::Trim { asked: offset, to, clients_end: to.offset }),
+        request(shell, AdminRequest::Trim { asked: offset, to, passed: to.offset..to.offset }),
         "|tnx"
     );
 }

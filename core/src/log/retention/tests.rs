@@ -68,7 +68,8 @@ fn cursor(name: &str, offset: u64) -> Name {
 fn s36_an_old_entry_that_does_not_end_its_segment_is_reported() {
     let keep = Keep { age_max: Some(hours(5)), ..Keep::default() };
     let plan = |log, now| {
-        let plan = Retention::new(keep, Duration::MAX).plan(&log, Some(hours(now)), &[], false);
+        let plan =
+            Retention::new(keep, Duration::MAX).plan(&log, Some(hours(now)), &[], None, false);
         (start(&plan), plan.is_overdue)
     };
     assert_eq!(plan(log_of(3, 2), 110), (100, false));
@@ -80,7 +81,7 @@ fn s36_an_old_entry_that_does_not_end_its_segment_is_reported() {
 #[test]
 fn s43_either_limit_trims_but_nothing_that_is_protected() {
     let plan =
-        |keep, now| start(&Retention::new(keep, Duration::MAX).plan(&log(), now, &[], false));
+        |keep, now| start(&Retention::new(keep, Duration::MAX).plan(&log(), now, &[], None, false));
     let now = Some(hours(110));
     assert_eq!([1000, 999, 300, 1].map(|max| plan(bytes_max(max), now)), [0, 100, 700, 900]);
     let both = Keep { age_max: Some(hours(5)), ..bytes_max(800) };
@@ -94,8 +95,13 @@ fn s43_either_limit_trims_but_nothing_that_is_protected() {
 fn s43_a_new_leader_knows_for_how_long_a_cursor_has_held() {
     let names = [cursor("slow", 440), cursor("dead", 200), cursor("quick", 700)];
     let plan = |now, is_full| {
-        let plan =
-            Retention::new(bytes_max(300), Duration::MAX).plan(&log(), Some(now), &names, is_full);
+        let plan = Retention::new(bytes_max(300), Duration::MAX).plan(
+            &log(),
+            Some(now),
+            &names,
+            None,
+            is_full,
+        );
         (start(&plan), plan.hold.map(|hold| (hold.cursor, hold.bytes, hold.left_s)))
     };
     // The segment at 200 came beyond the limit within a minute after the hour 105.
@@ -109,7 +115,7 @@ fn s43_a_new_leader_knows_for_how_long_a_cursor_has_held() {
 fn s43_a_hold_that_the_leader_saw_begin_ends_on_time() {
     let (log, names) = (log(), [cursor("dead", 0)]);
     let mut retention = Retention::new(bytes_max(950), Duration::MAX);
-    let mut plan = |now| start(&retention.plan(&log, Some(now), &names, false));
+    let mut plan = |now| start(&retention.plan(&log, Some(now), &names, None, false));
     assert_eq!(plan(hours(109)), 0);
     assert_eq!(plan(hours(119) - Duration::from_millis(1)), 0);
     assert_eq!(plan(hours(119)), 100);
@@ -119,6 +125,6 @@ fn s43_a_hold_that_the_leader_saw_begin_ends_on_time() {
 fn s43_limits_that_may_be_new_leave_a_reader_an_hour() {
     let (log, names) = (log(), [cursor("alive", 0)]);
     let mut retention = Retention::new(bytes_max(300), Duration::ZERO);
-    let mut plan = |now| start(&retention.plan(&log, Some(hours(now)), &names, false));
+    let mut plan = |now| start(&retention.plan(&log, Some(hours(now)), &names, None, false));
     assert_eq!([plan(500), plan(501)], [0, 700]);
 }

@@ -2,6 +2,7 @@
 
 mod archive;
 mod copy;
+mod holds;
 mod readers;
 mod restore;
 mod retention;

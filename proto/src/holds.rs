@@ -1,0 +1,98 @@
+//! Holds: offsets that no trim passes (S47). They travel as maps that can grow. Source:
+//! docs/reference/protocol.md#holds.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::position::Offset;
+
+/// Asks the leader for the holds, or changes one. The answer is [`Holds`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HoldRequest {
+    List,
+    /// Creates a hold, or moves it and its cursor forward. Neither moves back.
+    Set(HeldCursor),
+    /// Deletes the name with its hold, so that trims may take its data.
+    Release(String),
+}
+
+/// A cursor with a hold.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct HeldCursor {
+    pub name: String,
+    /// No trim passes this offset.
+    pub hold: Offset,
+    /// The cursor's own offset. A service keeps it at its newest checkpoint.
+    pub cursor: Offset,
+    /// How many bytes behind the hold its owner says that it needs. Nodes only pass this on.
+    pub live_bytes: u64,
+}
+
+/// The holds, and what their owners need to know in order to free space.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Holds {
+    /// In the order of their offsets.
+    pub holds: Vec<HeldCursor>,
+    /// The start of the log on the nodes.
+    pub start: Offset,
+    /// Its committed end.
+    pub end: Offset,
+    /// The cluster's level.
+    pub level: u32,
+    /// The cluster's segment limit, in bytes.
+    pub segment_bytes_max: u64,
+    /// What the leader and a majority can still append, in bytes.
+    pub free_bytes: u64,
+    /// The same for the voter with the least space.
+    pub least_free_bytes: u64,
+    /// Where the nodes' retention would have the log begin if there were no holds.
+    pub retention_start: Offset,
+    /// The lowest offsets at which readers have saved cursors without a hold, each with one of
+    /// their names. There are at most [`SAVED_CURSORS_TOLD`].
+    pub saved_cursors: Vec<(Offset, String)>,
+}
+
+/// Trims bring idle cursors together, so few offsets tell which reader may hold up the next one.
+pub const SAVED_CURSORS_TOLD: usize = 16;
+
+impl HeldCursor {
+    #[must_use]
+    pub fn new(name: impl Into<String>, hold: Offset, cursor: Offset, live_bytes: u64) -> Self {
+        Self { name: name.into(), hold, cursor, live_bytes }
+    }
+}
+
+impl HoldRequest {
+    /// The name that it changes.
+    #[must_use]
+    pub fn name(&self) -> Option<&str> {
+        match self {
+            Self::List => None,
+            Self::Set(HeldCursor { name, .. }) | Self::Release(name) => Some(name),
+        }
+    }
+}
+
+impl Holds {
+    /// The hold with this name.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<&HeldCursor> {
+        self.holds.iter().find(|it| it.name == name)
+    }
+}
+
+impl fmt::Display for HoldRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::List => f.write_str("list the holds"),
+            Self::Set(it) => write!(f, "set hold '{}' to {}", it.name, it.hold),
+            Self::Release(name) => write!(f, "release hold '{name}', accepting the loss"),
+        }
+    }
+}
