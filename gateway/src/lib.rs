@@ -4,16 +4,22 @@
 //! This crate is internal and makes no promise: any version may change it.
 
 mod access;
+pub mod blocks;
+pub mod checkpoint;
+pub mod cleaner;
 mod error;
+mod folder;
 mod follow;
 pub mod metrics;
 mod port;
 mod progress;
 pub mod rows;
+pub mod runner;
 mod waiters;
 
 pub use access::{Gate, bearer_token};
 pub use error::{Damage, StoreError, contained};
+pub use folder::{DraftFile, Folder};
 pub use follow::{LastEntry, ready_entries, resume_at};
 pub use port::Port;
 pub use progress::{APPLY_TIMEOUT, Behind, Progress};

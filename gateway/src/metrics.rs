@@ -9,8 +9,27 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use crate::Port;
+use crate::cleaner::{Cleaner, Room};
 
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub fn add_cleaner(all: &mut Registry, cleaner: &Cleaner) {
+    let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
+    let report = cleaner.report();
+    gauge(
+        "hold_offset",
+        "Log offset that no trim passes, since live data begins there",
+        report.hold.get(),
+    );
+    gauge("live_bytes", "Bytes of the log that this service needs", report.live_bytes);
+    gauge(
+        "dead_bytes",
+        "Bytes of the log that no service needs, users' entries included",
+        report.dead_bytes,
+    );
+    let help = "1 if new data is refused, since the nodes' disks are nearly full";
+    gauge("disks_full", help, (cleaner.room(0) == Room::None).into());
+}
 
 /// Adds them to a gateway's own, and returns `all` as Prometheus reads them.
 pub fn text(mut all: Registry, port: &Port, applied: Offset) -> String {

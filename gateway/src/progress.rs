@@ -72,9 +72,6 @@ impl Progress {
                 true => Err(Error::OtherHistory { offset: applied }),
                 false => Ok(end),
             });
-            if let Ok(end) = end {
-                self.wanted.send_modify(|wanted| *wanted = end.max(*wanted));
-            }
             for asker in askers {
                 // Its client may have gone.
                 drop(asker.send(end.as_ref().copied().map_err(|it| Behind::NoEnd(it.to_string()))));
@@ -87,7 +84,12 @@ impl Progress {
         let (asker, end) = oneshot::channel();
         self.askers.lock().push(asker);
         self.is_asked.notify_one();
-        let end = end.await.map_err(|_| Behind::Lags)??;
+        self.reach(end.await.map_err(|_| Behind::Lags)??).await
+    }
+
+    /// Waits until the store has all commands before `end`, which is committed.
+    pub async fn reach(&self, end: Offset) -> Result<(), Behind> {
+        self.wanted.send_if_modified(|wanted| std::mem::replace(wanted, end.max(*wanted)) < end);
         let mut applied = self.applied.subscribe();
         let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end)).await;
         reached.map(drop).map_err(|_| Behind::Lags)

@@ -14,7 +14,7 @@ from confluent_kafka.admin import NewPartitions
 PERMISSIONS = ["read", "append", "trim", "manage"]
 ALL_TOPICS = (METADATA, 1, struct.pack(">i", -1))
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
-GATEWAY = 'may = ["read", "append"]\nnames = ["kafka/"]\n'
+GATEWAY = 'may = ["read", "append", "trim"]\nnames = ["kafka/"]\n'
 
 
 class SecureCluster(Cluster):

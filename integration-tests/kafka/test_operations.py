@@ -40,8 +40,9 @@ class QuickOperations(Case):
         user.create("orders", 2, retention_ms=-1)
         user.write("orders", "abcde")
         user.commit("mail", "orders", 2)
+        size = sum(map(len, batches(gateway, "orders")))
         self.assertEqual(
-            table(ask(gateway, "topics")), [["orders", "2", "5", "yes", "retention.ms=-1"]]
+            table(ask(gateway, "topics")), [["orders", "2", "5", str(size), "-", "retention.ms=-1"]]
         )
         self.assertEqual(table(ask(gateway, "groups")), [["mail", "Empty", "0", "orders", "3"]])
         user.commit('a"b\\c\nd', "orders", 1)
@@ -49,7 +50,6 @@ class QuickOperations(Case):
         self.assertGreaterEqual(now["loglog_kafka_checkpoint_offset"], mark)
         self.assertEqual(now['loglog_kafka_group_lag{group="mail",topic="orders"}'], 3)
         self.assertEqual(now[r'loglog_kafka_group_lag{group="a\"b\\c\nd",topic="orders"}'], 4)
-        size = sum(map(len, batches(gateway, "orders")))
         self.assertEqual(now["loglog_kafka_produced_bytes_total"], size)
         gateway.stop()
         self.assertIn("no gateway answers", ask(gateway, "topics", check=False).stderr)
@@ -151,7 +151,7 @@ class QuickDefaults(Case):
         self.serve("loglog-kafka")
         self.assertEqual(self.append_and_read("hello"), ["hello"])
         topics = table(run(*self.inside, PROGRAMS / "loglog-kafka", "topics"))
-        self.assertEqual(topics, [["greetings", "1", "1", "no"]])
+        self.assertEqual(topics, [["greetings", "1", "1", "73", "-"]])
 
     def test_dev_keeps_its_topics_also_when_tls_is_added(self):
         dev = self.serve("loglog", "dev", "--kafka")

@@ -12,7 +12,8 @@ DULL = "." * 300
 
 class Retention(Case):
     def setUp(self):
-        self.start(Cluster())
+        # With small sizes the cleaner rests for a second between two passes, and not ten minutes.
+        self.start(Cluster(flags=["--cleaner-unit=400000"]))
         self.minutes, self.command = 0, self.node.command
 
     def let_pass(self, minutes):
@@ -30,7 +31,7 @@ class Retention(Case):
             until("the gateway to note the time", lambda n=wanted: self.signs_of_life() >= n)
 
     def signs_of_life(self):
-        return self.cluster.loglog("read", text=False).stdout.count(b"Alive")
+        return self.cluster.loglog("read", "--service-entries", text=False).stdout.count(b"Alive")
 
     def assert_all_read(self, topic, pairs):
         for kind in clients.ALL:
@@ -43,7 +44,7 @@ class Retention(Case):
 
     def test_the_newest_committed_record_of_each_key_stays(self):
         user = self.user
-        user.create("t", cleanup_policy="compact")
+        user.create("t", cleanup_policy="compact", min_cleanable_dirty_ratio=0)
         with self.refused("INVALID_RECORD"):
             user.write("t", [(None, "no key")])
         user.write("t", [("a", "0"), ("b", "1"), ("c", "2"), ("gone", "3")])
@@ -55,18 +56,18 @@ class Retention(Case):
             (producer.commit_transaction if commits else producer.abort_transaction)(SECONDS)
         user.write("t", [("c", "10")])
         user.write("t", [("gone", None)])
+        # As in Kafka's active segment, the last batch replaces nothing yet.
+        user.write("t", [("d", "12")])
 
         self.let_pass(120)
-        until("compaction", lambda: self.stored("t") == [1, 6, 10, 11])
+        until("compaction", lambda: self.stored("t") == [1, 6, 10, 11, 12])
         staying = [("b", "1"), ("a", "6"), ("c", "10")]
-        self.assert_all_read("t", [*staying, ("gone", None)])
+        self.assert_all_read("t", [*staying, ("gone", None), ("d", "12")])
 
-        # This leaves an empty batch.
-        self.let_pass(24 * 60)
-        until("the tombstone to go", lambda: self.stored("t") == [1, 6, 10])
-        self.assertEqual(user.bounds("t"), (0, 12))
-        user.write("t", [("a", "12")])
-        self.assert_all_read("t", [*staying, ("a", "12")])
+        self.let_pass(25 * 60)
+        until("the tombstone to go", lambda: self.stored("t") == [1, 6, 10, 12])
+        self.assertEqual(user.bounds("t"), (0, 13))
+        self.assert_all_read("t", [*staying, ("d", "12")])
 
     def test_clients_unpack_the_batches_that_compaction_has_rewritten(self):
         for codec in CODECS[1:]:
@@ -74,12 +75,13 @@ class Retention(Case):
             pairs = [(str(n % 200), f"{n}{DULL}") for n in range(300)]
             self.user.write(codec, pairs, compression_type=codec, linger_ms=1000)
             self.assertEqual(codecs(self.gateway, codec), {codec})
+            self.user.write(codec, [("last", DULL)], compression_type="gzip")
         self.let_pass(120)
         for codec in CODECS[1:]:
-            until("compaction", lambda topic=codec: self.stored(topic) == list(range(100, 300)))
+            until("compaction", lambda topic=codec: self.stored(topic) == list(range(100, 301)))
             # Compaction packs with what every client can read.
             self.assertEqual(codecs(self.gateway, codec), {"gzip"})
-            self.assert_all_read(codec, pairs[100:])
+            self.assert_all_read(codec, [*pairs[100:], ("last", DULL)])
 
     def test_only_records_beyond_their_age_go(self):
         self.user.create("t", retention_ms=3_600_000)

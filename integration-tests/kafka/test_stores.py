@@ -5,11 +5,11 @@ import json
 import shutil
 import signal
 
-from case import SECONDS, Case, User, ask, batches, metrics, report, send
+from case import SECONDS, Case, User, ask, batches, report, send
 from cluster import Cluster, until
 
 SMALL_SEGMENTS = ["segment.bytes_max=64 KiB"]
-# Too large to lie in the store, unless its topic is kept.
+# Too large to lie in its row.
 LARGE = "large-" * 2000
 
 
@@ -17,16 +17,14 @@ class Trims(Case):
     def setUp(self):
         self.start(Cluster(settings=SMALL_SEGMENTS))
 
-    def end(self):
-        return int(self.cluster.loglog("end").stdout)
-
     def fill(self):
         """Appends foreign entries, so that a trim can remove all that came before."""
         self.cluster.loglog("append", input=("x" * 1000 + "\n") * 200)
 
     def trim(self, before):
         self.cluster.loglog("trim", "--before", before)
-        self.assertIn("trimmed", self.cluster.loglog("read", "--from=0", check=False).stderr)
+        read = self.cluster.loglog("read", "--from=0", "--service-entries", check=False)
+        self.assertIn("trimmed", read.stderr)
 
     def write_and_trim(self, gateway):
         user = User(gateway.address)
@@ -36,14 +34,13 @@ class Trims(Case):
             user.write(topic, ["old", LARGE])
         user.commit("group", "forever", 1)
         self.fill()
-        self.trim(int(ask(gateway, "checkpoint").stdout))
+        self.trim(int(ask(gateway, "clean").stdout))
         for topic in "compacted", "forever", "ordinary":
             user.write(topic, ["new"])
 
     def assert_whole(self):
-        for topic in "compacted", "forever":
+        for topic in "compacted", "forever", "ordinary":
             self.assertEqual(self.user.read(topic), {0: "old", 1: LARGE, 2: "new"})
-        self.assertEqual(self.user.read("ordinary"), {2: "new"})
         self.assertEqual(report(self.gateway, "groups")["group"]["lag"], {"forever": 2})
 
     def lose_store(self):
@@ -72,9 +69,10 @@ class QuickStores(Trims):
         other.stop(signal.SIGTERM)
         self.assert_whole()
 
-    def test_without_a_checkpoint_a_trimmed_log_needs_its_archive(self):
+    def test_after_its_hold_was_released_a_trimmed_log_needs_its_archive(self):
         self.user.write("t", ["old", LARGE])
         self.lose_store()
+        self.cluster.loglog("names", "release", "kafka/checkpoint", "--accept-loss")
         self.fill()
         archive = self.cluster.folder / "archive"
         self.cluster.loglog("archive", archive)
@@ -90,7 +88,7 @@ class QuickStores(Trims):
         with Cluster(gateways=0) as other:
             self.gateway.command[1] = f"--endpoints={other.endpoints}"
             self.assert_does_not_start(self.gateway, "made from another log")
-            self.assertEqual(other.loglog("read").stdout, "")
+            self.assertEqual(other.loglog("read", "--service-entries").stdout, "")
 
 
 class Stores(Trims):
@@ -102,7 +100,7 @@ class Stores(Trims):
             "no header": lambda data: bytes(4096) + data[4096:],
             "only a header": lambda data: data[:4096].ljust(len(data), b"\xa5"),
             "a topic's name": lambda data: data.replace(b"forever", b"fOrever"),
-            "a record": lambda data: data.replace(b"large-", b"lArge-"),
+            "a record": lambda data: data.replace(b"\x06new", b"\x06nEw"),
         }
         store = self.gateway.data / "kafka.redb"
         self.gateway.stop(signal.SIGTERM)
@@ -115,7 +113,7 @@ class Stores(Trims):
                 self.assert_whole()
                 self.assertIn("the store is damaged", self.gateway.output())
 
-    def test_transactions_pass_through_a_checkpoint_of_several_pieces(self):
+    def test_an_open_transaction_passes_through_copies_and_a_checkpoint(self):
         self.user.create("kept", retention_ms=-1)
         producer = self.user.producer(transactional_id="id")
         producer.init_transactions(SECONDS)
@@ -125,7 +123,7 @@ class Stores(Trims):
         producer.begin_transaction()
         values = [f"{number} {LARGE}" for number in range(250)]
         send(producer, "kept", values)
-        self.trim(int(ask(self.gateway, "checkpoint").stdout))
+        self.trim(int(ask(self.gateway, "clean").stdout))
         self.lose_store()
         self.gateway.start().ready()
         self.assertEqual(self.user.read("kept"), {})
@@ -133,30 +131,24 @@ class Stores(Trims):
         producer.commit_transaction(SECONDS)
         self.assertTrue(self.user.read("kept") == dict(enumerate([*values, "last"], 2)))
 
-    def test_a_running_gateway_replaces_a_trimmed_checkpoint(self):
-        def newest():
-            return metrics(self.gateway)["loglog_kafka_checkpoint_offset"]
-
-        until("the first checkpoint", newest)
-        self.user.create("kept", retention_ms=-1)
-        self.user.write("kept", ["old"])
-        self.fill()
-        self.user.write("kept", ["new"])
-        self.trim(end := self.end())
-        until("another checkpoint", lambda: newest() >= end)
+    def test_no_trim_takes_a_record_of_a_stopped_gateway(self):
+        self.user.write("t", ["old", LARGE])
         self.lose_store()
+        self.fill()
+        self.assertIn("kafka/checkpoint", self.cluster.loglog("trim", "--before=end").stderr)
+        refused = self.cluster.loglog("names", "release", "kafka/checkpoint", check=False)
+        self.assertIn("--accept-loss", refused.stderr)
         self.gateway.start().ready()
-        self.assertEqual(self.user.read("kept"), {0: "old", 1: "new"})
+        self.assertEqual(self.user.read("t"), {0: "old", 1: LARGE})
 
     def test_the_flag_for_a_log_without_topics_discards_no_store(self):
         self.gateway.stop(signal.SIGTERM)
+        self.cluster.loglog("names", "release", "kafka/checkpoint", "--accept-loss")
         self.fill()
         self.trim("end")
         self.gateway.command.append("--no-topics-trimmed")
         self.assert_does_not_start(self.gateway, "has no checkpoint")
         self.lose_store()
-        self.assert_does_not_start(self.gateway, "loglog names release kafka/checkpoint")
-        self.cluster.loglog("names", "release", "kafka/checkpoint")
         self.gateway.start().ready()
         self.user.write("t", ["a"])
         self.assertEqual(self.user.read("t"), {0: "a"})

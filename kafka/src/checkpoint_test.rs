@@ -5,13 +5,14 @@ use kafka_protocol::records::Record;
 use loglog_client::MemoryLog;
 use loglog_proto::crc32c;
 
+use crate::GatewayError;
 use crate::command::{Command, Total};
 use crate::folder::Folder;
 use crate::http::digest;
+use crate::legacy::checkpoint;
 use crate::testing::Rig;
 use crate::testing::commands::*;
 use crate::testing::wire::{batch, record};
-use crate::{GatewayError, checkpoint};
 
 #[tokio::test]
 async fn checkpoints_of_several_pieces_carry_kept_topics_also_if_they_interleave() {

@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::options::Address;
+use crate::rows::Abort;
 use crate::settings::Settings;
+use crate::state::topics::PartitionId;
 
 /// Long enough that no foreign entry begins with it by chance.
 const MAGIC: &[u8] = b"\xffLLkafka";
@@ -136,6 +138,28 @@ pub(crate) enum Command {
     /// Apply follows version 2 from here on.
     Switch,
     Expire(Expiry),
+    /// Aborts from before the switch, which only the stores have had.
+    Inherit {
+        partition: PartitionId,
+        aborts: Vec<Abort>,
+    },
+    Compacted(Pass),
+    /// From here on, live records may lie in the archive alone.
+    UseArchive,
+}
+
+/// A whole pass of compaction, all of whose rewrites were applied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Pass {
+    pub(crate) partition: PartitionId,
+    /// Before this offset no key occurs twice, and no aborted record is left.
+    pub(crate) end: i64,
+    /// It has compacted all that it could before this offset.
+    pub(crate) seen_end: i64,
+    /// It has removed all tombstones before this offset.
+    pub(crate) tombstones_before: i64,
+    /// Whether it has left a tombstone that no pass had met before.
+    pub(crate) has_new_tombstones: bool,
 }
 
 /// Offsets of the log. What was last used before one of them is removed.
@@ -252,7 +276,14 @@ pub(crate) struct Decoded<'a> {
 
 impl Command {
     const fn first_version(&self) -> u8 {
-        if matches!(self, Self::Switch | Self::Expire(_)) { 2 } else { 1 }
+        match self {
+            Self::Switch
+            | Self::Expire(_)
+            | Self::Inherit { .. }
+            | Self::Compacted(_)
+            | Self::UseArchive => 2,
+            _ => 1,
+        }
     }
 
     /// Encodes the command in its first version and without a tenure.

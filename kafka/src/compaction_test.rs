@@ -11,8 +11,8 @@ use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
 use crate::command::{Command, ProducerEpoch, Transactional};
-use crate::compaction::Compactor;
 use crate::http::digest;
+use crate::legacy::compaction::Compactor;
 use crate::limits::KEPT_BYTES_MAX;
 use crate::rows::Body;
 use crate::testing::commands::create;

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 pub(crate) use kafka_protocol::ResponseError as Code;
 use loglog_client::{AppendError, Offset};
 use loglog_gateway::StoreError;
+use loglog_gateway::runner::{Fault, Remedy};
 
 /// Why a gateway does not start, or cannot continue. The log loses nothing by it.
 #[derive(Debug, thiserror::Error)]
@@ -35,8 +36,8 @@ pub enum GatewayError {
     #[error(
         "the log is trimmed up to offset {start}, and has no checkpoint left. Start a gateway that \
          still has its store, which writes one, or name the log's archive in --endpoints. To give \
-         up all topics instead, run `loglog names release kafka/checkpoint`, and start \
-         loglog-kafka with an empty folder and --no-topics-trimmed"
+         up all topics instead, run `loglog names release kafka/checkpoint --accept-loss`, and \
+         start loglog-kafka with an empty folder and --no-topics-trimmed"
     )]
     CheckpointsLost { start: Offset },
     #[error(
@@ -45,6 +46,11 @@ pub enum GatewayError {
          log's archive in --endpoints"
     )]
     NoCheckpoint { start: Offset },
+    #[error(
+        "records before offset {start} lie only in the log's archive: name it in --endpoints. If \
+         it is lost, name the log's new archive"
+    )]
+    NeedsArchive { start: Offset },
     #[error(
         "the command at offset {offset} has version {version}, which a later release has written: \
          upgrade this gateway"
@@ -57,10 +63,13 @@ pub enum GatewayError {
 }
 
 impl GatewayError {
-    /// Whether a new store, built from the log, would cure it.
-    pub(crate) const fn needs_new_store(&self) -> bool {
-        use loglog_client::Error::Trimmed;
-        matches!(self, Self::Store(StoreError::Damaged(_)) | Self::Log(Trimmed { .. }))
+    pub(crate) fn remedy(&self) -> Remedy {
+        match self {
+            Self::Log(cause) if cause.is_retryable() => Remedy::Wait,
+            Self::Log(loglog_client::Error::Trimmed { .. }) => Remedy::NewStore(Fault::Trimmed),
+            Self::Store(StoreError::Damaged(_)) => Remedy::NewStore(Fault::Damaged),
+            _ => Remedy::Operator,
+        }
     }
 }
 

@@ -1,49 +1,47 @@
 //! Opens the store in `--data`, or builds a new one from the log.
 
-use std::fs::{self, DirBuilder, File, TryLockError};
-use std::os::unix::fs::DirBuilderExt as _;
-use std::path::{Path, PathBuf};
+use std::ops::Range;
+use std::path::Path;
 
+use loglog_client::checkpoint::{self as found, Checkpoint};
 use loglog_client::{Client, Ends, Offset};
-use loglog_gateway::{StoreError, resume_at};
+use loglog_gateway::cleaner::KAFKA;
+use loglog_gateway::runner::Beginning;
+use loglog_gateway::{DraftFile, resume_at};
 use redb::Durability;
 use slog::{Logger, info, warn};
 
-use crate::checkpoint;
 use crate::error::GatewayError;
 use crate::gateway::blocking;
 use crate::replica::Replica;
 use crate::store::{Store, StoreResult};
+use crate::{checkpoint, legacy};
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
 const FILE: &str = "kafka.redb";
-/// A new store, until it is whole. So an old one stays if no new one can be built.
-const DRAFT: &str = "kafka-draft.redb";
+const DRAFT_PREFIX: &str = "kafka-draft";
 
-/// No other gateway can use the folder while this lives.
-pub(crate) struct Folder {
-    path: PathBuf,
-    locked: File,
+pub(crate) struct Folder(loglog_gateway::Folder);
+
+/// A new store, and the offset up to which it has the state.
+struct Draft {
+    store: Store,
+    file: DraftFile,
+    at: Offset,
 }
 
 impl Folder {
     pub(crate) fn lock(path: &Path) -> StoreResult<Self> {
-        DirBuilder::new().recursive(true).mode(0o700).create(path)?;
-        let locked = File::open(path)?;
-        match locked.try_lock() {
-            Ok(()) => Ok(Self { path: path.to_owned(), locked }),
-            Err(TryLockError::WouldBlock) => Err(StoreError::InUse),
-            Err(TryLockError::Error(error)) => Err(error.into()),
-        }
+        loglog_gateway::Folder::lock(path, FILE, DRAFT_PREFIX).map(Self)
     }
 
     pub(crate) fn has_store(&self) -> bool {
-        self.path.join(FILE).exists()
+        self.0.has_store()
     }
 
     /// Opens the store, and checks that `log` continues it.
     pub(crate) async fn open(&self, log: &Client) -> Result<(Store, Replica), GatewayError> {
-        let file = self.path.join(FILE);
+        let file = self.0.file().to_owned();
         let (replica, store) = blocking(move || {
             let store = Store::open(&file)?;
             let replica = Replica::load(&store.view()?)?;
@@ -60,7 +58,8 @@ impl Folder {
         Ok((store, replica))
     }
 
-    /// Replaces the store by one with the earliest state that the log can still give.
+    /// Replaces the store by one with the state of the newest checkpoint, or else with the earliest
+    /// state that the log can still give. `log` must be a user's client.
     pub(crate) async fn build(
         &self,
         log: &Client,
@@ -69,29 +68,13 @@ impl Folder {
     ) -> Result<(Store, Replica), GatewayError> {
         let (cluster, Ends { start, end, .. }) =
             (log.cluster().await?.to_string(), log.ends().await?);
-        let mut from = start;
-        let (store, at) = loop {
-            let found =
-                if start == Offset::ZERO { None } else { checkpoint::find(log, from..end).await? };
-            let Some(found) = found else {
-                if start > Offset::ZERO {
-                    // The flag may have stayed from the first start, so it is not believed blindly.
-                    let names = log.names().await?;
-                    if self.has_store() || names.iter().any(|it| it.name == checkpoint::CURSOR) {
-                        return Err(GatewayError::CheckpointsLost { start });
-                    }
-                    if !no_topics_trimmed {
-                        return Err(GatewayError::NoCheckpoint { start });
-                    }
-                }
-                break (self.draft()?, start);
-            };
-            info!(logger, "loading a checkpoint"; "mark" => found.start.get());
-            match checkpoint::load(log, found.clone(), self.draft()?).await? {
-                Some(store) => break (store, found.start),
-                None => warn!(logger, "the checkpoint is not sound: looking for a later one"),
-            }
-            from = found.end;
+        let newest = match found::find(log, KAFKA).await? {
+            Some(found) => self.load(log, found, logger).await?,
+            None => None,
+        };
+        let Draft { store, file, at } = match newest {
+            Some(loaded) => loaded,
+            None => self.without_cursor(log, start..end, no_topics_trimmed, logger).await?,
         };
         let built = blocking(move || {
             let mut replica = Replica::load(&store.view()?)?;
@@ -100,16 +83,56 @@ impl Folder {
             Ok((store, replica))
         })
         .await?;
-        let renamed = fs::rename(self.path.join(DRAFT), self.path.join(FILE));
-        renamed.and_then(|()| self.locked.sync_all()).map_err(StoreError::from)?;
+        self.0.adopt(&file, || ())?;
         Ok(built)
     }
 
-    fn draft(&self) -> StoreResult<Store> {
-        let file = self.path.join(DRAFT);
-        if file.exists() {
-            fs::remove_file(&file)?;
+    async fn load(
+        &self,
+        log: &Client,
+        found: Checkpoint,
+        logger: &Logger,
+    ) -> Result<Option<Draft>, GatewayError> {
+        info!(logger, "loading a checkpoint"; "mark" => found.at.get());
+        let Draft { store, file, at } = self.draft(found.at)?;
+        Ok(checkpoint::load(log, found, store).await?.map(|store| Draft { store, file, at }))
+    }
+
+    /// For a log before its first checkpoint of version 2, or one whose hold was released.
+    async fn without_cursor(
+        &self,
+        log: &Client,
+        Range { start, end }: Range<Offset>,
+        no_topics_trimmed: bool,
+        logger: &Logger,
+    ) -> Result<Draft, GatewayError> {
+        if start == Offset::ZERO {
+            return Ok(self.draft(start)?);
         }
-        Store::create(&file)
+        let (mut from, all) = (start, &log.with_service_entries());
+        while let Some(found) = legacy::checkpoint::find(all, from..end).await? {
+            info!(logger, "loading a checkpoint"; "mark" => found.start.get());
+            let Draft { store, file, at } = self.draft(found.start)?;
+            match legacy::checkpoint::load(all, found.clone(), store).await? {
+                Some(store) => return Ok(Draft { store, file, at }),
+                None => warn!(logger, "the checkpoint is not sound: looking for a later one"),
+            }
+            from = found.end;
+        }
+        if let Some(found) = found::newest_in(log, KAFKA, start..end).await?
+            && let Some(loaded) = self.load(log, found, logger).await?
+        {
+            return Ok(loaded);
+        }
+        match Beginning::find(log, KAFKA, self.has_store(), no_topics_trimmed).await? {
+            Beginning::At(at) => Ok(self.draft(at)?),
+            Beginning::Lost(start) => Err(GatewayError::CheckpointsLost { start }),
+            Beginning::Unknown(start) => Err(GatewayError::NoCheckpoint { start }),
+        }
+    }
+
+    fn draft(&self, at: Offset) -> StoreResult<Draft> {
+        let file = self.0.draft();
+        Ok(Draft { store: Store::create(file.path())?, file, at })
     }
 }

@@ -1,7 +1,9 @@
 //! When idle producers, groups and offsets go, and the switch to version 2 that decides it.
 
 use bytes::Bytes;
-use loglog_client::MemoryLog;
+use futures_util::StreamExt as _;
+use loglog_client::{HeldCursor, MemoryLog};
+use loglog_gateway::cleaner::KAFKA;
 
 use crate::command::{Command, Membership, ProducerEpoch, TimeMark};
 use crate::error::Code::*;
@@ -180,10 +182,13 @@ async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints()
     announce(2, b"\x02").await.unwrap();
     assert_eq!(version_after_a_look().await, 2);
 
-    let mark = checkpoint::write(&rig.gateway).await.unwrap();
-    rig.trim(mark).await;
+    let written = checkpoint::write(&rig.gateway).await.unwrap();
+    announce(2, b"\x02").await.unwrap();
+    log.client().set_hold(HeldCursor::new(KAFKA, written.at, written.first, 0)).await.unwrap();
+    rig.trim(written.at.get()).await;
     assert_eq!(Rig::start(log.client()).await.unwrap().gateway.replica().state.version(), 2);
     let (start, end) = (log.client().ends().await.unwrap().start, rig.gateway.progress.applied());
-    let first = log.client().entries(start..end).next().await.unwrap().unwrap();
-    assert!(first.payload.starts_with(b"\xffLLkafka\x02"), "an older gateway would read on");
+    let entries = rig.gateway.log.entries(start..end);
+    let last = entries.map(Result::unwrap).collect::<Vec<_>>().await.pop().unwrap();
+    assert!(last.payload.starts_with(b"\xffLLkafka\x02"), "an older gateway would read on");
 }

@@ -3,11 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use loglog_client::{MemoryLog, Offset};
+use crate::replica::{Content, Replica};
+use loglog_client::MemoryLog;
+use loglog_gateway::LastEntry;
+use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Field as _, Schema};
+use loglog_gateway::runner::Remedy;
 
-use crate::command::{Command, Expiry, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total};
+use crate::command::{
+    Command, Expiry, Pass, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total,
+};
+use crate::rows::Abort;
 use crate::state::brokers::choose;
+use crate::state::topics::PartitionId;
 use crate::state::{Data, Effects, State};
 use crate::store::Store;
 use crate::testing::commands::*;
@@ -65,6 +73,10 @@ fn story_of_version_2() -> Vec<Command> {
     let producer = |id| ProducerEpoch { id, epoch: 0 };
     let expiry =
         Expiry { sequences_before: 9, ids_before: 1, offsets_before: 2, groups_before: 11 };
+    let partition = PartitionId { topic: 2, index: 0 };
+    let abort = Abort { producer: 8, first: 1, marker: 5, stable_end: 6 };
+    let pass =
+        Pass { partition, end: 2, seen_end: 3, tombstones_before: 1, has_new_tombstones: true };
     vec![
         Command::Switch,
         create("t", 1, ""),
@@ -77,6 +89,9 @@ fn story_of_version_2() -> Vec<Command> {
         leave("a", None),
         Command::Expire(expiry),
         send(producer(3), 1, 1),
+        Command::Inherit { partition, aborts: vec![abort] },
+        Command::Compacted(pass),
+        Command::UseArchive,
     ]
 }
 
@@ -91,6 +106,8 @@ fn tell(story: Vec<Command>) -> (Vec<String>, BTreeSet<u8>) {
         let decoded = Command::decode(&bytes).unwrap().unwrap();
         assert_eq!((decoded.request, decoded.tenure, &decoded.command), (at, tenure, &command));
         state.apply(at, command, Data { offset: 99, bytes: &[7; 4097] }, &mut effects).unwrap();
+        state.absorb(&mut effects);
+        state.sequences.take_changes(&mut changes);
         for table in state.tables() {
             table.take_changes(&mut changes);
         }
@@ -121,7 +138,7 @@ fn version_1_keeps_its_bytes_and_their_meaning() {
 #[test]
 fn version_2_keeps_its_bytes_and_their_meaning() {
     let (lines, tags) = tell(story_of_version_2());
-    let tables = (&tags | &tell(story()).1).len();
+    let tables = (&tags | &tell(story()).1).iter().filter(|tag| !Sequences::owns(&[**tag])).count();
     assert_eq!(tables, State::default().tables().len(), "the stories leave out a table");
     assert!(VERSION_2.lines().eq(&lines), "version-2.txt differs from:\n{}", lines.join("\n"));
 }
@@ -135,12 +152,13 @@ async fn foreign_entries_are_skipped_and_later_commands_refused() {
         log.client().append(foreign.to_vec()).await.unwrap();
     }
     let rig = Rig::start(log.client()).await.unwrap();
-    let end: Offset = rig.gateway.replica().end();
-    assert_eq!(rig.gateway.replica().state.version(), 1);
+    let mut replica = Replica::load(&rig.gateway.snapshot().await.unwrap().view).unwrap();
+    assert_eq!(replica.state.version(), 1);
     drop(rig);
-    assert_eq!(log.client().append(&b"\xffLLkafka\x03"[..]).await.unwrap().offset, end);
-    log.client().trim(end).await.unwrap();
-    let refusal = Rig::start(log.client()).await.err().unwrap().to_string();
+    let later = log.client().as_service().append(&b"\xffLLkafka\x03"[..]).await.unwrap();
+    let entry = LastEntry { offset: later.offset, end: later.end, term: later.term };
+    let refusal = replica.apply(entry, Content::Marked(b"\xffLLkafka\x03"), |_| {}).unwrap_err();
+    let refusal = refusal.to_string();
     assert!(refusal.contains("version 3, which a later release has written: upgrade"), "{refusal}");
 }
 
@@ -154,5 +172,5 @@ fn a_later_store_is_refused_and_not_replaced() {
     drop(database);
     let refusal = crate::GatewayError::from(Store::open(file.path()).err().unwrap());
     assert!(refusal.to_string().contains("version 3, which a later release has written: use"));
-    assert!(!refusal.needs_new_store());
+    assert_eq!(refusal.remedy(), Remedy::Operator);
 }

@@ -2,12 +2,14 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
-use loglog_client::{AppendError, Appended, Client, Entry, Pipeline, PipelineOptions, Ticket};
+use loglog_client::{AppendError, Appended, Client, Offset, Pipeline, PipelineOptions, Ticket};
+use loglog_gateway::blocks::{Cache, Row};
+use loglog_gateway::cleaner::{Cleaner, KAFKA};
 use loglog_gateway::{
     Awaited, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained, ready_entries,
 };
@@ -18,10 +20,11 @@ use slog::Logger;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::cleaning::is_sound;
 use crate::command::{Command, Tenure, TimeMark};
 use crate::error::{Code, GatewayError, Refusal, Verdict, require};
 use crate::presence::Presence;
-use crate::replica::Replica;
+use crate::replica::{Content, Replica};
 use crate::state::Outcome;
 use crate::state::topics::PartitionId;
 use crate::store::{Store, StoreResult, View};
@@ -34,6 +37,8 @@ pub(crate) const LOG_WAIT: Duration = Duration::from_secs(10);
 const APPEND_WAIT: Duration = Duration::from_secs(30);
 /// A gateway that was killed applies the entries of this time again.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
+/// The same from version 2 on. Most loose rows lie in blocks by then, and never reach the store.
+const SYNC_INTERVAL_WITH_BLOCKS: Duration = Duration::from_secs(30);
 /// So many unsaved rows, by their memory, are saved at once.
 const UNSAVED_BYTES: usize = 2 << 20;
 /// With so many, apply waits for the store.
@@ -44,14 +49,18 @@ pub(crate) struct Gateway {
     pub(crate) logger: Logger,
     pub(crate) store: Store,
     pub(crate) progress: Arc<Progress>,
+    pub(crate) cleaner: Cleaner,
+    pub(crate) blocks: Cache<Arc<[Row]>>,
     pub(crate) presence: Presence,
     pub(crate) timers: Timers,
     /// By [`crate::replica::Watched`].
     pub(crate) watchers: WaitLists,
     /// What kept topics take in this store. It depends on compaction, so apply cannot limit it.
     pub(crate) kept_bytes: AtomicU64,
-    /// Why checkpoints need attention, if they do.
+    /// Why checkpoints of version 1 or the switch need attention, if they do.
     pub(crate) trouble: Mutex<Option<String>>,
+    /// Whether a read has met a trim since retention has last looked.
+    has_missed_log: AtomicBool,
     replica: Mutex<Replica>,
     /// No other task applies an entry while this is locked.
     applying: tokio::sync::Mutex<()>,
@@ -87,7 +96,9 @@ pub(crate) struct Snapshot {
     pub(crate) view: View,
     /// The offset of the last entry that it has.
     pub(crate) at: u64,
-    /// The partitions of kept topics, and their starts.
+    /// No command that it lacks lies before this offset.
+    pub(crate) end: Offset,
+    /// In version 1: the partitions of kept topics, and their starts.
     pub(crate) kept: Vec<(PartitionId, i64)>,
 }
 
@@ -116,10 +127,21 @@ impl Gateway {
         presence: Presence,
         store: Store,
         replica: Replica,
+        cleaner_unit: Option<u64>,
     ) -> (Arc<Self>, Inboxes) {
         let (in_flight, failures) = (mpsc::unbounded_channel(), mpsc::channel(1));
+        let progress = Progress::new(log.clone(), replica.end());
         let gateway = Self {
-            progress: Progress::new(log.clone(), replica.end()),
+            cleaner: Cleaner::new(
+                KAFKA,
+                log.clone(),
+                Arc::clone(&progress),
+                is_sound,
+                cleaner_unit,
+            ),
+            progress,
+            blocks: Cache::default(),
+            has_missed_log: AtomicBool::new(false),
             pipeline: log.pipeline(PipelineOptions::default().timeout(Some(APPEND_WAIT))),
             log,
             logger,
@@ -154,6 +176,19 @@ impl Gateway {
 
     pub(crate) fn replica(&self) -> MutexGuard<'_, Replica> {
         self.replica.lock()
+    }
+
+    pub(crate) fn note_missed_log(&self) {
+        self.has_missed_log.store(true, Relaxed);
+    }
+
+    pub(crate) fn take_missed_log(&self) -> bool {
+        self.has_missed_log.swap(false, Relaxed)
+    }
+
+    /// Why an operator must look at the checkpoints or the nodes' disks, if so.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        self.trouble.lock().clone().or_else(|| self.cleaner.trouble())
     }
 
     /// Waits until this gateway has all that any gateway has acknowledged before this call.
@@ -245,7 +280,7 @@ impl Gateway {
                         && self.replica().unsaved_bytes() < UNSAVED_BYTES_MAX
                         && self.replica().last_entry().is_some_and(|last| last.term == term)
                     {
-                        self.apply(LastEntry { offset, end, term }, &payload)?;
+                        self.apply(LastEntry { offset, end, term }, Content::Marked(&payload))?;
                     }
                 }
                 Err(AppendError::OtherHistory { .. }) => return Err(GatewayError::OtherLog),
@@ -271,7 +306,9 @@ impl Gateway {
         loop {
             let entries = ready_entries(&mut follow).await?;
             let applying = self.applying.lock().await;
-            for Entry { offset, end, term, time, payload, .. } in entries {
+            for entry in entries {
+                let (offset, end, term, time) = (entry.offset, entry.end, entry.term, entry.time);
+                self.cleaner.note(&entry);
                 if let Some(time) = time.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
                     self.presence
                         .note_time(TimeMark { offset: offset.get(), unix_ms: millis(time) });
@@ -279,7 +316,7 @@ impl Gateway {
                 if offset < self.progress.applied() {
                     continue;
                 }
-                let request = self.apply(LastEntry { offset, end, term }, &payload)?;
+                let request = self.apply(LastEntry { offset, end, term }, Content::of(&entry))?;
                 let mark = self.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
                 if let Some((_, waiter)) = mark
                     && let Ok(snapshot) = self.snapshot_while(&applying).await
@@ -295,9 +332,9 @@ impl Gateway {
     }
 
     /// Returns the entry's request, unless it is foreign.
-    fn apply(&self, entry: LastEntry, payload: &[u8]) -> Result<Option<u64>, GatewayError> {
+    fn apply(&self, entry: LastEntry, content: Content<'_>) -> Result<Option<u64>, GatewayError> {
         let mut replica = self.replica();
-        let applied = replica.apply(entry, payload, |it| self.watchers.of(it).notify_waiters())?;
+        let applied = replica.apply(entry, content, |it| self.watchers.of(it).notify_waiters())?;
         self.progress.advance(entry.end);
         if replica.unsaved_bytes() >= UNSAVED_BYTES {
             self.save_is_due.notify_one();
@@ -344,7 +381,9 @@ impl Gateway {
     async fn keep_saving(self: &Arc<Self>) -> Infallible {
         // A failure ends the gateway.
         loop {
-            let sync_at = Instant::now() + SYNC_INTERVAL;
+            let has_blocks = self.replica().state.version() > 1;
+            let sync_at =
+                Instant::now() + if has_blocks { SYNC_INTERVAL_WITH_BLOCKS } else { SYNC_INTERVAL };
             while Instant::now() < sync_at
                 && timeout_at(sync_at, self.save_is_due.notified()).await.is_ok()
             {
@@ -352,6 +391,11 @@ impl Gateway {
             }
             let _ = self.save(Durability::Immediate).await;
         }
+    }
+
+    #[cfg(test)]
+    pub(crate) async fn stop_applying(&self) -> impl Drop {
+        self.applying.lock().await
     }
 
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Verdict<Snapshot> {
@@ -362,11 +406,13 @@ impl Gateway {
         self: &Arc<Self>,
         _applying: &tokio::sync::MutexGuard<'_, ()>,
     ) -> Verdict<Snapshot> {
+        let end = self.progress.applied();
         self.save(Durability::None).await?;
         let view = self.with_store(|gateway| gateway.store.view()).await?;
         let replica = self.replica();
-        let kept = replica.state.topics.partitions().iter().filter(|(_, it)| it.is_kept);
+        let partitions = replica.state.topics.partitions().iter();
+        let kept = partitions.filter(|(_, it)| it.is_kept && replica.state.version() == 1);
         let at = replica.last_entry().map_or(0, |last| last.offset.get());
-        Ok(Snapshot { view, at, kept: kept.map(|(id, it)| (*id, it.start)).collect() })
+        Ok(Snapshot { view, at, end, kept: kept.map(|(id, it)| (*id, it.start)).collect() })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use hyper::header::{CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS};
 use hyper::http::request::Parts;
@@ -19,6 +19,7 @@ use loglog_ingress::limits::kafka::OWN_BYTES;
 use loglog_ingress::rights::{Right, names_an_address};
 use loglog_platform::tls::Certificate;
 use loglog_proto::crc32c_append;
+use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -28,7 +29,7 @@ use crate::error::{Refusal, Verdict};
 use crate::gateway::Gateway;
 use crate::replica::is_shared;
 use crate::service::Service;
-use crate::{checkpoint, reports};
+use crate::{legacy, reports};
 
 /// How long a health check waits for the log.
 const READY_WAIT: Duration = Duration::from_secs(2);
@@ -104,9 +105,12 @@ async fn route(
     match (head.method.as_str(), head.uri.path()) {
         ("GET" | "HEAD", "/health/live") => Ok((TEXT, "live\n".to_owned())),
         ("GET" | "HEAD", "/health/ready") => {
-            let trouble = ready(service).await?.trouble.lock().clone();
-            let but =
-                trouble.or_else(|| service.port.gate.trouble()).map(|why| format!(", but {why}"));
+            let gateway = ready(service).await?;
+            let trouble = gateway.trouble().or_else(|| service.port.gate.trouble());
+            let may_know = permit(Some(Right::Read)).is_ok();
+            let trouble =
+                trouble.or(clock_ahead(&gateway).await).or_else(|| loss(&gateway, may_know));
+            let but = trouble.map(|why| format!(", but {why}"));
             Ok((TEXT, format!("ready{}\n", but.unwrap_or_default())))
         }
         ("GET" | "HEAD", "/metrics") => {
@@ -130,15 +134,27 @@ async fn route(
             let (offset, digest) = digesting.await.map_err(|it| unavailable(&it.to_string()))??;
             json(json!({ "offset": offset, "digest": format!("{digest:08x}") }))
         }
-        ("POST", "/checkpoint") => {
+        ("POST", path @ ("/checkpoint" | "/clean")) => {
             permit(Some(Right::Manage))?;
-            let gateway = ready(service).await?;
-            let offset = checkpoint::write(&gateway).await?;
+            let (gateway, copies) = (ready(service).await?, path == "/clean");
+            let has_switched = gateway.replica().state.version() > 1;
+            let offset = match (has_switched, copies) {
+                (true, _) => gateway
+                    .cleaner
+                    .wish(copies)
+                    .await
+                    .map_err(|it| unavailable(&it.to_string()))?
+                    .get(),
+                (false, false) => legacy::checkpoint::write(&gateway).await?,
+                (false, true) => {
+                    return Err(unavailable("first update all gateways, and run `loglog upgrade`"));
+                }
+            };
             json(json!({ "offset": offset }))
         }
         _ => {
             let routes = "this port serves Kafka's clients, GET /health/live, /health/ready, \
-                          /metrics, /topics, /groups and /state, and POST /checkpoint";
+                          /metrics, /topics, /groups and /state, and POST /checkpoint and /clean";
             Err(Failure(StatusCode::NOT_FOUND, routes.to_owned()))
         }
     }
@@ -180,6 +196,34 @@ async fn ready(service: &Service) -> Result<Arc<Gateway>, Failure> {
         Ok(Ok(())) => Ok(gateway),
         _ => Err(unavailable("the gateway lags behind the log, or reaches no leader")),
     }
+}
+
+/// Times in the log never fall, so after a clock that was ahead nothing gets older for a while.
+async fn clock_ahead(gateway: &Gateway) -> Option<String> {
+    /// Clocks that NTP sets differ by far less.
+    const AHEAD_MS_MAX: u64 = 3_600_000;
+    let log_ms = gateway.replica().state.clock.now_ms();
+    let own_ms = millis(UNIX_EPOCH.elapsed().ok()?);
+    (log_ms > own_ms + AHEAD_MS_MAX).then_some(())?;
+    // This machine's own clock may be the wrong one.
+    timeout(READY_WAIT, gateway.log.members()).await.ok()?.ok()?.log_ahead_ms?;
+    let hours = (log_ms - own_ms) / 3_600_000;
+    Some(format!(
+        "the log's time is {hours} h ahead, since a node's clock once was: until then no record \
+         expires by retention.ms. Limit topics by retention.bytes meanwhile"
+    ))
+}
+
+/// The first group that has lost records. It is named only to a caller who `may_know` it.
+fn loss(gateway: &Gateway, may_know: bool) -> Option<String> {
+    let groups = reports::groups(&gateway.replica());
+    let (group, (topic, count)) =
+        groups.iter().find_map(|it| Some((it, it.lost.first_key_value()?)))?;
+    let what = match may_know {
+        true => format!("group {:?} has lost {count} offsets of '{topic}'", group.name),
+        false => "a group has lost records".to_owned(),
+    };
+    Some(format!("{what}, which were deleted before it had read them: see `loglog-kafka groups`"))
 }
 
 /// The last entry that was applied, and a checksum that all gateways have at that entry.

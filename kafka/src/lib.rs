@@ -5,7 +5,7 @@
 //!
 //! ```text
 //!     connection ─► requests ─► command ─► log ─► every gateway applies it to its state ─► answer
-//!                      └─► Fetch ─► rows in memory or in the store ─► large batches from a node
+//!                      └─► Fetch ─► loose rows in memory, or blocks and large batches from a node
 //! ```
 //!
 //! Nothing is decided before the log has ordered it, so any gateway can serve any partition.
@@ -14,6 +14,7 @@
 
 mod announcer;
 mod checkpoint;
+mod cleaning;
 mod command;
 mod compaction;
 mod connection;
@@ -23,6 +24,7 @@ mod folder;
 mod forgetting;
 mod gateway;
 mod http;
+mod legacy;
 mod limits;
 mod log_reads;
 mod metrics;
@@ -50,6 +52,8 @@ pub use server::Server;
 
 #[cfg(test)]
 mod checkpoint_test;
+#[cfg(test)]
+mod cleaning_test;
 #[cfg(test)]
 mod compaction_test;
 #[cfg(test)]

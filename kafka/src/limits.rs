@@ -32,10 +32,7 @@ pub(crate) const PROTOCOLS_MAX: usize = 16;
 
 // Each gateway enforces the rest by itself.
 
-/// A batch up to this size lies in the store: a small read from a node's disk costs nearly half as
-/// much as one of 1 MiB.
-pub(crate) const INLINE_BYTES_MAX: usize = 4 << 10;
-/// The batches of all kept topics, which every checkpoint repeats.
+/// Before version 2: the batches of all kept topics, which every checkpoint repeats.
 pub(crate) const KEPT_BYTES_MAX: u64 = 1 << 30;
 /// A batch must fit into one entry, together with its command.
 pub(crate) const BATCH_BYTES_MAX: usize = 15 << 20;

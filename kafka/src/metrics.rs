@@ -73,18 +73,30 @@ fn add_state(all: &mut Registry, gateway: &Gateway) {
     gauge("groups", "Consumer groups", state.groups.all().len() as u64);
     gauge("producers", "Idempotent and transactional producers", state.producers.count() as u64);
     gauge("open_transactions", "Open transactions", state.transactions.all_open().count() as u64);
-    gauge("kept_bytes", "Size of the kept topics in this store", gateway.kept_bytes.load(Relaxed));
+    let help = "Before the switch to version 2: size of the compacted and endless topics";
+    gauge("kept_bytes", help, gateway.kept_bytes.load(Relaxed));
     let mark = replica.checkpoints().keys().next_back().copied().unwrap_or_default();
+    let mark = mark.max(gateway.cleaner.report().checkpoint_at.get());
     gauge("checkpoint_offset", "Log offset of the newest checkpoint", mark);
-    let help = "1 if checkpoints or their cursor cannot be written. /health/ready says why";
-    gauge("checkpoint_trouble", help, gateway.trouble.lock().is_some().into());
+    let help = "1 if no checkpoint is written or no space is freed. /health/ready says why";
+    gauge("checkpoint_trouble", help, gateway.trouble().is_some().into());
+    loglog_gateway::metrics::add_cleaner(all, &gateway.cleaner);
     let (members, lags) = (Gauges::<1>::default(), Gauges::<2>::default());
+    let losses = Gauges::<2>::default();
     for group in reports::groups(&replica) {
         members.get_or_create(&[("group", group.name.clone())]).set(group.members as u64);
         for (topic, lag) in group.lag {
             lags.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lag);
         }
+        for (topic, lost) in group.lost {
+            losses.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lost);
+        }
     }
+    all.register(
+        "group_lost",
+        "Offsets of a topic that were deleted before a group had committed them",
+        losses,
+    );
     all.register("group_members", "Members of each group", members);
     all.register("group_lag", "Offsets of a topic behind those that a group has committed", lags);
 }

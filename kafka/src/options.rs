@@ -52,6 +52,10 @@ pub struct Options {
     /// without a checkpoint. If it had topics, this gateway will disagree with the others
     #[arg(long)]
     pub no_topics_trimmed: bool,
+
+    /// For tests: the cleaner's sizes are those of a disk with 16 times this many bytes
+    #[arg(long, value_name = "BYTES", hide = true)]
+    pub cleaner_unit: Option<u64>,
 }
 
 impl Default for Options {

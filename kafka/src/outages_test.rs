@@ -89,8 +89,7 @@ fn a_connection_ends_with_the_tenure_in_which_it_was_accepted() {
     let served = Served::start();
     let (mut old, mut silent) = (served.connect("all"), Connection::open(&served.address));
     let (scene, first) = (Scene::set_up(&mut old, "t"), tenure(&served));
-    let gone = Command::Gone { id: 1, alive_at: None }.encode(0, &[]);
-    block_on(served.log.client().append(gone)).unwrap();
+    served.append(&Command::Gone { id: 1, alive_at: None });
     until("the next tenure begins", || tenure(&served) != first);
     insist(&served, &scene, (Produce, 9));
     served.connect("all").ask(8, &commit(&scene, 1000));
@@ -147,7 +146,7 @@ fn a_restarted_gateway_outlives_a_late_alive_of_its_predecessor() {
     let log = MemoryLog::new();
     let predecessor = || {
         let alive = alive(1, None).encode(0, &[]);
-        block_on(log.client().append(alive)).unwrap();
+        block_on(log.client().as_service().append(alive)).unwrap();
     };
     predecessor();
     let advertise = Some(address());
@@ -249,7 +248,7 @@ fn missing_offsets_close_their_connection_only_once_their_dead_coordinator_is_re
     let name = names.find(|it| choose(1..=2, &format!("{it}-other"), 0) == Some(2)).unwrap();
     let mut stuck = served.connect("all");
     let scene = Scene::set_up(&mut stuck, &name);
-    block_on(served.log.client().append(alive(2, None).encode(0, &[]))).unwrap();
+    served.append(&alive(2, None));
     answer(&mut stuck, &scene, (AddOffsetsToTxn, 3));
     assert_closed(stuck);
     assert!(served.commands().iter().any(|it| matches!(it, Command::Gone { id: 2, .. })));

@@ -4,7 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use loglog_client::{Offset, TermTag};
+use loglog_client::{Entry, Offset, TermTag};
+use loglog_gateway::blocks::{Rewrites, Sequences};
+use loglog_gateway::cleaner::KAFKA;
 use loglog_gateway::{Damage, LastEntry};
 use loglog_proto::entry::PREFIX;
 use serde::{Deserialize, Serialize};
@@ -23,8 +25,9 @@ pub(crate) struct Replica {
     position: Table<(), LogPosition>,
     /// The offset before which a partition's records were trimmed with the log.
     floors: Table<PartitionId, i64>,
-    /// The sizes of the whole checkpoints, by their marks.
+    /// The sizes of the whole checkpoints of version 1, by their marks.
     checkpoints: Table<u64, u64>,
+    /// Rows of version 1. Later ones are part of the state.
     unsaved: BTreeMap<PartitionId, RowChanges>,
     unsaved_bytes: usize,
 }
@@ -44,6 +47,23 @@ pub(crate) struct Bounds {
     pub(crate) start: i64,
     pub(crate) stable_end: i64,
     pub(crate) end: i64,
+}
+
+/// What an entry is to a gateway.
+pub(crate) enum Content<'a> {
+    /// It is no service entry. Before the switch it may be a released gateway's command.
+    Unmarked(&'a [u8]),
+    Marked(&'a [u8]),
+    Blocks(Rewrites),
+}
+
+impl<'a> Content<'a> {
+    pub(crate) fn of(entry: &'a Entry) -> Self {
+        match entry.is_service() {
+            true => Rewrites::of(entry, KAFKA).map_or(Self::Marked(&entry.payload), Self::Blocks),
+            false => Self::Unmarked(&entry.payload),
+        }
+    }
 }
 
 /// What requests may wait for.
@@ -74,11 +94,15 @@ impl Replica {
             unsaved: BTreeMap::new(),
             unsaved_bytes: 0,
         };
-        let mut tables = replica.tables();
+        let (mut tables, mut sequences) = (replica.tables(), Sequences::default());
         view.each_state_row(|key, value| {
+            if Sequences::owns(key) {
+                return Ok(sequences.load(key, value).ok_or(Damage::Index)?);
+            }
             let table = tables.iter_mut().find(|table| key.first() == Some(&table.tag()));
             Ok(table.and_then(|table| table.load(key, value)).ok_or(Damage::Index)?)
         })?;
+        replica.state.sequences = sequences;
         Ok(replica)
     }
 
@@ -92,10 +116,13 @@ impl Replica {
         tables
     }
 
-    /// Declares that a new store has the state at `offset`, and the records of kept topics only.
+    /// Declares that a new store has the state at `offset`. In version 1 it has the records of kept
+    /// topics only.
     pub(crate) fn begin_at(&mut self, cluster: String, offset: Offset) {
         self.position.insert((), LogPosition { cluster, end: offset.get(), last: None });
-        for (id, partition) in self.state.topics.partitions().iter().filter(|(_, it)| !it.is_kept) {
+        let partitions = self.state.topics.partitions().iter();
+        for (id, partition) in partitions.filter(|(_, it)| !it.is_kept && self.state.version() == 1)
+        {
             self.floors.insert(*id, partition.end);
         }
     }
@@ -138,15 +165,47 @@ impl Replica {
         self.checkpoints.remove_where(|mark, _| *mark < log_start);
     }
 
+    /// From version 2 on: only these partitions have lost rows with the log, before these offsets.
+    pub(crate) fn set_floors(&mut self, floors: Vec<(PartitionId, i64)>) {
+        self.floors.remove_where(|_, _| true);
+        self.checkpoints.remove_where(|_, _| true);
+        floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
+    }
+
+    /// The offset before which a partition's rows lie in the store, and not in the state.
+    pub(crate) fn stored_end(&self, id: PartitionId) -> Option<i64> {
+        match self.state.version() {
+            1 => Some(i64::MAX),
+            _ => self.state.sequences.get(id)?.inherited_end(),
+        }
+    }
+
+    /// The first offset of a partition that is read from the store, if any is.
+    pub(crate) fn first_stored(&self, id: PartitionId) -> Option<i64> {
+        self.stored_end(id).and(self.bounds_of(id)).map(|bounds| bounds.start)
+    }
+
     /// Applies the log's next entry. Returns its request and outcome, unless it is foreign.
     pub(crate) fn apply(
         &mut self,
         entry: LastEntry,
-        payload: &[u8],
+        content: Content<'_>,
         wake: impl Fn(Watched<'_>),
     ) -> Result<Option<(u64, Verdict<Outcome>)>, GatewayError> {
         let later = |version| GatewayError::LaterCommand { offset: entry.offset, version };
-        let (decoded, at) = (Command::decode(payload).map_err(later)?, entry.offset.get());
+        let (is_new, at) = (self.state.version() > 1, entry.offset.get());
+        let (decoded, payload) = match content {
+            Content::Marked(payload) => (Command::decode(payload).map_err(later)?, payload),
+            // No release that writes a later version leaves the mark out.
+            Content::Unmarked(payload) if !is_new => {
+                (Command::decode(payload).ok().flatten(), payload)
+            }
+            Content::Blocks(rewrites) if is_new => {
+                self.state.sequences.rewrite(rewrites);
+                (None, &[][..])
+            }
+            Content::Unmarked(_) | Content::Blocks(_) => (None, &[][..]),
+        };
         self.position
             .update(&(), |it| (it.end, it.last) = (entry.end.get(), Some((at, entry.term.get()))));
         let Some(Decoded { request, tenure, command, data }) = decoded else { return Ok(None) };
@@ -163,13 +222,14 @@ impl Replica {
         let data = Data { offset: at + (PREFIX + payload.len() - data.len()) as u64, bytes: data };
         let mut effects = Effects::default();
         let outcome = self.state.apply(at, command, data, &mut effects);
+        effects.rows.iter().for_each(|(id, _)| wake(Watched::Partition(*id)));
+        self.state.absorb(&mut effects);
         for (id, abort) in effects.aborts {
             self.unsaved.entry(id).or_default().aborts.push(abort);
         }
         for (id, row) in effects.rows {
             self.unsaved_bytes += row.memory();
             self.unsaved.entry(id).or_default().rows.push(row);
-            wake(Watched::Partition(id));
         }
         effects.groups.iter().for_each(|group| wake(Watched::Group(group)));
         Ok(Some((request, outcome)))
@@ -188,6 +248,7 @@ impl Replica {
     pub(crate) fn take_changes(&mut self) -> Changes {
         let mut state = Vec::new();
         self.tables().into_iter().for_each(|table| table.take_changes(&mut state));
+        self.state.sequences.take_changes(&mut state);
         Changes { state, partitions: self.unsaved.clone() }
     }
 

@@ -10,9 +10,9 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{Rng as _, SeedableRng as _};
 
-use crate::checkpoint;
 use crate::command::{Command, Decoded, Expiry, ProducerEpoch, Summary, TimeMark, Timer, Total};
 use crate::http::digest;
+use crate::legacy::checkpoint;
 use crate::replica::Replica;
 use crate::state::{Data, Effects, State};
 use crate::testing::Rig;
@@ -162,16 +162,24 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
     let first = Rig::start(log.client()).await.unwrap();
     let mut whole = load(&first).await;
     for round in 0..20 {
-        first.trim(checkpoint::write(&first.gateway).await.unwrap()).await;
+        let mark = match whole.state.version() {
+            1 => checkpoint::write(&first.gateway).await.unwrap(),
+            _ => crate::checkpoint::write(&first.gateway).await.unwrap().at.get(),
+        };
+        first.trim(mark).await;
         let new = Rig::start(log.client()).await.unwrap();
         let mut others = [load(&first).await, load(&new).await];
         for _ in 0..60 {
             let command = dice.command(&whole.state, whole.end().get());
             let payload = command.encode(0, &[Bytes::from("data")]);
             let Appended { offset, end, term } =
-                log.client().append(payload.clone()).await.unwrap();
+                first.gateway.log.append(payload.clone()).await.unwrap();
             let apply = |replica: &mut Replica| {
-                let applied = replica.apply(LastEntry { offset, end, term }, &payload, |_| {});
+                let applied = replica.apply(
+                    LastEntry { offset, end, term },
+                    crate::replica::Content::Marked(&payload),
+                    |_| {},
+                );
                 let mut changes = replica.take_changes();
                 replica.note_saved(&changes);
                 changes.state.retain(|(key, _)| crate::replica::is_shared(key));
@@ -188,4 +196,5 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             .unwrap();
         assert_eq!(digest(&first.gateway).await.unwrap(), digest(&new.gateway).await.unwrap());
     }
+    assert_eq!(whole.state.version(), 2);
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use kafka_protocol::messages::ApiKey::*;
 use kafka_protocol::messages::*;
 use kafka_protocol::records::Record;
-use loglog_client::block_on;
+use loglog_client::{MemoryLog, block_on};
 use loglog_ingress::Owner;
 use loglog_ingress::limits::kafka::{FIELDS_MAX, OWN_BYTES, RECORDS_QUOTA, REQUEST_BYTES_MAX};
 
@@ -14,6 +14,8 @@ use crate::Options;
 use crate::command::Command;
 use crate::error::Code;
 use crate::limits::KEPT_BYTES_MAX;
+use crate::state::brokers::choose;
+use crate::testing::commands::alive;
 use crate::testing::scene::{Scene, login, offered};
 use crate::testing::served::{Served, answer, assert_closed};
 use crate::testing::wire::{
@@ -302,29 +304,26 @@ fn a_fetch_gets_less_while_most_of_its_owners_quota_is_held() {
     assert_eq!(offsets(), [0, 1, 2]);
 }
 
-/// The first error of a request. It repeats, since the gateway's duties may undo the cause.
-fn refusal(
-    client: &mut Connection,
-    scene: &Scene,
-    request: (ApiKey, i16),
-    cause: impl Fn(),
-) -> Option<i16> {
-    (0..20).find_map(|_| {
-        cause();
-        errors(&answer(client, scene, request)).pop()
-    })
-}
-
 #[test]
-fn the_limit_of_kept_topics_spares_the_others() {
-    let served = Served::start();
-    let mut client = served.connect("all");
-    let gateway = served.service.gateway.borrow().clone().unwrap();
-    let fill = || gateway.kept_bytes.store(KEPT_BYTES_MAX, Relaxed);
-    for (policy, expected) in [("compact", Some(Code::PolicyViolation.code())), ("delete", None)] {
-        let scene = Scene::named(policy);
+fn before_the_switch_the_limit_of_kept_topics_spares_the_others() {
+    let log = MemoryLog::new();
+    // A released gateway, which keeps the log from the switch.
+    let keep_alive = || block_on(log.client().append(alive(2, None).encode(0, &[]))).unwrap();
+    let topics = [("compact", Some(Code::PolicyViolation.code())), ("delete", None)];
+    keep_alive();
+    let served = Served::start_on(log.clone(), Options::default());
+    let (mut client, gateway) = (served.connect("all"), served.gateway());
+    for (policy, expected) in topics {
+        let mut names = (0..).map(|it| format!("{policy}-{it}"));
+        let scene = Scene::named(&names.find(|it| choose(1..=2, it, 0) == Some(1)).unwrap());
         client.ask(7, &scene.create(policy));
-        assert_eq!(refusal(&mut client, &scene, (Produce, 9), fill), expected);
+        // The gateway's duties may undo the cause.
+        let refusal = (0..20).find_map(|_| {
+            keep_alive();
+            gateway.kept_bytes.store(KEPT_BYTES_MAX, Relaxed);
+            errors(&answer(&mut client, &scene, (Produce, 9))).pop()
+        });
+        assert_eq!(refusal, expected);
     }
     served.assert_told("may hold 1024 MiB together");
 }
@@ -333,7 +332,7 @@ fn the_limit_of_kept_topics_spares_the_others() {
 fn the_client_of_a_void_command_is_sent_to_another_gateway() {
     let served = Served::start();
     let scene = Scene::set_up(&mut served.connect("all"), "t");
-    let gone = Command::Gone { id: Options::default().id, alive_at: None }.encode(0, &[]);
+    let gone = Command::Gone { id: Options::default().id, alive_at: None };
     for ((key, version), code) in
         [((InitProducerId, 4), Code::NotCoordinator), ((Produce, 9), Code::NotLeaderOrFollower)]
     {
@@ -342,7 +341,7 @@ fn the_client_of_a_void_command_is_sent_to_another_gateway() {
         let refusal = (0..20).find_map(|_| {
             let mut client = Connection::open(&served.address);
             client.exchange(&encode(2, &login("all"))).ok()?;
-            block_on(served.log.client().append(gone.clone())).unwrap();
+            served.append(&gone);
             errors(&(sample.describe)(version, client.exchange(&sample.request).ok()?)).pop()
         });
         assert_eq!(refusal, Some(code.code()));

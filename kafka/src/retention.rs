@@ -1,183 +1,221 @@
-//! Lets records go: those that were trimmed with the log, and those beyond a topic's own limits.
+//! Deletes the records that are beyond their topic's limits, and hides those that the log has lost.
 //! It also has idle producers and empty groups forgotten.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use redb::Durability;
-use slog::info;
-use tokio::time::sleep;
+use loglog_client::{Length, Offset};
+use loglog_gateway::blocks::{Block, Sequence, read_block};
+use tokio::time::{Instant, sleep};
 
 use crate::command::Command;
-use crate::compaction::Compactor;
-use crate::error::Verdict;
+use crate::error::{GatewayError, Verdict};
 use crate::gateway::{Gateway, timed_out};
-use crate::replica::Replica;
-use crate::state::topics::PartitionId;
-use crate::store::RowChanges;
-use crate::{forgetting, upgrade};
+use crate::state::State;
+use crate::state::topics::{PartitionId, Topic};
+use crate::{forgetting, legacy};
 
 /// A Fetch of trimmed records fails until the trim is noticed.
 const TRIM_INTERVAL: Duration = Duration::from_secs(1);
-/// Each look searches all partitions that have a limit.
+/// Each look searches all partitions that have a limit. A busy log is looked at more often.
 const LIMIT_INTERVAL: Duration = Duration::from_secs(5);
+const GROWTH_POLL: Duration = Duration::from_millis(20);
 
-/// The rows to drop from a partition: those whose entry lies before `at`, and those within the
-/// first `bytes` that it has ever had.
-struct Cut {
-    id: PartitionId,
-    offsets: Range<i64>,
-    at: u64,
-    bytes: u64,
-    /// In a compacted partition only the bytes count that are left, and so many of them stay.
-    compacted_bytes: Option<u64>,
+/// For each partition whose first block was read: the entry before which its rows had to go.
+pub(crate) type Searched = HashMap<PartitionId, u64>;
+
+/// What [`follow_trims`] has learnt so far.
+#[derive(Default)]
+pub(crate) struct Known {
+    before_switch: (u64, u64),
+    archive_start: Offset,
 }
 
-/// Runs for ever. What fails is tried again, and an error of the store ends the gateway.
-pub(crate) async fn run(gateway: Arc<Gateway>) {
+/// Runs until this gateway needs an archive. What else fails is tried again.
+pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
     let trims = async {
-        let mut known = (0, 0);
+        let mut known = Known::default();
         loop {
             sleep(TRIM_INTERVAL).await;
-            let _ = follow_trims(&gateway, &mut known).await;
+            if let Ok(Err(error)) = follow_trims(&gateway, &mut known).await {
+                return error;
+            }
         }
     };
     let limits = async {
+        let (mut searched, mut forgot) = (Searched::new(), Instant::now());
         loop {
-            sleep(LIMIT_INTERVAL).await;
-            if gateway.presence.is_controller(&gateway.replica().state.brokers) {
-                let _ = upgrade::switch_if_due(&gateway).await;
-                let _ = enforce_limits(&gateway).await;
+            let (began, step) = (Instant::now(), gateway.cleaner.report().sizes.step());
+            let grown = gateway.progress.applied() + Length::new(step);
+            let is_new = || gateway.replica().state.version() > 1;
+            while began.elapsed() < LIMIT_INTERVAL
+                && !(is_new() && gateway.progress.applied() >= grown)
+            {
+                sleep(GROWTH_POLL).await;
+            }
+            if !gateway.presence.is_controller(&gateway.replica().state.brokers) {
+                continue;
+            }
+            let _ = match is_new() {
+                true => enforce_limits(&gateway, &mut searched).await,
+                false => legacy::retention::enforce_limits(&gateway).await,
+            };
+            if forgot.elapsed() >= LIMIT_INTERVAL {
+                forgot = Instant::now();
+                let _ = forget(&gateway).await;
             }
         }
     };
-    // One after the other, since both rewrite rows.
-    let store = async {
-        let mut compactor = Compactor::default();
-        loop {
-            let _ = sweep(&gateway).await;
-            let _ = compactor.look(&gateway).await;
-            sleep(LIMIT_INTERVAL).await;
-        }
-    };
-    tokio::join!(trims, limits, store);
-}
-
-/// The offset in the log before which ordinary topics have no records.
-fn floor(checkpoints: &BTreeMap<u64, u64>, log_start: u64) -> u64 {
-    let mut marks = checkpoints.range(log_start..).map(|(mark, _)| *mark);
-    match (marks.next(), marks.next()) {
-        // A new gateway begins here, and all gateways should serve the same.
-        (Some(oldest), Some(_)) if log_start > 0 => oldest,
-        // After a trim by command, the only mark may be seconds old. Consumers get until the next.
-        _ => log_start,
+    tokio::select! {
+        error = trims => error,
+        error = limits => error,
     }
 }
 
-/// `known` is the log's start and the floor at the last call.
-pub(crate) async fn follow_trims(gateway: &Arc<Gateway>, known: &mut (u64, u64)) -> Verdict {
-    let log_start =
-        gateway.log.known_ends().await.map_err(|_| timed_out())?.start.get().max(known.0);
-    let (at, cuts) = {
-        let replica = gateway.replica();
-        let at = floor(replica.checkpoints(), log_start);
-        let has_lost_mark = replica.checkpoints().range(..log_start).next().is_some();
-        if replica.end().get() < log_start || ((log_start, at) == *known && !has_lost_mark) {
-            return Ok(());
-        }
-        let ordinary = replica.state.topics.partitions().iter().filter(|(_, it)| !it.is_kept);
-        (at, ordinary.filter_map(|(id, _)| cut(&replica, *id, at, None)).collect())
-    };
-    let floors = search(gateway, cuts).await?;
-    if !floors.is_empty() {
-        info!(gateway.logger, "records go with the trimmed log"; "before" => at, "partitions" => floors.len());
+pub(crate) async fn forget(gateway: &Gateway) -> Verdict {
+    let end = gateway.replica().end().get();
+    let due = forgetting::due(&gateway.replica().state, end);
+    match due {
+        Some(command) => gateway.submit(command).await.map(drop),
+        None => Ok(()),
     }
-    gateway.replica().note_trim(log_start, floors);
-    *known = (log_start, at);
-    Ok(())
 }
 
-fn cut(replica: &Replica, id: PartitionId, at: u64, bytes_max: Option<u64>) -> Option<Cut> {
-    let partition = replica.state.topics.partitions().get(&id)?;
-    let offsets = replica.bounds(id, partition).start..partition.end;
-    let bytes = bytes_max.map_or(0, |max| partition.bytes.saturating_sub(max));
-    (!offsets.is_empty() && (at, bytes) != (0, 0)).then_some(Cut {
-        id,
-        offsets,
-        at,
-        bytes,
-        compacted_bytes: None,
-    })
+/// Hides the records that lie before the start of the log and its archive. Only a released hold or
+/// a shortened archive leaves such records. The inner error means that the archive is missing.
+pub(crate) async fn follow_trims(
+    gateway: &Arc<Gateway>,
+    known: &mut Known,
+) -> Verdict<Result<(), GatewayError>> {
+    if gateway.replica().state.version() == 1 || legacy::inherit::next(gateway).is_some() {
+        return legacy::retention::follow_trims(gateway, &mut known.before_switch).await.map(Ok);
+    }
+    let ends = gateway.log.known_ends().await.map_err(|_| timed_out())?;
+    // A listing costs money, so an archive is asked for its start only after a read has failed.
+    if gateway.take_missed_log() {
+        let archived = gateway.log.archived().await.map_err(|_| timed_out())?;
+        known.archive_start = archived.map_or(Offset::ZERO, |it| it.start.min(ends.end));
+    }
+    let start = ends.start.max(known.archive_start);
+    // Rule 5: only a state as new as that start has the copies that have made way for it.
+    gateway.progress.reach(ends.end).await.map_err(|_| timed_out())?;
+    let mut replica = gateway.replica();
+    let lost = replica
+        .state
+        .sequences
+        .iter()
+        .filter_map(|(id, it)| Some((id, it.end_of_rows_before(start.get())?)));
+    let lost: Vec<_> = lost.collect();
+    if !lost.is_empty() && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
+        return Ok(Err(GatewayError::NeedsArchive { start }));
+    }
+    replica.set_floors(lost);
+    Ok(Ok(()))
 }
 
-/// The new starts of the partitions that lose rows.
-async fn search(gateway: &Arc<Gateway>, cuts: Vec<Cut>) -> Verdict<Vec<(PartitionId, i64)>> {
-    gateway.save(Durability::None).await?;
-    let searching = gateway.with_store(|gateway| {
-        let (view, mut starts) = (gateway.store.view()?, Vec::new());
-        for Cut { id, offsets, at, mut bytes, compacted_bytes } in cuts {
-            if let Some(bytes_max) = compacted_bytes {
-                bytes = bytes.min(view.excess(id, bytes_max)?);
-            }
-            let start =
-                view.search(id, offsets.clone(), |row| row.at < at || row.bytes_so_far <= bytes)?;
-            starts.extend((start > offsets.start).then_some((id, start)));
-        }
-        Ok(starts)
-    });
-    searching.await
+/// Where a partition begins by one limit.
+enum Cut {
+    At(i64),
+    /// Inside this block, behind the rows whose entry lies before this offset of the log.
+    Within(Block, u64),
 }
 
-pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
+pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Searched) -> Verdict {
     let (mut cuts, mut topics) = (Vec::new(), BTreeMap::new());
-    let forget = {
-        let replica = gateway.replica();
-        for (name, topic) in replica.state.topics.all() {
-            let at =
-                topic.settings.retention_ms().map_or(0, |age| replica.state.clock.older_than(age));
-            let bytes_max = topic.settings.retention_bytes();
-            let compacted_bytes = bytes_max.filter(|_| topic.settings.is_compacted());
-            let own = topic.partition_ids().filter_map(|id| cut(&replica, id, at, bytes_max));
-            cuts.extend(own.map(|cut| Cut { compacted_bytes, ..cut }));
-            topics.insert(topic.id, (name.clone(), topic.configured_at));
+    {
+        let (replica, overdue_before) =
+            (gateway.replica(), gateway.cleaner.report().overdue_before);
+        let state = &replica.state;
+        let has_archive = gateway.log.has_archive() || state.cleaning.uses_archive();
+        searched.retain(|id, _| state.sequences.get(*id).is_some());
+        for (name, topic) in state.topics.all() {
+            // The nodes' retention stands for the broker's default.
+            let default =
+                overdue_before.filter(|_| topic.settings.sets_no_retention() && !has_archive);
+            let at = aged_before(state, topic).max(default.map_or(0, |it| it.get()));
+            let count = cuts.len();
+            for id in topic.partition_ids() {
+                let Some(sequence) =
+                    state.sequences.get(id).filter(|it| it.inherited_end().is_none())
+                else {
+                    continue;
+                };
+                // Without an archive, what the log has lost never comes back.
+                let lost =
+                    replica.bounds_of(id).filter(|_| !has_archive).map(|it| Cut::At(it.start));
+                let by_size = topic.settings.retention_bytes().map(|max| by_size(sequence, max));
+                let by_age = by_age(sequence, at, searched.get(&id) != Some(&at));
+                let is_due =
+                    |cut: &Cut| !matches!(cut, Cut::At(start) if *start <= sequence.start());
+                cuts.extend(
+                    lost.into_iter()
+                        .chain(by_size)
+                        .chain([by_age])
+                        .filter(is_due)
+                        .map(|it| (id, it)),
+                );
+            }
+            if cuts.len() > count {
+                topics.insert(topic.id, (name.clone(), topic.configured_at));
+            }
         }
-        forgetting::due(&replica.state, replica.end().get())
-    };
-    for starts in search(gateway, cuts).await?.chunk_by(|a, b| a.0.topic == b.0.topic) {
-        let (name, configured_at) = topics[&starts[0].0.topic].clone();
-        let before = starts.iter().map(|(id, start)| (id.index, *start)).collect();
-        gateway.submit(Command::DeleteRecords { name, configured_at, before }).await?;
     }
-    if let Some(forget) = forget {
-        gateway.submit(forget).await?;
+    for cuts in cuts.chunk_by(|a, b| a.0.topic == b.0.topic) {
+        let (mut before, mut read) = (Vec::new(), Vec::new());
+        for (id, cut) in cuts {
+            let start = match cut {
+                Cut::At(start) => *start,
+                Cut::Within(block, at) => {
+                    // If it cannot be read, it goes as a whole once its last row is old enough.
+                    let rows = read_block(&gateway.log, block).await.unwrap_or_default();
+                    read.push((*id, *at));
+                    rows.iter()
+                        .rfind(|row| row.at < *at)
+                        .map_or(block.summary.base, |row| row.last + 1)
+                }
+            };
+            if gateway.replica().state.sequences.get(*id).is_some_and(|it| it.start() < start) {
+                before.push((id.index, start));
+            }
+        }
+        let (name, configured_at) = topics[&cuts[0].0.topic].clone();
+        if !before.is_empty() {
+            gateway.submit(Command::DeleteRecords { name, configured_at, before }).await?;
+        }
+        searched.extend(read);
     }
     Ok(())
 }
 
-/// Removes the rows that no consumer can ask for, and counts what kept topics take.
-pub(crate) async fn sweep(gateway: &Arc<Gateway>) -> Verdict {
-    let counted = gateway.kept_bytes.load(Relaxed);
-    gateway.save(Durability::None).await?;
-    let mut kept_bytes: u64 = 0;
-    for (id, extent) in gateway.with_store(|it| it.store.view()?.extents()).await? {
-        let start = gateway.replica().bounds_of(id).map_or(i64::MAX, |bounds| bounds.start);
-        if gateway.replica().state.topics.partitions().get(&id).is_some_and(|it| it.is_kept) {
-            kept_bytes += extent.bytes;
+/// The offset of the log before which a topic's records are beyond its `retention.ms`.
+fn aged_before(state: &State, topic: &Topic) -> u64 {
+    topic.settings.retention_ms().map_or(0, |age| state.clock.older_than(age))
+}
+
+fn by_age(sequence: &Sequence, at: u64, may_read: bool) -> Cut {
+    let mut start = sequence.start();
+    for block in sequence.blocks(0) {
+        match &block.summary {
+            it if it.last_at < at => start = it.last + 1,
+            it if it.first_at < at && may_read => return Cut::Within(block.clone(), at),
+            _ => return Cut::At(start),
         }
-        let step = move |Gateway { store, .. }: &Gateway| {
-            let removed: Vec<_> =
-                store.view()?.some_rows(id, 0..start)?.iter().map(|row| row.last).collect();
-            if removed.is_empty() {
-                return Ok(false);
-            }
-            store.rewrite(id, RowChanges { removed, ..RowChanges::default() }).map(|()| true)
-        };
-        while extent.first < start && gateway.with_store(step).await? {}
     }
-    // What producers have added meanwhile stays counted.
-    gateway.kept_bytes.fetch_add(kept_bytes.wrapping_sub(counted), Relaxed);
-    Ok(())
+    Cut::At(
+        sequence.loose(0).take_while(|row| row.at < at).last().map_or(start, |row| row.last + 1),
+    )
+}
+
+/// Whole blocks and loose rows go for as long as `bytes_min` stay.
+fn by_size(sequence: &Sequence, bytes_min: u64) -> Cut {
+    let blocks =
+        || sequence.blocks(0).map(|it| (it.summary.last, u64::from(it.summary.body_bytes)));
+    let mut left = blocks().map(|(_, bytes)| bytes).sum::<u64>() + sequence.loose_bytes();
+    let loose = sequence.loose(0).map(|row| (row.last, row.body.len() as u64));
+    let goes = |(_, bytes): &(i64, u64)| {
+        left -= bytes;
+        left >= bytes_min
+    };
+    Cut::At(blocks().chain(loose).take_while(goes).last().map_or(0, |(last, _)| last + 1))
 }

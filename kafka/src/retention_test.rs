@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use loglog_client::MemoryLog;
 
-use crate::checkpoint;
 use crate::command::Command;
-use crate::compaction::Compactor;
-use crate::retention::{enforce_limits, follow_trims, sweep};
+use crate::legacy::checkpoint;
+use crate::legacy::compaction::Compactor;
+use crate::legacy::retention::{enforce_limits, follow_trims, sweep};
 use crate::testing::commands::*;
 use crate::testing::wire::{batch, record};
 use crate::testing::{HOUR_MS, Rig};
@@ -66,7 +66,7 @@ async fn in_version_1_idle_producers_and_groups_go_after_a_week() {
     }
     for (hours, left) in [(7 * 24 - 1, 1), (2, 0)] {
         rig.pass(hours * HOUR_MS).await;
-        enforce_limits(&rig.gateway).await.unwrap();
+        crate::retention::forget(&rig.gateway).await.unwrap();
         let state = &rig.gateway.replica().state;
         assert_eq!((state.producers.count(), state.groups.all().len()), (left, left));
     }

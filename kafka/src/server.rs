@@ -8,13 +8,14 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use loglog_client::Client;
-use loglog_gateway::{Gate, Port};
+use loglog_gateway::runner::{self, Life, Remedy};
+use loglog_gateway::{Gate, Port, cleaner};
 use loglog_ingress::limits::BACKLOG;
 use loglog_ingress::{ConnectionTasks, Incoming};
 use redb::Durability;
 use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use crate::announcer::Announcer;
 use crate::command::Command;
@@ -23,15 +24,15 @@ use crate::folder::Folder;
 use crate::gateway::Gateway;
 use crate::options::{Address, Options};
 use crate::presence::{DRAIN, Presence};
+use crate::replica::Replica;
 use crate::service::Service;
-use crate::{checkpoint, connection, retention, timers};
+use crate::store::Store;
+use crate::{connection, legacy, retention, timers, upgrade};
 
 /// How long a stop waits for the log, and again for connections.
 const GRACE: Duration = Duration::from_secs(2);
-/// The wait before another attempt to start.
+/// The wait before another attempt to take part.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
-/// How often the gateway says that it still waits for the log.
-const REMINDER: Duration = Duration::from_secs(30);
 
 /// A gateway that listens.
 pub struct Server {
@@ -125,7 +126,7 @@ impl Server {
         let mut applying = JoinSet::new();
         let serving = async {
             tokio::select! {
-                error = runner.run(&mut applying) => return Err(error),
+                error = runner::run(Running(&runner, &mut applying)) => return Err(error),
                 () = stop => {}
             }
             let gateway = service.gateway.borrow().clone();
@@ -198,49 +199,56 @@ async fn drain(service: &Service, gateway: &Gateway) {
     }
 }
 
-impl Runner {
-    /// Returns the first error that neither waiting nor a new store cures.
-    async fn run(&self, applying: &mut JoinSet<GatewayError>) -> GatewayError {
-        let (logger, mut needs_store) = (&self.service.logger, !self.folder.has_store());
-        let mut told = None;
-        loop {
-            let Err(error) = self.run_once(&mut needs_store, applying).await;
-            self.service.gateway.send_replace(None);
-            applying.shutdown().await;
-            match &error {
-                GatewayError::Log(cause) if cause.is_retryable() => {
-                    if told.is_none_or(|at: Instant| at.elapsed() > REMINDER) {
-                        warn!(logger, "waiting for the log: {}", cause);
-                        told = Some(Instant::now());
-                    }
-                }
-                GatewayError::Log(_) if error.needs_new_store() => {
-                    warn!(logger, "the log was trimmed beyond the store: building a new one");
-                }
-                _ if error.needs_new_store() => {
-                    warn!(logger, "the store is damaged: building a new one")
-                }
-                _ => return error,
-            }
-            needs_store |= error.needs_new_store();
-            sleep(RETRY_WAIT).await;
-        }
+/// A runner, with the tasks that apply the log.
+struct Running<'a>(&'a Runner, &'a mut JoinSet<GatewayError>);
+
+impl Life for Running<'_> {
+    type Store = (Store, Replica);
+    type Error = GatewayError;
+
+    fn remedy(error: &GatewayError) -> Remedy {
+        error.remedy()
     }
 
-    async fn run_once(
+    async fn open(&self) -> Result<Option<Self::Store>, GatewayError> {
+        let Runner { folder, log, .. } = self.0;
+        if folder.has_store() { folder.open(&log.as_service()).await.map(Some) } else { Ok(None) }
+    }
+
+    async fn build(&self, _: bool) -> Result<Self::Store, GatewayError> {
+        let Runner { folder, log, options, service, .. } = self.0;
+        folder.build(log, options.no_topics_trimmed, &service.logger).await
+    }
+
+    fn has_store(&self) -> bool {
+        self.0.folder.has_store()
+    }
+
+    async fn serve(&mut self, (store, replica): Self::Store) -> GatewayError {
+        let Self(runner, applying) = self;
+        let Err(error) = runner.run(store, replica, applying).await;
+        runner.service.gateway.send_replace(None);
+        applying.shutdown().await;
+        error
+    }
+
+    fn warn(&self, text: &str) {
+        warn!(self.0.service.logger, "{}", text);
+    }
+}
+
+impl Runner {
+    async fn run(
         &self,
-        needs_store: &mut bool,
+        store: Store,
+        replica: Replica,
         applying: &mut JoinSet<GatewayError>,
     ) -> Result<Infallible, GatewayError> {
-        let (log, logger) = (self.log.clone(), self.service.logger.clone());
-        let (store, replica) = match needs_store {
-            true => self.folder.build(&log, self.options.no_topics_trimmed, &logger).await?,
-            false => self.folder.open(&log).await?,
-        };
-        *needs_store = false;
+        let (log, logger) = (self.log.as_service(), self.service.logger.clone());
         info!(logger, "applying the log"; "from" => replica.end().get());
         let presence = Presence::new(self.options.id, self.advertised.clone());
-        let (gateway, inboxes) = Gateway::new(log, logger, presence, store, replica);
+        let (gateway, inboxes) =
+            Gateway::new(log, logger, presence, store, replica, self.options.cleaner_unit);
         applying.spawn(Arc::clone(&gateway).run(inboxes));
         let progress = Arc::clone(&gateway.progress);
         applying.spawn(async {
@@ -251,7 +259,7 @@ impl Runner {
             Some(ended) = applying.join_next() => {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))
             }
-            error = self.take_part(gateway) => Err(error),
+            error = Box::pin(self.take_part(gateway)) => Err(error),
         }
     }
 
@@ -263,7 +271,11 @@ impl Runner {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
                     // If this fails, it is tried again while the gateway serves.
-                    let _ = retention::follow_trims(&gateway, &mut (0, 0)).await;
+                    if let Ok(Err(error)) =
+                        retention::follow_trims(&gateway, &mut Default::default()).await
+                    {
+                        return error;
+                    }
                     match announcer.announce().await {
                         Ok(()) => break,
                         Err(GatewayError::Append(error)) if error.is_retryable() => {
@@ -277,11 +289,27 @@ impl Runner {
             info!(gateway.logger, "not ready yet: {}", why; "applied" => gateway.progress.applied().get());
             sleep(RETRY_WAIT).await;
         }
-        self.service.gateway.send_replace(Some(Arc::clone(&gateway)));
         let own = || Arc::clone(&gateway);
+        let cleaning = async {
+            legacy::run(&gateway).await;
+            let logger = gateway.logger.clone();
+            tokio::join!(
+                legacy::sweep_out(&gateway),
+                cleaner::run(own(), move |why| warn!(logger, "{}", why))
+            )
+            .1
+        };
         let duties = async {
-            tokio::join!(timers::run(own()), checkpoint::run(own()), retention::run(own()));
-            std::future::pending().await
+            // A new log gets its hold before anything is acknowledged. Otherwise the switch is
+            // tried again while the gateway serves.
+            if gateway.replica().state.topics.all().is_empty() {
+                let _ = upgrade::switch_if_due(&gateway).await;
+            }
+            self.service.gateway.send_replace(Some(own()));
+            tokio::select! {
+                (_, never) = async { tokio::join!(timers::run(own()), cleaning) } => match never {},
+                error = retention::run(own()) => error,
+            }
         };
         tokio::select! {
             error = announcer.run() => error,

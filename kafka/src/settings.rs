@@ -26,14 +26,14 @@ enum Allowed {
     Policies,
     /// Only the default: any other value would have the gateway change or refuse timestamps.
     Default,
-    /// The setting has no meaning here.
+    /// The setting has no meaning here, or has its default if the value is malformed.
     Anything,
 }
 
 /// Each setting with its default.
 const KNOWN: [(&str, &str, Allowed); 35] = [
     (POLICY, "delete", Allowed::Policies),
-    // Not -1: a tool that copies a topic's settings would make the copy a kept topic.
+    // Not -1: a tool that copies a topic's settings would make the copy outlive the nodes' retention.
     (RETENTION_MS, NO_LIMIT, Allowed::From(-1)),
     (RETENTION_BYTES, "-1", Allowed::From(-1)),
     (BATCH_BYTES, "1048588", Allowed::From(0)),
@@ -159,7 +159,7 @@ impl Settings {
         self.has_policy("compact")
     }
 
-    /// Whether the topic's records outlive trims of the log.
+    /// Whether it is compacted or endless. Such records outlive the nodes' retention.
     pub(crate) fn is_kept(&self) -> bool {
         self.is_compacted() || self.get(RETENTION_MS).parse() == Ok(-1)
     }
@@ -176,7 +176,35 @@ impl Settings {
         self.limit(BATCH_BYTES).unwrap_or(u64::MAX)
     }
 
-    /// The age from which a record may be compacted.
+    /// Whether nothing but the nodes' retention limits the topic.
+    pub(crate) fn sets_no_retention(&self) -> bool {
+        !self.is_kept() && self.retention_ms().is_none() && self.retention_bytes().is_none()
+    }
+
+    /// Whether the archive's copy is enough for records that are beyond the nodes' retention.
+    pub(crate) fn is_archivable(&self) -> bool {
+        !self.is_kept() || self.get("remote.storage.enable").eq_ignore_ascii_case("true")
+    }
+
+    pub(crate) fn min_compaction_lag_ms(&self) -> u64 {
+        self.limit(COMPACTION_LAG_MS).unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn max_compaction_lag_ms(&self) -> Option<u64> {
+        self.limit("max.compaction.lag.ms")
+    }
+
+    pub(crate) fn delete_retention_ms(&self) -> u64 {
+        self.limit(TOMBSTONE_MS).unwrap_or(u64::MAX)
+    }
+
+    /// Version 1 took any text for it.
+    pub(crate) fn dirty_ratio(&self) -> f64 {
+        let ratio = self.get("min.cleanable.dirty.ratio").parse().ok();
+        ratio.filter(|it| (0.0..=1.0).contains(it)).unwrap_or(0.5)
+    }
+
+    /// In version 1: the age from which a record may be compacted.
     pub(crate) fn compaction_lag_ms(&self) -> u64 {
         self.at_least_default(COMPACTION_LAG_MS)
     }
@@ -186,8 +214,8 @@ impl Settings {
         self.0.get(COMPACTION_LAG_MS).and_then(|it| it.parse().ok()).unwrap_or(0)
     }
 
-    /// The age from which a tombstone may go. The value that it deletes stays until the tombstone
-    /// can be compacted, and whoever has read that value must still find the tombstone.
+    /// In version 1: the age from which a tombstone may go. The value that it deletes stays until
+    /// the tombstone can be compacted, and whoever has read that value must still find the tombstone.
     pub(crate) fn tombstone_ms(&self) -> u64 {
         self.at_least_default(TOMBSTONE_MS).saturating_add(self.compaction_lag_ms())
     }

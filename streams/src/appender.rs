@@ -17,10 +17,11 @@ use crate::reply::Failure;
 /// shorter than callers wait before they retry.
 const ANSWER_LIFETIME: Duration = Duration::from_millis(500);
 /// How long a request is held back. It outlasts an election, and equals the wait of a read.
-const HOLD_MAX: Duration = Duration::from_secs(10);
+pub(crate) const HOLD_MAX: Duration = Duration::from_secs(10);
 
 pub(crate) struct Appender {
     log: Client,
+    as_service: Client,
     contact: Mutex<Contact>,
     append_ended: Notify,
     /// The queue of requests that are held back. Only its first one asks the log.
@@ -51,7 +52,13 @@ impl Drop for InFlight<'_> {
 
 impl Appender {
     pub(crate) fn new(log: Client) -> Self {
-        Self { log, contact: Mutex::default(), append_ended: Notify::new(), held: ().into() }
+        Self {
+            as_service: log.as_service(),
+            log,
+            contact: Mutex::default(),
+            append_ended: Notify::new(),
+            held: ().into(),
+        }
     }
 
     /// Waits until the log has answered lately. It fails with 503, since nothing was written.
@@ -81,10 +88,14 @@ impl Appender {
         }
     }
 
-    pub(crate) async fn append(&self, entry: impl Into<Bytes>) -> Result<(), AppendError> {
+    pub(crate) async fn append(
+        &self,
+        entry: impl Into<Bytes>,
+        is_marked: bool,
+    ) -> Result<(), AppendError> {
         self.contact.lock().in_flight += 1;
         let _in_flight = InFlight(self);
-        self.log.append(entry).await?;
+        if is_marked { &self.as_service } else { &self.log }.append(entry).await?;
         self.contact.lock().answered_at = Some(Instant::now());
         Ok(())
     }

@@ -2,11 +2,14 @@
 //!
 //! Keeps:  outcomes depend on the log alone. No entry makes it fail, whoever has written it.
 
+use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Rows, Schema, Writable};
 use redb::WriteTransaction;
 
+use crate::chunks::{Chunk, Head, Switched, piece_id, stream_id};
 use crate::command::{Action, Append, Command, Create, Progress, RequestKey};
-use crate::error::StoreError;
+use crate::error::{Damage, StoreError};
+use crate::fetch::ForkBase;
 use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
 use crate::rules::{Outcome, Rejection, Stream};
 
@@ -33,14 +36,36 @@ pub(crate) struct Machine<'a> {
     pieces: Rows<Writable<'a>, PieceKey, u64>,
     deadlines: Rows<Writable<'a>, (u64, u64), ()>,
     garbage: Rows<Writable<'a>, u64, ()>,
+    /// After the switch: changes to sequences that are not made yet.
+    steps: Option<Vec<Step>>,
     /// The streams whose readers must look again.
     pub(crate) changed: Vec<u64>,
 }
 
-/// Data of a request that lies in [`DATA`].
+/// Data of a request, by the offset of its entry. Before the switch it lies in [`DATA`].
+#[derive(Clone, Copy)]
 struct Piece {
     offset: u64,
     length: u64,
+}
+
+/// A command as it lies in the log.
+pub(crate) struct Located<'a> {
+    /// The offset of its entry, and that of its data.
+    pub(crate) at: u64,
+    pub(crate) data_offset: u64,
+    pub(crate) command: Command,
+    pub(crate) data: &'a [u8],
+    /// After the switch apply cannot read, so a fork comes with this.
+    pub(crate) fork_base: ForkBase,
+}
+
+/// A change to the sequences. Those of one command are made at once, so that readers wait little.
+enum Step {
+    Keep { piece: u64 },
+    Drop { piece: u64 },
+    Join { piece: u64, stream: u64, position: u64, ends_append: bool },
+    Delete { stream: u64 },
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -64,6 +89,7 @@ impl<'a> Machine<'a> {
             pieces: PIECES.write(transaction)?,
             deadlines: DEADLINES.write(transaction)?,
             garbage: GARBAGE.write(transaction)?,
+            steps: None,
             changed: Vec::new(),
         })
     }
@@ -76,19 +102,44 @@ impl<'a> Machine<'a> {
         of_pages + of_requests + self.deadlines.growth() + self.garbage.growth()
     }
 
-    /// Carries out the command of the entry at `offset`.
+    pub(crate) fn has_data(&self) -> Result<bool, StoreError> {
+        Ok(self.pages.data.count()? > 0)
+    }
+
+    /// The sequences that the streams in the store become. Pieces go into memory at once.
+    pub(crate) fn switch(&mut self, takes_unmarked: bool) -> Result<Switched, StoreError> {
+        let mut sequences = Sequences::default();
+        for row in self.pages.streams.starting_at(&0)? {
+            let (id, Stream { base, tail, .. }) = row?;
+            if base < tail {
+                sequences.inherit(stream_id(id), base.cast_signed()..tail.cast_signed());
+            }
+        }
+        for row in self.pieces.starting_at(&((0, 0), 0))? {
+            let ((_, offset), _) = row?;
+            let data = self.pages.data.get(&offset)?.ok_or(Damage::Index)?;
+            Chunk::inherited(offset, data).keep(offset, &mut sequences);
+        }
+        Ok(Switched { head: Head::new(takes_unmarked), sequences })
+    }
+
+    /// Carries out a command. After the switch, [`Self::finish`] must follow.
     pub(crate) fn apply(
         &mut self,
-        offset: u64,
-        command: &Command,
-        data: &[u8],
+        located: &Located<'_>,
+        is_switched: bool,
     ) -> Result<Outcome, StoreError> {
+        let &Located { at: offset, ref command, data, .. } = located;
+        self.steps = is_switched.then(Vec::new);
         let request = command.request;
         let own = (!data.is_empty()).then_some(Piece { offset, length: data.len() as u64 });
         if let Some(own) = &own {
-            self.pages.data.insert(&offset, &data.to_vec())?;
+            if !is_switched {
+                self.pages.data.insert(&offset, &data.to_vec())?;
+            }
             if matches!(command.action, Action::Piece) {
                 self.pieces.insert(&(request, offset), &own.length)?;
+                self.steps.iter_mut().for_each(|it| it.push(Step::Keep { piece: offset }));
                 self.drop_pieces(command.now_ms.saturating_sub(PIECES_KEPT_MS))?;
                 return Ok(Outcome::Done);
             }
@@ -101,13 +152,17 @@ impl<'a> Machine<'a> {
         }
         let is_whole = body.len() == command.pieces;
         body.extend(own);
-        let outcome = match is_whole.then(|| self.decide(offset, command, &mut body)) {
+        let outcome = match is_whole.then(|| self.decide(located, &mut body)) {
             Some(Ok(outcome)) => outcome,
             Some(Err(NotDone::Refused(refusal))) => Outcome::Refused(refusal),
             Some(Err(NotDone::Store(error))) => return Err(error),
             None => Outcome::Refused(Rejection::PiecesLost),
         };
         for unused in body {
+            if let Some(steps) = &mut self.steps {
+                steps.push(Step::Drop { piece: unused.offset });
+                continue;
+            }
             // They become garbage, like a stream that this entry has made and deleted.
             self.pages.chunks.insert(&(offset, unused.offset), &(unused.offset, false))?;
             self.garbage.insert(&offset, &())?;
@@ -115,22 +170,41 @@ impl<'a> Machine<'a> {
         Ok(outcome)
     }
 
-    /// Takes `body` if it becomes part of a stream.
-    fn decide(
+    /// Makes the last command's changes to the sequences.
+    pub(crate) fn finish(
         &mut self,
-        offset: u64,
-        command: &Command,
-        body: &mut Vec<Piece>,
-    ) -> Result<Outcome, NotDone> {
-        let now_ms = command.now_ms;
+        located: &Located<'_>,
+        Switched { head, sequences }: &mut Switched,
+    ) {
+        let own = || Chunk::new(located.at, located.data_offset, located.data);
+        located.fork_base.oldest_read.into_iter().for_each(|it| head.note_read(located.at, it));
+        for step in self.steps.take().unwrap_or_default() {
+            match step {
+                Step::Keep { piece } => own().keep(piece, sequences),
+                Step::Drop { piece } => sequences.delete(piece_id(piece)),
+                Step::Delete { stream } => sequences.delete(stream_id(stream)),
+                Step::Join { piece, stream, position, ends_append } => {
+                    let chunk = if piece == located.at {
+                        Some(own())
+                    } else {
+                        Chunk::take(piece, sequences)
+                    };
+                    let row = chunk.map(|it| it.row(position, ends_append));
+                    row.into_iter().for_each(|row| sequences.push(stream_id(stream), row));
+                }
+            }
+        }
+    }
+
+    /// Takes `body` if it becomes part of a stream.
+    fn decide(&mut self, located: &Located<'_>, body: &mut Vec<Piece>) -> Result<Outcome, NotDone> {
+        let (command, now_ms) = (&located.command, located.command.now_ms);
         Ok(match (&command.action, self.find(&command.path, now_ms)?) {
             (Action::Tick | Action::Piece, _) => {
                 self.expire(now_ms)?;
                 Outcome::Done
             }
-            (Action::Create(create), None) => {
-                Outcome::Created(self.create(offset, command, create, body)?)
-            }
+            (Action::Create(create), None) => Outcome::Created(self.create(located, create, body)?),
             (Action::Create(_), Some(stream)) if stream.is_deleted => {
                 Outcome::Refused(Rejection::HasForks)
             }
@@ -166,8 +240,7 @@ impl<'a> Machine<'a> {
 
     fn create(
         &mut self,
-        id: u64,
-        command: &Command,
+        &Located { at: id, ref command, fork_base, .. }: &Located<'_>,
         create: &Create,
         body: &mut Vec<Piece>,
     ) -> Result<Stream, NotDone> {
@@ -190,8 +263,11 @@ impl<'a> Machine<'a> {
             source.admits_fork(create)?;
             let offset = *fork.position.get_or_insert((source.family, source.tail));
             let position = source.position(offset).ok_or(Rejection::Position)?;
-            stream.base =
-                self.pages.advance(&source, position, fork.further)?.ok_or(Rejection::Position)?;
+            let base = match self.steps {
+                Some(_) => fork_base.position,
+                None => self.pages.advance(&source, position, fork.further)?,
+            };
+            stream.base = base.ok_or(Rejection::Position)?;
             stream.tail = stream.base;
             stream.parent = Some(source.id);
             stream.family = source.family;
@@ -239,8 +315,21 @@ impl<'a> Machine<'a> {
     ) -> Result<(), StoreError> {
         let last = body.last().map(|piece| piece.offset);
         for Piece { offset, length } in body.drain(..) {
+            let (position, ends_append) = (stream.tail, Some(offset) == last);
             stream.tail += length;
-            self.pages.chunks.insert(&(stream.id, stream.tail), &(offset, Some(offset) == last))?;
+            match &mut self.steps {
+                Some(steps) => {
+                    steps.push(Step::Join {
+                        piece: offset,
+                        stream: stream.id,
+                        position,
+                        ends_append,
+                    });
+                }
+                None => {
+                    self.pages.chunks.insert(&(stream.id, stream.tail), &(offset, ends_append))?
+                }
+            }
         }
         stream.renew(now_ms);
         self.changed.push(stream.id);
@@ -259,6 +348,7 @@ impl<'a> Machine<'a> {
             self.pages.paths.remove(&stream.path)?;
             self.pages.streams.remove(&stream.id)?;
             self.garbage.insert(&stream.id, &())?;
+            self.steps.iter_mut().for_each(|it| it.push(Step::Delete { stream: stream.id }));
             let parent = stream.parent.map_or(Ok(None), |id| self.pages.stream(id))?;
             let Some(parent) = parent else { return Ok(()) };
             stream = Stream { forks: parent.forks - 1, ..parent };
@@ -285,6 +375,7 @@ impl<'a> Machine<'a> {
         let is_old = |((began, _), _): &PieceKey| *began < before_ms;
         for ((_, offset), _) in self.pieces.extract(&((0, 0), 0), is_old, STEP_ROWS)? {
             self.pages.data.remove(&offset)?;
+            self.steps.iter_mut().for_each(|it| it.push(Step::Drop { piece: offset }));
         }
         Ok(())
     }

@@ -7,13 +7,14 @@ use redb::{Database, ReadableDatabase as _};
 
 use crate::error::{GatewayError, StoreError};
 use crate::pages::View;
-use crate::store::{FILE, Layout, TABLES, open_verified};
+use crate::store::{FILE, open_verified};
+use crate::tables::Layout;
 
 /// The most streams that a report names.
 const NAMED_MAX: usize = 100;
 
 /// Reads all of the store in `dir`, and compares it with its checksums. It changes nothing, unless
-/// the gateway was killed: then the store first returns to its last checkpoint, as at a start.
+/// the gateway was killed: then the store first returns to its last sync, as at a start.
 ///
 /// # Errors
 /// [`GatewayError::DamagedStreams`] or [`GatewayError::Store`] if it is not sound.
@@ -41,11 +42,9 @@ fn check_rows(file: &Path) -> Result<(), StoreError> {
         opened => opened?,
     };
     let transaction = database.begin_read()?;
-    if Layout::of(&transaction)? == Layout::Current {
-        // The database's checksums do not show damage in a page that was written again since.
-        for table in TABLES {
-            table.read(&transaction)?.starting_at(&Vec::new())?.try_for_each(|it| it.map(drop))?;
-        }
+    // The database's checksums do not show damage in a page that was written again since.
+    for table in Layout::of(&transaction)?.tables() {
+        table.read(&transaction)?.starting_at(&Vec::new())?.try_for_each(|it| it.map(drop))?;
     }
     Ok(())
 }
@@ -57,7 +56,9 @@ fn damaged_streams(file: &Path) -> Result<Vec<String>, StoreError> {
     let mut paths = Vec::new();
     for row in view.streams.starting_at(&0)? {
         let (_, stream) = row?;
-        if view.walk(&stream, stream.base..stream.tail, |_, _| true).is_err() {
+        let chunks = view.chunks.starting_at(&(stream.id, 0))?;
+        let mut own = chunks.map_while(|it| it.ok().filter(|((id, _), _)| *id == stream.id));
+        if own.any(|(_, (offset, _))| view.data.get(&offset).is_err()) {
             paths.push(stream.path);
         }
         if paths.len() == NAMED_MAX {

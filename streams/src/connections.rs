@@ -5,7 +5,7 @@ use std::sync::Arc;
 use loglog_gateway::Port;
 use loglog_ingress::counted::gateway::{FROM_STORE, TO_LOG};
 use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST};
-use loglog_ingress::{Permit, Quota, Slot};
+use loglog_ingress::{Owner, Permit, Quota, Slot};
 use loglog_platform::clock::now_us;
 use tokio::time::timeout;
 
@@ -46,6 +46,10 @@ impl Connection {
         self.among.port.scheduler.in_turns(self.slot.owner(), work).await
     }
 
+    pub(crate) fn owner(&self) -> Owner {
+        self.slot.owner()
+    }
+
     /// A caller with rights uses the connection.
     pub(crate) fn note_use(&self) {
         self.slot.identify(self.slot.owner());
@@ -66,7 +70,6 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt as _;
-    use loglog_ingress::Owner;
 
     use super::*;
 

@@ -38,20 +38,34 @@ pub enum GatewayError {
     )]
     OtherLog,
     #[error(
-        "the store needs the log from offset {offset} on, and that starts at {start}: name the \
-         log's archive in --endpoints, or copy the folder of another gateway. If the trimmed part \
-         had no streams, use --no-streams-trimmed"
+        "the log is trimmed up to offset {start}, and has no checkpoint of streams: name the log's \
+         archive in --endpoints, or copy the folder of another gateway. If the trimmed part had no \
+         streams, use --no-streams-trimmed"
     )]
-    Trimmed { offset: Offset, start: Offset },
+    Trimmed { start: Offset },
+    #[error(
+        "the store in --data is damaged or lags, and the log is trimmed up to offset {start} \
+         without a checkpoint of streams: name the log's archive in --endpoints, or copy the folder \
+         of another gateway. To give up all streams instead, start with an empty folder and \
+         --no-streams-trimmed"
+    )]
+    Lost { start: Offset },
+    #[error(
+        "it is trimmed up to offset {start}, and has no checkpoint of streams yet. A gateway that \
+         has its store writes one. To give up all streams instead, run `loglog names release \
+         streams/checkpoint --accept-loss`, and start with --no-streams-trimmed"
+    )]
+    NoCheckpointYet { start: Offset },
+    #[error("an earlier release has taken the store past the log's switch to blocks")]
+    Outdated,
     #[error(transparent)]
     Log(loglog_client::Error),
 }
 
 impl From<loglog_client::Error> for GatewayError {
     fn from(error: loglog_client::Error) -> Self {
-        use loglog_client::Error::{BeyondEnd, OtherHistory, Trimmed};
+        use loglog_client::Error::{BeyondEnd, OtherHistory};
         match error {
-            Trimmed { offset, start } => Self::Trimmed { offset, start },
             BeyondEnd { .. } | OtherHistory { .. } => Self::OtherLog,
             error => Self::Log(error),
         }

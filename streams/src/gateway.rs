@@ -9,46 +9,48 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::StreamExt as _;
 use hyper::StatusCode;
-use loglog_client::{Client, Entry, Offset};
-use loglog_gateway::{
-    APPLY_TIMEOUT, LastEntry, Outcomes, Progress, WaitLists, ready_entries, resume_at,
-};
+use loglog_client::{Client, Entry, Error, Offset};
+use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
+use loglog_gateway::cleaner::{Cleaner, STREAMS};
+use loglog_gateway::{APPLY_TIMEOUT, Outcomes, Progress, WaitLists, contained, ready_entries};
+use loglog_ingress::Owner;
+use loglog_proto::entry::PREFIX;
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::appender::Appender;
-use crate::command::{Action, Command, RequestKey};
+use crate::appender::{Appender, HOLD_MAX};
+use crate::chunks::is_sound;
+use crate::command::{Action, Command, Create, Fork, RequestKey};
 use crate::connections::{Connection, Direction};
 use crate::error::{GatewayError, StoreError};
-use crate::options::Options;
+use crate::fetch::{FetchError, Fetcher, ForkBase};
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
 use crate::upkeep;
 
 /// A gateway that was killed applies the entries of this time again.
-pub(crate) const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a read waits for the renewal of its stream. It goes on if the log takes no appends.
 const TOUCH_WAIT: Duration = Duration::from_millis(400);
 /// Each save of the cursor adds an entry to the log.
 const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
-/// The wait before another attempt to reach a node at the start.
-const START_RETRY_WAIT: Duration = Duration::from_millis(200);
-/// How often a gateway says that it still waits for one.
-const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) struct Gateway {
+    /// A service's client.
     pub(crate) log: Client,
     appender: Appender,
-    pub(crate) store: Store,
+    pub(crate) store: Arc<Store>,
+    pub(crate) cleaner: Cleaner,
+    pub(crate) fetcher: Fetcher,
     /// The end of the last entry in the store. No entry is applied while this is locked.
     pub(crate) position: tokio::sync::Mutex<Offset>,
     /// Locked while damage is mended.
     pub(crate) mending: tokio::sync::Mutex<()>,
     pub(crate) progress: Arc<Progress>,
-    /// The store's last checkpoint has all commands before this offset.
+    /// The store's last sync has all commands before this offset.
     saved: watch::Sender<Offset>,
     outcomes: Outcomes<RequestKey, Outcome>,
     /// By the id of their stream.
@@ -56,6 +58,22 @@ pub(crate) struct Gateway {
     /// Streams whose time to live is being renewed.
     touched: Mutex<HashSet<u64>>,
     is_stopping: AtomicBool,
+    has_history: AtomicBool,
+    /// Whether the log has switched, or is known not to for now. No write is taken before.
+    pub(crate) is_settled: watch::Sender<bool>,
+    pub(crate) switch_trouble: Mutex<Option<String>>,
+    cursor_trouble: Mutex<Option<String>>,
+}
+
+pub(crate) fn tell(text: &str) {
+    let _ = writeln!(stderr(), "loglog-streams: {text}");
+}
+
+/// Runs `work` on a thread that may wait for the disk.
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, StoreError> {
+    tokio::task::spawn_blocking(|| contained(work)).await.map_err(std::io::Error::other)?
 }
 
 pub(crate) fn now_ms() -> u64 {
@@ -69,31 +87,28 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
 }
 
 impl Gateway {
-    /// Waits until a node answers, and checks that the log continues `store`.
-    pub(crate) async fn open(
-        log: Client,
-        store: Store,
-        options: &Options,
-    ) -> Result<Arc<Self>, GatewayError> {
-        let state = store.state()?;
-        let mut told_at = None::<Instant>;
-        let applied = loop {
-            match Self::find_start(&log, state.last_entry(), options).await {
-                Err(GatewayError::Log(error)) if error.is_retryable() => {
-                    if told_at.is_none_or(|at| at.elapsed() >= REMINDER_INTERVAL) {
-                        let _ = writeln!(stderr(), "loglog-streams: waiting for the log: {error}");
-                        told_at = Some(Instant::now());
-                    }
-                    sleep(START_RETRY_WAIT).await;
-                }
-                found => break found?,
-            }
-        };
+    /// For a store that `log` continues at `applied`.
+    pub(crate) fn new(
+        log: &Client,
+        store: Arc<Store>,
+        applied: Offset,
+        cleaner_unit: Option<u64>,
+    ) -> Result<Arc<Self>, StoreError> {
+        let (state, service) = (store.state()?, log.as_service());
+        let progress = Progress::new(service.clone(), applied);
         Ok(Arc::new(Self {
-            progress: Progress::new(log.clone(), applied),
+            cleaner: Cleaner::new(
+                STREAMS,
+                service.clone(),
+                Arc::clone(&progress),
+                is_sound,
+                cleaner_unit,
+            ),
+            progress,
             appender: Appender::new(log.clone()),
-            log,
+            log: service,
             store,
+            fetcher: Fetcher::default(),
             position: state.end().into(),
             mending: ().into(),
             saved: watch::Sender::new(applied),
@@ -101,32 +116,29 @@ impl Gateway {
             readers: WaitLists::default(),
             touched: Mutex::default(),
             is_stopping: AtomicBool::new(false),
+            has_history: AtomicBool::new(state.last.is_some()),
+            is_settled: watch::Sender::new(false),
+            switch_trouble: Mutex::default(),
+            cursor_trouble: Mutex::default(),
         }))
     }
 
-    /// The offset from which the log is to be applied. The cursor is set to it.
-    async fn find_start(
-        log: &Client,
-        last: Option<LastEntry>,
-        options: &Options,
-    ) -> Result<Offset, GatewayError> {
-        // Unlike a request, this fails at once if no node answers.
-        log.welcome().await?;
-        // This also refuses the archive of another log.
-        let start = log.known_ends().await?.start;
-        if let Some(last) = last {
-            last.check(log).await?;
-        }
-        let applied = match last {
-            Some(last) => last.end,
-            None if options.no_streams_trimmed => start,
-            None => Offset::ZERO,
-        };
-        let applied = resume_at(log, applied).await?;
-        if let Some(name) = &options.cursor {
-            log.set_cursor(name, applied).await?;
-        }
-        Ok(applied)
+    /// Whether the log may have had streams before the switch, and so a released gateway.
+    pub(crate) fn may_have_older_peers(&self) -> bool {
+        self.has_history.load(SeqCst)
+    }
+
+    /// Why an operator must look, if so.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        let own = [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
+        let all: Vec<_> = own.into_iter().chain([self.cleaner.trouble()]).flatten().collect();
+        (!all.is_empty()).then(|| all.join(". Also, "))
+    }
+
+    /// Waits until the streams have their hold, or are known to get none.
+    pub(crate) async fn settled(&self) {
+        // The gateway has the sender.
+        let _ = self.is_settled.subscribe().wait_for(|it| *it).await;
     }
 
     /// Ends all live reads, also later ones, as soon as they have sent what they hold.
@@ -144,47 +156,101 @@ impl Gateway {
         self: &Arc<Self>,
         work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let gateway = Arc::clone(self);
-        let done = tokio::task::spawn_blocking(move || work(&gateway.store)).await;
-        done.map_err(std::io::Error::other)?
+        let store = Arc::clone(&self.store);
+        blocking(move || work(&store)).await
     }
 
     /// Applies the log to the store, for ever.
     pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
         let mut end = *self.saved.borrow();
         let mut follow = self.log.follow(end).fuse();
-        let (mut checkpoint_at, mut has_garbage) = (Instant::now(), true);
+        let (mut sync_at, mut has_garbage) = (Instant::now(), true);
         loop {
-            let until = if has_garbage { Instant::now() } else { checkpoint_at };
+            let until = if has_garbage { Instant::now() } else { sync_at };
             let entries = timeout_at(until, ready_entries(&mut follow)).await;
             let entries = entries.unwrap_or(Ok(Vec::new()))?;
             end = entries.last().map_or(end, |last| last.end);
             if has_garbage || !entries.is_empty() {
-                has_garbage = self.apply(entries).await?;
-                self.progress.advance(end);
+                has_garbage = self.apply_all(entries).await?;
             }
-            if Instant::now() >= checkpoint_at {
+            if Instant::now() >= sync_at {
                 if end > *self.saved.borrow() {
-                    self.with_store(Store::checkpoint).await?;
+                    self.with_store(Store::sync).await?;
                     self.saved.send_replace(end);
                 }
-                checkpoint_at = Instant::now() + CHECKPOINT_INTERVAL;
+                sync_at = Instant::now() + SYNC_INTERVAL;
             }
         }
     }
 
+    /// Returns whether the store has garbage left. A fork begins a transaction of its own, since
+    /// its source may have to be read from the log first.
+    async fn apply_all(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, GatewayError> {
+        let (mut batch, mut fork_base) = (Vec::new(), ForkBase::default());
+        for entry in entries {
+            self.cleaner.note(&entry);
+            if let Some((command, data)) = Command::decode(&entry.payload) {
+                self.has_history.store(true, SeqCst);
+                if data.len() > INLINE_BYTES_MAX {
+                    let within = PREFIX + entry.payload.len() - data.len();
+                    self.fetcher.note_body(entry.offset.get() + within as u64, data);
+                }
+                if let Action::Create(Create { fork: Some(fork), .. }) = &command.action {
+                    if !batch.is_empty() {
+                        self.apply(std::mem::take(&mut batch), fork_base).await?;
+                    }
+                    fork_base = self.read_for_fork(&entry, fork).await?;
+                }
+            }
+            batch.push(entry);
+        }
+        Ok(self.apply(batch, fork_base).await?)
+    }
+
+    /// To pass over a command would make this gateway disagree with the others, so it insists.
+    async fn read_for_fork(
+        self: &Arc<Self>,
+        entry: &Entry,
+        fork: &Fork,
+    ) -> Result<ForkBase, GatewayError> {
+        let counts = self.store.switched(|it| Some(it.head.takes_unmarked || entry.is_service()));
+        let mut is_told = false;
+        while counts == Some(true) {
+            match self.fork_base(Owner::SERVER, fork).await {
+                Ok(base) => return Ok(base),
+                Err(FetchError::Store(error)) => return Err(error.into()),
+                Err(FetchError::Log(ReadError::Log(error @ Error::Trimmed { .. }))) => {
+                    return Err(error.into());
+                }
+                Err(error) if !std::mem::replace(&mut is_told, true) => {
+                    tell(&format!("the fork at offset {} waits: {error}", entry.offset));
+                }
+                Err(_) => {}
+            }
+            sleep(SYNC_INTERVAL).await;
+        }
+        Ok(ForkBase::default())
+    }
+
     /// Returns whether the store has garbage left.
-    async fn apply(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, StoreError> {
+    async fn apply(
+        self: &Arc<Self>,
+        entries: Vec<Entry>,
+        fork_base: ForkBase,
+    ) -> Result<bool, StoreError> {
         let (entries, mut mended) = (Arc::new(entries), None);
         let applied = loop {
             let (mut position, batch) = (self.position.lock().await, Arc::clone(&entries));
-            match self.with_store(move |store| store.apply(&batch)).await {
+            match self.with_store(move |store| store.apply(&batch, fork_base)).await {
                 Ok(applied) => {
                     *position = entries.last().map_or(*position, |last| last.end);
+                    self.progress.advance(*position);
                     break applied;
                 }
                 // To pass over a command would make this gateway disagree with the others.
-                Err(StoreError::Damaged(damage)) if mended != Some(damage) => {
+                Err(StoreError::Damaged(damage))
+                    if mended != Some(damage) && !self.store.is_switched() =>
+                {
                     drop(position);
                     // If this fails, the next attempt meets the same damage.
                     let _ = upkeep::mend(self).await;
@@ -213,28 +279,36 @@ impl Gateway {
                 && self.catch_up().await.is_ok()
                 && self.submit(&command("", Action::Tick), &[]).await.is_ok();
             if !has_ticked {
-                sleep(CHECKPOINT_INTERVAL).await;
+                sleep(SYNC_INTERVAL).await;
             }
         }
     }
 
-    /// Keeps the cursor with this name at the last checkpoint, for ever.
-    pub(crate) async fn hold(&self, name: Option<&str>) -> Infallible {
+    /// Keeps the cursor with this name at the store's last sync, for ever.
+    pub(crate) async fn keep_cursor(&self, name: Option<&str>) -> Infallible {
         let Some(name) = name else { return std::future::pending().await };
         let mut held = *self.saved.borrow();
         loop {
             sleep(CURSOR_INTERVAL).await;
             let saved = *self.saved.borrow();
-            if saved != held && self.log.set_cursor(name, saved).await.is_ok() {
-                held = saved;
+            if saved == held {
+                continue;
             }
+            let trouble = match self.log.set_cursor(name, saved).await {
+                Err(error) if error.is_retryable() => continue,
+                Err(error) => Some(format!("the nodes refuse the cursor {name}: {error}")),
+                Ok(_) => None,
+            };
+            held = if trouble.is_none() { saved } else { held };
+            let before = std::mem::replace(&mut *self.cursor_trouble.lock(), trouble.clone());
+            trouble.iter().filter(|_| trouble != before).for_each(|why| tell(why));
         }
     }
 
     /// Appends a command to the log, and waits until the store has carried it out.
     async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
         let outcome = self.outcomes.expect(command.request);
-        self.appender.append(command.encode(data)).await?;
+        self.appender.append(command.encode(data), self.store.is_switched()).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
         let outcome = timeout(APPLY_TIMEOUT, outcome.get()).await.ok().flatten();
         outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
@@ -249,7 +323,15 @@ impl Gateway {
     ) -> Result<Outcome, Failure> {
         let bytes = command.work_bytes() + data.len() as u64;
         let credit = connection.credit(Direction::ToLog, bytes).await?;
+        let until = Instant::now() + HOLD_MAX;
         self.appender.admit().await?;
+        let late = |_| Failure::unavailable("this gateway still reads the log: try again");
+        timeout_at(until, self.settled()).await.map_err(late)?;
+        if !data.is_empty() {
+            let loose_memory = || self.store.sequences(|it| it.loose_memory());
+            let may_wait = || Instant::now() < until && !self.is_stopping();
+            self.cleaner.admit(loose_memory, may_wait).await.map_err(Failure::unavailable)?;
+        }
         let (gateway, command) =
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
         let submitted = tokio::spawn(async move {

@@ -61,7 +61,8 @@ mod tests {
 
     use super::*;
     use crate::check::check;
-    use crate::store::{FILE, Store, TABLES};
+    use crate::store::{FILE, Store, lock_folder};
+    use crate::tables::Layout;
 
     fn put<K: Key + 'static, V: Value + 'static>(
         to: &WriteTransaction,
@@ -93,14 +94,15 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         version_1(dir.path());
         check(dir.path()).unwrap();
-        let state = Store::open(dir.path()).unwrap().state().unwrap();
+        let state = Store::open(lock_folder(dir.path()).unwrap()).unwrap().state().unwrap();
         assert!(state.last == Some((11, 12, 13)) && state.bytes > 200, "{state:?}");
         check(dir.path()).unwrap();
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
 
         let database = Database::open(dir.path().join(FILE)).unwrap();
         let from = &database.begin_read().unwrap();
-        assert_eq!(TABLES.map(|table| table.read(from).unwrap().count().unwrap()), [1; 8]);
+        let counts = Layout::WithData.tables().map(|it| it.read(from).unwrap().count().unwrap());
+        assert_eq!(counts.collect::<Vec<_>>(), [1; 8]);
         assert_eq!(PATHS.read(from).unwrap().get(&"/s".to_owned()).unwrap(), Some(1));
         assert_eq!(DATA.read(from).unwrap().get(&2).unwrap().unwrap(), b"amount 1000");
         assert_eq!(CHUNKS.read(from).unwrap().get(&(1, 11)).unwrap(), Some((2, true)));
@@ -122,7 +124,10 @@ mod tests {
         bytes[at + 7] ^= 8;
         fs::write(&file, bytes).unwrap();
         assert!(check(dir.path()).is_err());
-        assert!(matches!(Store::open(dir.path()), Err(StoreError::Damaged(_))));
+        assert!(matches!(
+            Store::open(lock_folder(dir.path()).unwrap()),
+            Err(StoreError::Damaged(_))
+        ));
         let database = Database::open(&file).unwrap();
         assert!(database.begin_read().unwrap().open_table(LAST_ENTRY).is_ok());
     }

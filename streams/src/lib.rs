@@ -5,7 +5,7 @@
 //!
 //! ```text
 //!     PUT, POST, DELETE ─► command ─► log ─► every gateway applies it to its store ─► answer
-//!     GET, HEAD ─► wait until the store has the log's end ─► read the store
+//!     GET, HEAD ─► wait until the store has the log's end ─► read chunks where they lie
 //! ```
 //!
 //! Nothing is decided before the log has ordered it, so any number of gateways agree. Source:
@@ -18,12 +18,17 @@ mod appender;
 mod apply;
 mod body;
 mod check;
+mod checkpoint;
+mod chunks;
+mod cleaning;
 mod command;
 mod connections;
 mod error;
+mod fetch;
 mod gateway;
 mod headers;
 mod legacy;
+mod life;
 mod metrics;
 mod options;
 mod pages;
@@ -33,6 +38,8 @@ mod reply;
 mod rules;
 mod server;
 mod store;
+mod tables;
+mod upgrade;
 mod upkeep;
 mod write;
 

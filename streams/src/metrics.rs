@@ -10,6 +10,8 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
+use crate::gateway::Gateway;
+
 pub(crate) struct Metrics {
     pub(crate) responses: Family<[(&'static str, u16); 1], Counter>,
     pub(crate) append_seconds: Histogram,
@@ -27,7 +29,7 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn text(&self, port: &Port, applied: Offset) -> String {
+    pub(crate) fn text(&self, port: &Port, gateway: Option<&Gateway>) -> String {
         let mut all = Registry::with_prefix("loglog_streams");
         all.register("responses", "Responses by their status", self.responses.clone());
         all.register(
@@ -38,6 +40,7 @@ impl Metrics {
         all.register("stored", "Streams in the store", self.streams.clone());
         let damaged = "Damaged rows that reads have found in the store, and that are not repaired";
         all.register("damaged_rows", damaged, self.damaged_rows.clone());
-        metrics::text(all, port, applied)
+        gateway.inspect(|it| metrics::add_cleaner(&mut all, &it.cleaner));
+        metrics::text(all, port, gateway.map_or(Offset::ZERO, |it| it.progress.applied()))
     }
 }

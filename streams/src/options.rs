@@ -12,7 +12,7 @@ pub struct Options {
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4437")]
     pub listen: SocketAddr,
 
-    /// The folder for this gateway's copy of the streams
+    /// The folder for this gateway's store. If it is lost, the gateway builds it again from the log
     #[arg(long, value_name = "DIR", default_value = "./loglog-streams-data")]
     pub data: PathBuf,
 
@@ -35,7 +35,7 @@ pub struct Options {
     pub allow_origin: Vec<String>,
 
     /// A cursor that delays retention until this gateway has read the entries. Each gateway needs
-    /// its own
+    /// its own. Not needed from cluster level 4 on
     #[arg(long, value_name = "NAME")]
     pub cursor: Option<String>,
 
@@ -43,6 +43,10 @@ pub struct Options {
     /// without it. If it had streams, this gateway will disagree with the others
     #[arg(long)]
     pub no_streams_trimmed: bool,
+
+    /// For tests: the cleaner's sizes are those of a disk with 16 times this many bytes
+    #[arg(long, value_name = "BYTES", hide = true)]
+    pub cleaner_unit: Option<u64>,
 }
 
 impl Default for Options {

@@ -1,10 +1,12 @@
-//! The tables that hold streams, and how a stream is read from them through its forks.
+//! The tables that hold streams, and their data from before the switch.
 
 use std::ops::Range;
 
+use loglog_gateway::blocks::Row;
 use loglog_gateway::rows::{Checked, Field, Readable, Rows, Schema};
 use redb::{ReadTransaction, ReadableTable};
 
+use crate::chunks::{self, Chunk};
 use crate::command::Format;
 use crate::error::{Damage, StoreError};
 use crate::rules::Stream;
@@ -24,7 +26,7 @@ pub(crate) const DATA: Schema<u64, Vec<u8>> = Schema::by_entry("data");
 /// A page ends with the chunk that reaches this size. It is what a slow reader holds in memory.
 pub(crate) const PAGE_BYTES: u64 = 64 << 10;
 /// How far a fork may reach into an append. Every gateway reads that much while all requests wait.
-const ADVANCE_BYTES_MAX: u64 = 2 << 20;
+pub(crate) const ADVANCE_BYTES_MAX: u64 = 2 << 20;
 
 /// The tables of a transaction that reads or writes.
 pub(crate) struct Pages<T> {
@@ -66,90 +68,114 @@ impl<T: ReadableTable<&'static [u8], Checked>> Pages<T> {
         self.streams.get(&id)
     }
 
-    /// Shows `visit` the bytes in `range` chunk by chunk, and whether an append ends there, for as
-    /// long as it returns true.
-    pub(crate) fn walk(
+    /// The streams that have the bytes of `range` in `stream`, each with its part, in their order.
+    pub(crate) fn owners(
         &self,
         stream: &Stream,
         range: Range<u64>,
-        mut visit: impl FnMut(&[u8], bool) -> bool,
-    ) -> Result<(), StoreError> {
-        // Each stream that has some of the bytes, with the end of these. The oldest comes last.
-        let mut owners = vec![(stream.id, range.end)];
+    ) -> Result<Vec<(u64, Range<u64>)>, StoreError> {
+        let mut owners = vec![(stream.id, range.start.max(stream.base)..range.end)];
         let (mut parent, mut inherited) = (stream.parent, stream.base.min(range.end));
         while let Some(id) = parent.filter(|_| range.start < inherited) {
             let older = self.stream(id)?.ok_or(Damage::Index)?;
-            owners.push((id, inherited));
+            owners.push((id, range.start.max(older.base)..inherited));
             (parent, inherited) = (older.parent, older.base.min(inherited));
         }
-        let mut at = range.start;
-        for (id, end) in owners.into_iter().rev() {
-            let mut chunks = self.chunks.starting_at(&(id, at + 1))?;
-            while at < end {
-                let chunk = chunks.next().transpose()?.filter(|((owner, _), _)| *owner == id);
-                let ((_, chunk_end), (offset, is_last)) = chunk.ok_or(Damage::Index)?;
-                let bytes = self.data.get(&offset)?.ok_or(Damage::Index)?;
-                let to = chunk_end.min(end);
-                let index =
-                    |position| bytes.len().checked_sub(usize::try_from(chunk_end - position).ok()?);
-                let (first, last) = index(at).zip(index(to)).ok_or(Damage::Index)?;
-                at = to;
-                if !visit(&bytes[first..last], is_last || at == end) {
-                    return Ok(());
-                }
-            }
+        Ok(owners.into_iter().rev().filter(|(_, part)| !part.is_empty()).collect())
+    }
+
+    /// Shows `visit` the stored chunks of the stream `id` that have a position in `range`, up to
+    /// the one that reaches position `enough`.
+    pub(crate) fn walk_own(
+        &self,
+        id: u64,
+        range: Range<u64>,
+        enough: u64,
+        mut visit: impl FnMut(Row),
+    ) -> Result<(), StoreError> {
+        let (mut at, end) = (range.start, range.end.min(enough));
+        if at >= end {
+            return Ok(());
+        }
+        let mut chunks = self.chunks.starting_at(&(id, at + 1))?;
+        while at < end {
+            let chunk = chunks.next().transpose()?.filter(|((owner, _), _)| *owner == id);
+            let ((_, chunk_end), (offset, is_last)) = chunk.ok_or(Damage::Index)?;
+            let bytes = self.data.get(&offset)?.ok_or(Damage::Index)?;
+            let base = chunk_end.checked_sub(bytes.len() as u64).filter(|base| *base <= at);
+            visit(Chunk::inherited(offset, bytes).row(base.ok_or(Damage::Index)?, is_last));
+            at = chunk_end;
         }
         Ok(())
     }
 
-    /// The first page of `range`. Of JSON it has whole messages.
-    pub(crate) fn page(&self, stream: &Stream, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
-        let mut page = Vec::new();
-        self.walk(stream, range, |bytes, _| {
-            page.extend_from_slice(bytes);
-            (page.len() as u64) < PAGE_BYTES
-        })?;
-        Ok(page)
-    }
-
-    /// Whether a read or a fork may begin at `position`.
-    pub(crate) fn is_boundary(&self, stream: &Stream, position: u64) -> Result<bool, StoreError> {
-        if stream.format() != Format::Json || position == 0 || position >= stream.tail {
-            return Ok(position <= stream.tail);
+    /// Before the switch: the chunks in `range`, each with whether an append or `range` ends there.
+    pub(crate) fn stored(
+        &self,
+        stream: &Stream,
+        range: Range<u64>,
+    ) -> Result<Vec<(bytes::Bytes, bool)>, StoreError> {
+        let mut found = Vec::new();
+        for (id, part) in self.owners(stream, range)? {
+            self.walk_own(id, part.clone(), u64::MAX, |row| {
+                let own = part.start.max(row.base.cast_unsigned())..part.end;
+                let is_last = chunks::ends_append(&row) || row.bytes_so_far >= part.end;
+                found.extend(chunks::slice(&row, &own).map(|bytes| (bytes, is_last)));
+            })?;
         }
-        Ok(self.page(stream, position - 1..position)? == b"\n")
+        Ok(found)
     }
 
-    /// The position `count` bytes or JSON messages after `position`, within one append.
+    /// Before the switch: the position `count` bytes or JSON messages after `position`.
     pub(crate) fn advance(
         &self,
         stream: &Stream,
         position: u64,
         count: u64,
     ) -> Result<Option<u64>, StoreError> {
-        if !self.is_boundary(stream, position)? {
-            return Ok(None);
+        let is_boundary = match stream.is_boundary(position) {
+            Some(is_boundary) => is_boundary,
+            None => self.stored(stream, position - 1..position)?.iter().all(|it| it.0 == "\n"),
+        };
+        let mut advance = Advance::new(stream.format() == Format::Json, position, count);
+        if is_boundary && count > 0 {
+            let chunks =
+                self.stored(stream, position..stream.tail.min(position + ADVANCE_BYTES_MAX))?;
+            chunks.iter().all(|(bytes, is_last)| advance.pass(bytes, *is_last));
         }
-        let is_json = stream.format() == Format::Json;
-        let (mut at, mut left) = (position, count);
-        self.walk(
-            stream,
-            position..stream.tail.min(position + ADVANCE_BYTES_MAX),
-            |bytes, is_last| {
-                let mut taken = bytes.len() as u64;
-                if is_json {
-                    let wanted = usize::try_from(left).unwrap_or(usize::MAX);
-                    let lines = bytes.split_inclusive(|byte| *byte == b'\n').take(wanted);
-                    let lines = lines.filter(|line| line.ends_with(b"\n"));
-                    taken = lines.inspect(|_| left -= 1).map(|line| line.len() as u64).sum();
-                } else {
-                    taken = taken.min(left);
-                    left -= taken;
-                }
-                at += taken;
-                left > 0 && !is_last
-            },
-        )?;
-        Ok((left == 0).then_some(at))
+        Ok(advance.position().filter(|_| is_boundary))
+    }
+}
+
+/// Counts off bytes or JSON messages within one append.
+pub(crate) struct Advance {
+    is_json: bool,
+    at: u64,
+    left: u64,
+}
+
+impl Advance {
+    pub(crate) const fn new(is_json: bool, position: u64, count: u64) -> Self {
+        Self { is_json, at: position, left: count }
+    }
+
+    /// Takes the next chunk, and returns whether it wants another.
+    pub(crate) fn pass(&mut self, bytes: &[u8], ends_append: bool) -> bool {
+        if self.is_json {
+            let wanted = usize::try_from(self.left).unwrap_or(usize::MAX);
+            let lines = bytes.split_inclusive(|byte| *byte == b'\n').take(wanted);
+            for line in lines.filter(|line| line.ends_with(b"\n")) {
+                (self.at, self.left) = (self.at + line.len() as u64, self.left - 1);
+            }
+        } else {
+            let taken = self.left.min(bytes.len() as u64);
+            (self.at, self.left) = (self.at + taken, self.left - taken);
+        }
+        self.left > 0 && !ends_append
+    }
+
+    /// `None` if the append has ended too early.
+    pub(crate) fn position(&self) -> Option<u64> {
+        (self.left == 0).then_some(self.at)
     }
 }

@@ -19,7 +19,6 @@ use crate::gateway::{Gateway, command, now_ms};
 use crate::pages::PAGE_BYTES;
 use crate::reply::{Failure, Reply};
 use crate::rules::{Rejection, Stream};
-use crate::store::Store;
 use crate::{headers, paths};
 
 /// How long a live read stays silent: less than proxies allow.
@@ -85,7 +84,7 @@ pub(crate) async fn get(
     let stream = find(gateway, head.uri.path(), &permit).await?;
     let at =
         position.map_or(Some(stream.tail), |it| stream.position(it)).ok_or(Rejection::Recreated)?;
-    if !gateway.store.read(|view| view.is_boundary(&stream, at))? {
+    if !gateway.is_boundary(permit.connection.owner(), &stream, at).await? {
         return Err(Rejection::Position.into());
     }
     let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, held: 0, permit };
@@ -184,19 +183,19 @@ impl Reader {
     /// The first page of the bytes from `from` to `to`.
     async fn page(&self, from: u64, to: u64) -> Result<Vec<u8>, Failure> {
         self.permit.check()?;
-        let id = self.stream.id;
-        let read = move |store: &Store| {
-            store.read(|view| view.stream(id)?.map(|it| view.page(&it, from..to)).transpose())
-        };
+        let connection = &self.permit.connection;
+        let (gateway, owner, id) = (Arc::clone(&self.gateway), connection.owner(), self.stream.id);
         // What live readers wait for was just written, so it is in memory.
-        let is_new = self.stream.tail - from < PAGE_BYTES / 16;
-        let page = if is_new {
-            read(&self.gateway.store)
-        } else {
-            let credit = self.permit.connection.credit(Direction::FromStore, PAGE_BYTES).await?;
-            self.gateway.with_store(move |store| read(store).inspect(|_| drop(credit))).await
-        };
-        Ok(page?.ok_or(Rejection::Missing)?)
+        if self.stream.tail - from < PAGE_BYTES / 16 {
+            return Ok(gateway.page(owner, id, from..to).await?);
+        }
+        // The work holds the credit, also if its client hangs up.
+        let credit = connection.credit(Direction::FromStore, PAGE_BYTES).await?;
+        let reading = tokio::spawn(async move {
+            let _credit = credit;
+            gateway.page(owner, id, from..to).await
+        });
+        Ok(reading.await.map_err(Failure::unavailable)??)
     }
 
     /// The next page before `end`. JSON messages get the commas and brackets of an array.

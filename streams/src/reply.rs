@@ -11,8 +11,10 @@ use hyper::body::Frame;
 use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode};
 use loglog_client::AppendError;
+use loglog_gateway::blocks::ReadError;
 
 use crate::error::StoreError;
+use crate::fetch::FetchError;
 use crate::rules::Rejection;
 
 #[must_use]
@@ -120,6 +122,17 @@ impl From<Rejection> for Failure {
             | Rejection::Gap { .. } => StatusCode::CONFLICT,
         };
         Self { status, message: refusal.to_string(), refusal: Some(refusal) }
+    }
+}
+
+impl From<FetchError> for Failure {
+    fn from(error: FetchError) -> Self {
+        match error {
+            FetchError::Store(error) => error.into(),
+            FetchError::Missing => Rejection::Missing.into(),
+            FetchError::Log(ReadError::Log(error)) if error.is_retryable() => error.into(),
+            FetchError::Log(error) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error),
+        }
     }
 }
 

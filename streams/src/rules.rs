@@ -87,6 +87,12 @@ impl Stream {
         (position == 0 || family == self.family).then_some(position)
     }
 
+    /// Whether a read or a fork may begin at `position`. `None` if only the byte before it tells.
+    pub(crate) fn is_boundary(&self, position: u64) -> Option<bool> {
+        let is_known = self.format() != Format::Json || position == 0 || position >= self.tail;
+        is_known.then_some(position <= self.tail)
+    }
+
     pub(crate) fn format(&self) -> Format {
         Format::of(&self.config.content_type)
     }

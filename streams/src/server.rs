@@ -1,11 +1,12 @@
 //! Accepts connections, and routes their requests.
 
 use std::convert::Infallible;
-use std::io::{self, Write as _, stderr};
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
@@ -14,8 +15,8 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_client::{Client, Offset};
-use loglog_gateway::{Port, metrics};
+use loglog_client::Client;
+use loglog_gateway::{Folder, Port, metrics, runner};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::rights::Right;
@@ -31,13 +32,14 @@ use crate::access::Access;
 use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::error::GatewayError;
-use crate::gateway::Gateway;
+use crate::gateway::{Gateway, tell};
 use crate::headers;
+use crate::life::Runner;
 use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
-use crate::store::Store;
-use crate::{read, upkeep, write};
+use crate::store::lock_folder;
+use crate::{read, write};
 
 /// How long a client may take to close, and a health check waits.
 const GRACE: Duration = Duration::from_secs(2);
@@ -61,14 +63,14 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
     ("x-content-type-options", "nosniff"),
 ];
 
-/// A gateway that listens, and has opened its store.
+/// A gateway that listens, and has locked its folder.
 ///
 /// Its futures are boxed, or each program that runs a gateway would compile all of it again.
 pub struct Server {
     incoming: IncomingConnections,
     address: SocketAddr,
     log: Client,
-    store: Store,
+    folder: Arc<Folder>,
     options: Options,
     routes: Arc<Routes>,
 }
@@ -100,7 +102,7 @@ impl Server {
             metrics: Metrics::new(),
             is_stopping: watch::Sender::new(false),
         });
-        Ok(Self { incoming, address, log, store: Store::open(&options.data)?, options, routes })
+        Ok(Self { incoming, address, log, folder: lock_folder(&options.data)?, options, routes })
     }
 
     /// Waits until [`Self::serve`] has reached a node, and serves streams.
@@ -132,7 +134,7 @@ impl Server {
     }
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let Self { mut incoming, log, store, options, routes, .. } = self;
+        let Self { mut incoming, log, folder, options, routes, .. } = self;
         let port = &routes.connections.port;
         let serving = async {
             let mut connections = ConnectionTasks::new(port.table.clone());
@@ -151,44 +153,18 @@ impl Server {
         };
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&port.scheduler).run());
-        let tell = |why: &str| drop(writeln!(stderr(), "loglog-streams: {why}"));
         port.limits.warn_with(move |warning| tell(&warning.to_string()));
         helpers.spawn(Arc::clone(&port.gate).watch(tell));
+        let (current, is_stopping) = (&routes.gateway, routes.is_stopping.subscribe());
+        let life = Runner { log, folder, options, current, is_stopping, opened: None.into() };
         tokio::select! {
-            Err(error) = routes.run(log, store, &options) => Err(error),
+            error = runner::run(life) => Err(error),
             () = serving => Ok(()),
         }
     }
 }
 
 impl Routes {
-    /// Opens the gateway, and does its own work.
-    async fn run(
-        &self,
-        log: Client,
-        store: Store,
-        options: &Options,
-    ) -> Result<Infallible, GatewayError> {
-        let gateway = Gateway::open(log, store, options).await?;
-        if *self.is_stopping.borrow() {
-            return std::future::pending().await;
-        }
-        self.gateway.send_replace(Some(Arc::clone(&gateway)));
-        let mut helpers = JoinSet::new();
-        helpers.spawn(Arc::clone(&gateway.progress).run());
-        helpers.spawn(upkeep::run(Arc::clone(&gateway)));
-        // In a task of its own, so that no flood of connections delays it.
-        let (mut following, follower) = (JoinSet::new(), Arc::clone(&gateway));
-        following.spawn(async move { follower.follow().await });
-        tokio::select! {
-            Some(followed) = following.join_next() => {
-                followed.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
-            }
-            expired = gateway.expire() => expired,
-            never = gateway.hold(options.cursor.as_deref()) => match never {},
-        }
-    }
-
     fn gateway(&self) -> Result<Arc<Gateway>, Failure> {
         let waits =
             || Failure::unavailable("the gateway waits for the log: its standard error says why");
@@ -202,30 +178,33 @@ impl Routes {
         }
         if !gateway.store.damage().is_empty() {
             return Err(Failure::unavailable(
-                "the store is damaged. The gateway mends it if the log, or an archive in \
-                 --endpoints, has the entries. Otherwise copy the folder of another gateway",
+                "the store is damaged. The gateway mends it from a checkpoint, the log, or an \
+                 archive in --endpoints. Without these, copy the folder of another gateway",
             ));
         }
-        let Ok(Ok(())) = timeout(GRACE, gateway.catch_up()).await else {
+        let Ok(Ok(())) = timeout(GRACE, gateway.settled().then(|()| gateway.catch_up())).await
+        else {
             return Err(Failure::unavailable(
                 "the gateway lags behind the log, or reaches no leader",
             ));
         };
-        let but = self.access.gate.trouble().map(|why| format!(", but {why}"));
+        let but = gateway
+            .trouble()
+            .or_else(|| self.access.gate.trouble())
+            .map(|why| format!(", but {why}"));
         Ok(format!("ready{}", but.unwrap_or_default()))
     }
 
     fn metrics(&self) -> String {
-        let mut applied = Offset::ZERO;
-        if let Ok(gateway) = self.gateway() {
+        let gateway = self.gateway().ok();
+        if let Some(gateway) = &gateway {
             // Damage must not hide the metric that shows it.
             if let Ok(count) = gateway.store.read(|view| view.paths.count()) {
                 self.metrics.streams.set(count);
             }
             self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
-            applied = gateway.progress.applied();
         }
-        self.metrics.text(&self.connections.port, applied)
+        self.metrics.text(&self.connections.port, gateway.as_deref())
     }
 
     async fn accept(

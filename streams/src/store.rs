@@ -1,56 +1,48 @@
-//! A gateway's copy of all streams, in an embedded database.
+//! A gateway's state, in an embedded database. Before the switch it also has all streams' data.
 //!
-//! The log makes commands durable, so transactions are not synced. A checkpoint is, and a gateway
-//! that was killed continues from its last one.
+//! The log makes commands durable, so transactions are not synced. A gateway that was killed
+//! continues from its last sync.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use loglog_client::{Entry, Offset, TermTag};
+use loglog_gateway::blocks::{Rewrites, Sequences};
+use loglog_gateway::cleaner::STREAMS;
 use loglog_gateway::rows::{Field, Schema};
-use loglog_gateway::{LastEntry, contained};
+use loglog_gateway::{DraftFile, Folder, LastEntry, contained};
+use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
 use redb::{
     Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _,
-    TableHandle as _, WriteTransaction,
+    WriteTransaction,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::apply::{DEADLINES, GARBAGE, Machine, PIECES, PRODUCERS};
+use crate::apply::{DEADLINES, Located, Machine, PRODUCERS};
+use crate::chunks::{Head, Switched, stream_id};
 use crate::command::{Action, Command, Progress, RequestKey};
 use crate::error::{Damage, StoreError};
-use crate::legacy;
-use crate::pages::{CHUNKS, DATA, PATHS, STREAMS, View};
+use crate::fetch::ForkBase;
+use crate::pages::{DATA, View};
 use crate::rules::{Outcome, Rejection};
+use crate::tables::{
+    Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA, has_data,
+};
+use crate::{legacy, upgrade};
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
 pub(crate) const FILE: &str = "streams-1.redb";
-/// How the names of files begin that are to replace it.
-const DRAFT_PREFIX: &str = "streams-draft-";
+const DRAFT_PREFIX: &str = "streams-draft";
 
-const VERSION: u64 = 2;
-/// Version 1 lacks this table. Later ones must keep it as it is.
-const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 const STATE: Schema<(), State> = Schema::new("state");
-/// The tables of the state machine, as bytes.
-pub(crate) const TABLES: [Schema<Vec<u8>, Vec<u8>>; 8] = [
-    Schema::new(PATHS.name),
-    Schema::new(STREAMS.name),
-    Schema::new(CHUNKS.name),
-    Schema::new(DATA.name),
-    Schema::new(PRODUCERS.name),
-    Schema::new(PIECES.name),
-    Schema::new(DEADLINES.name),
-    Schema::new(GARBAGE.name),
-];
 
 /// The database's own cache. The system's page cache lies below it.
-const CACHE_BYTES: usize = 64 << 20;
+const CACHE_BYTES: usize = 32 << 20;
 /// Less free space than this is not worth a copy of the store.
 const WASTE_BYTES_MIN: u64 = 16 << 20;
 /// A file has been about four times its content, with awkward sizes of rows.
@@ -61,14 +53,18 @@ const FREE_BYTES_MIN: u64 = 256 << 20;
 const DAMAGE_MAX: usize = 1024;
 
 pub(crate) struct Store {
-    file: PathBuf,
+    folder: Arc<Folder>,
     database: Mutex<Arc<Database>>,
+    /// It may be ahead of the database. So after a failed transaction the store is of no use.
+    switched: Mutex<Option<Switched>>,
+    /// Whether the database may have data from before the switch.
+    has_data: AtomicBool,
     /// What reads have found, and is not mended yet.
     damage: Mutex<BTreeSet<Damage>>,
 }
 
-/// A store that is to replace another. Unless it does, its file goes with it.
-pub(crate) struct Draft(Store);
+/// A store that is to replace another.
+pub(crate) struct Draft(Store, DraftFile);
 
 /// How far a store has got, and how much it holds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -86,30 +82,6 @@ pub(crate) struct Applied {
     pub(crate) outcomes: Vec<(RequestKey, Outcome)>,
     pub(crate) changed: Vec<u64>,
     pub(crate) has_garbage: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Layout {
-    Empty,
-    Version1,
-    Current,
-}
-
-impl Layout {
-    pub(crate) fn of(transaction: &ReadTransaction) -> Result<Self, StoreError> {
-        let names: Vec<_> = transaction.list_tables()?.map(|it| it.name().to_owned()).collect();
-        if !names.iter().any(|name| name == VERSION_ROW.name) {
-            return Ok(if names.is_empty() { Self::Empty } else { Self::Version1 });
-        }
-        match VERSION_ROW.read(transaction)?.get(&())?.ok_or(Damage::Index)? {
-            VERSION => {
-                // A write would take a table whose name is damaged for an empty one.
-                TABLES.into_iter().try_for_each(|table| table.read(transaction).map(drop))?;
-                Ok(Self::Current)
-            }
-            later => Err(StoreError::Later(later)),
-        }
-    }
 }
 
 impl State {
@@ -155,60 +127,69 @@ impl Field for State {
     }
 }
 
+pub(crate) fn lock_folder(dir: &Path) -> Result<Arc<Folder>, StoreError> {
+    Folder::lock(dir, FILE, DRAFT_PREFIX).map(Arc::new)
+}
+
 impl Draft {
-    /// A new store beside `file`, with the rows that `fill` writes.
-    fn beside(
-        file: &Path,
+    /// A new store with the rows that `fill` writes.
+    fn new(
+        folder: &Arc<Folder>,
         fill: impl FnOnce(&WriteTransaction) -> Result<State, StoreError>,
     ) -> Result<Self, StoreError> {
-        let name = format!("{DRAFT_PREFIX}{:016x}", rand::random::<u64>());
-        let draft = Self(Store::at(file.with_file_name(name))?);
-        draft.0.initialize(fill)?;
-        Ok(draft)
+        let file = folder.draft();
+        let store = Store::at(Arc::clone(folder), file.path())?;
+        store.initialize(fill)?;
+        Ok(Self(store, file))
+    }
+
+    pub(crate) fn empty(folder: &Arc<Folder>) -> Result<Self, StoreError> {
+        Self::new(folder, |_| Ok(State::default()))
     }
 
     pub(crate) const fn store(&self) -> &Store {
         &self.0
     }
 
-    /// Renames it to `file`, so that a crash leaves either store whole.
-    fn replace(&self, file: &Path) -> Result<Arc<Database>, StoreError> {
-        fs::rename(&self.0.file, file)?;
-        Ok(self.0.database())
-    }
-}
-
-impl Drop for Draft {
-    fn drop(&mut self) {
-        // The next start removes what is left.
-        let _ = fs::remove_file(&self.0.file);
+    /// Makes it the folder's store.
+    pub(crate) fn into_store(self) -> Result<Store, StoreError> {
+        self.0.sync()?;
+        self.0.folder.adopt(&self.1, || ()).map(|()| self.0)
     }
 }
 
 impl Store {
-    /// Opens or makes the store in `dir`, and migrates one of version 1.
-    pub(crate) fn open(dir: &Path) -> Result<Self, StoreError> {
-        DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+    /// Opens or makes the folder's store, and migrates one of version 1.
+    pub(crate) fn open(folder: Arc<Folder>) -> Result<Self, StoreError> {
         contained(|| {
-            let store = Self::at(dir.join(FILE))?;
+            let store = Self::at(Arc::clone(&folder), folder.file())?;
             let layout = Layout::of(&store.database().begin_read()?)?;
-            for found in fs::read_dir(dir)? {
-                let found = found?;
-                if found.file_name().to_string_lossy().starts_with(DRAFT_PREFIX) {
-                    fs::remove_file(found.path())?;
-                }
-            }
             match layout {
                 Layout::Empty => store.initialize(|_| Ok(State::default())).map(|()| store),
-                Layout::Version1 => store.migrate(),
-                Layout::Current => Ok(store),
+                Layout::Version1 => {
+                    drop(store);
+                    // Otherwise damaged bytes would get a CRC that fits them.
+                    let old = open_verified(folder.file())?;
+                    Draft::new(&folder, |to| legacy::migrate(&old.begin_read()?, to))?.into_store()
+                }
+                Layout::WithData => Ok(store),
+                Layout::Switched => store.load_switched().map(|()| store),
             }
         })
     }
 
-    fn at(file: PathBuf) -> Result<Self, StoreError> {
-        let database = Database::builder().set_cache_size(CACHE_BYTES).create(&file)?;
-        Ok(Self { file, database: Mutex::new(Arc::new(database)), damage: Mutex::default() })
+    fn at(folder: Arc<Folder>, file: &Path) -> Result<Self, StoreError> {
+        Ok(Self::of(folder, Database::builder().set_cache_size(CACHE_BYTES).create(file)?))
+    }
+
+    fn of(folder: Arc<Folder>, database: Database) -> Self {
+        Self {
+            folder,
+            database: Mutex::new(Arc::new(database)),
+            switched: Mutex::default(),
+            has_data: AtomicBool::new(true),
+            damage: Mutex::default(),
+        }
     }
 
     fn initialize(
@@ -218,24 +199,81 @@ impl Store {
         let mut transaction = self.database().begin_write()?;
         transaction.set_quick_repair(true);
         TABLES.into_iter().try_for_each(|table| table.write(&transaction).map(drop))?;
-        VERSION_ROW.write(&transaction)?.insert(&(), &VERSION)?;
+        VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_WITH_DATA)?;
         let state = fill(&transaction)?;
         STATE.write(&transaction)?.insert(&(), &state)?;
         Ok(transaction.commit()?)
     }
 
-    fn migrate(self) -> Result<Self, StoreError> {
-        let Self { file, database, damage } = self;
-        drop(database);
-        // Otherwise damaged bytes would get a CRC that fits them.
-        let old = open_verified(&file)?;
-        let draft = Draft::beside(&file, |to| legacy::migrate(&old.begin_read()?, to))?;
-        let store = Self { database: Mutex::new(draft.replace(&file)?), file, damage };
-        store.sync_folder().map(|()| store)
+    /// Adds rows of a checkpoint, each with the name of its table.
+    pub(crate) fn insert(
+        &self,
+        rows: &[(&'static str, Vec<u8>, Vec<u8>)],
+    ) -> Result<(), StoreError> {
+        self.with(|database| {
+            let (mut state, mut transaction) = (self.state()?, database.begin_write()?);
+            transaction.set_durability(Durability::None)?;
+            for rows in rows.chunk_by(|a, b| a.0 == b.0) {
+                let mut table = Schema::<Vec<u8>, Vec<u8>>::new(rows[0].0).write(&transaction)?;
+                rows.iter().try_for_each(|(_, key, value)| table.insert(key, value))?;
+                state.grow(table.growth());
+            }
+            VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_SWITCHED)?;
+            STATE.write(&transaction)?.insert(&(), &state)?;
+            Ok(transaction.commit()?)
+        })
     }
 
-    fn sync_folder(&self) -> Result<(), StoreError> {
-        Ok(File::open(self.file.with_file_name("."))?.sync_all()?)
+    /// Reads the sequences into memory.
+    pub(crate) fn load_switched(&self) -> Result<(), StoreError> {
+        self.with(|database| {
+            let (transaction, mut sequences) = (database.begin_read()?, Sequences::default());
+            let table = SEQUENCES.read(&transaction)?;
+            let head = table.get(&Vec::new())?.and_then(|it| rmp_serde::from_slice(&it).ok());
+            for row in table.starting_at(&vec![0])? {
+                let (key, value) = row?;
+                sequences.load(&key, &value).ok_or(Damage::Index)?;
+            }
+            *self.switched.lock() = Some(Switched { head: head.ok_or(Damage::Index)?, sequences });
+            self.has_data.store(DATA.read(&transaction)?.count()? > 0, Relaxed);
+            Ok(())
+        })
+    }
+
+    pub(crate) fn is_switched(&self) -> bool {
+        self.switched.lock().is_some()
+    }
+
+    /// Apply waits while `look` runs. `None` before the switch.
+    pub(crate) fn switched<T>(&self, look: impl FnOnce(&Switched) -> Option<T>) -> Option<T> {
+        self.switched.lock().as_ref().and_then(look)
+    }
+
+    /// The same for the sequences, of which there are none before the switch.
+    pub(crate) fn sequences<T>(&self, look: impl FnOnce(&Sequences) -> T) -> T {
+        look(self.switched.lock().as_ref().map_or(&Sequences::default(), |it| &it.sequences))
+    }
+
+    /// Whether data from before the switch has not reached the log's blocks yet.
+    pub(crate) fn has_inherited(&self) -> bool {
+        !self.has_no_data()
+            && self.sequences(|all| all.iter().any(|(_, it)| it.inherited_end().is_some()))
+    }
+
+    pub(crate) fn has_no_data(&self) -> bool {
+        !self.has_data.load(Relaxed)
+    }
+
+    /// The position before which the own bytes of the stream `id` lie in the database.
+    pub(crate) fn stored_end(&self, id: u64) -> u64 {
+        self.switched.lock().as_ref().map_or(u64::MAX, |it| {
+            let sequence = it.sequences.get(stream_id(id));
+            sequence.and_then(|it| it.inherited_end()).map_or(0, i64::cast_unsigned)
+        })
+    }
+
+    pub(crate) fn snapshot(&self) -> Result<ReadTransaction, StoreError> {
+        self.with(|database| Ok(database.begin_read()?))
     }
 
     fn database(&self) -> Arc<Database> {
@@ -243,11 +281,18 @@ impl Store {
     }
 
     /// Runs `work`, and remembers the damage that it finds.
+    pub(crate) fn watched<T>(
+        &self,
+        work: impl FnOnce() -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        contained(work).inspect_err(|error| self.note(error))
+    }
+
     fn with<T>(
         &self,
         work: impl FnOnce(&Database) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        contained(|| work(&self.database())).inspect_err(|error| self.note(error))
+        self.watched(|| work(&self.database()))
     }
 
     fn note(&self, error: &StoreError) {
@@ -322,11 +367,16 @@ impl Store {
         })
     }
 
-    pub(crate) fn apply(&self, entries: &[Entry]) -> Result<Applied, StoreError> {
+    /// After the switch, only the first of `entries` may be a fork, which begins at `fork_base`.
+    pub(crate) fn apply(
+        &self,
+        entries: &[Entry],
+        fork_base: ForkBase,
+    ) -> Result<Applied, StoreError> {
         self.with(|database| {
             let mut transaction = database.begin_write()?;
             transaction.set_durability(Durability::None)?;
-            let applied = self.apply_in(&transaction, entries)?;
+            let applied = self.apply_in(&transaction, entries, fork_base)?;
             transaction.commit()?;
             Ok(applied)
         })
@@ -336,13 +386,32 @@ impl Store {
         &self,
         transaction: &WriteTransaction,
         entries: &[Entry],
+        mut fork_base: ForkBase,
     ) -> Result<Applied, StoreError> {
         let mut machine = Machine::open(transaction)?;
-        let mut outcomes = Vec::new();
+        let (mut outcomes, head_before) = (Vec::new(), self.switched(|it| Some(it.head.clone())));
+        let mut takes_unmarked = head_before.as_ref().map(|it| it.takes_unmarked);
         for entry in entries {
+            let fork_base = std::mem::take(&mut fork_base);
             if let Some((command, data)) = Command::decode(&entry.payload) {
-                outcomes
-                    .push((command.request, machine.apply(entry.offset.get(), &command, data)?));
+                if takes_unmarked == Some(false) && !entry.is_service() {
+                    continue;
+                }
+                let at = entry.offset.get();
+                let data_offset = at + (PREFIX + entry.payload.len() - data.len()) as u64;
+                let located = Located { at, data_offset, command, data, fork_base };
+                let outcome = machine.apply(&located, takes_unmarked.is_some())?;
+                self.switched.lock().iter_mut().for_each(|it| machine.finish(&located, it));
+                outcomes.push((located.command.request, outcome));
+            } else if let Some(rewrites) = Rewrites::of(entry, STREAMS) {
+                if let Some(switched) = &mut *self.switched.lock() {
+                    switched.sequences.rewrite(rewrites);
+                }
+            } else if let (None, Some(takes)) = (takes_unmarked, upgrade::switch_of(entry)) {
+                let switched = machine.switch(takes)?;
+                *self.switched.lock() = Some(switched);
+                self.has_data.store(machine.has_data()?, Relaxed);
+                takes_unmarked = Some(takes);
             }
         }
         let has_garbage = match machine.collect_garbage() {
@@ -357,12 +426,41 @@ impl Store {
         let mut state = table.get(&())?.ok_or(Damage::Index)?;
         let last = entries.last().map(|last| (last.offset.get(), last.end.get(), last.term.get()));
         state.last = last.or(state.last);
-        state.grow(machine.growth());
+        state.grow(machine.growth() + self.save_switched(transaction, head_before.as_ref())?);
         table.insert(&(), &state)?;
         Ok(Applied { outcomes, has_garbage, changed: machine.changed })
     }
 
-    pub(crate) fn checkpoint(&self) -> Result<(), StoreError> {
+    /// Writes what the database lacks of the sequences, and returns by how much it has grown.
+    fn save_switched(
+        &self,
+        transaction: &WriteTransaction,
+        head_before: Option<&Head>,
+    ) -> Result<i64, StoreError> {
+        let mut changes = Vec::new();
+        if let Some(Switched { head, sequences }) = &mut *self.switched.lock() {
+            sequences.take_changes(&mut changes);
+            if head_before != Some(head) {
+                changes.push((Vec::new(), rmp_serde::to_vec(head).ok()));
+            }
+        }
+        if changes.is_empty() {
+            return Ok(0);
+        }
+        if head_before.is_none() {
+            VERSION_ROW.write(transaction)?.insert(&(), &VERSION_SWITCHED)?;
+        }
+        let mut table = SEQUENCES.write(transaction)?;
+        for (key, value) in changes {
+            match value {
+                Some(value) => table.insert(&key, &value)?,
+                None => table.remove(&key)?,
+            }
+        }
+        Ok(table.growth())
+    }
+
+    pub(crate) fn sync(&self) -> Result<(), StoreError> {
         self.with(|database| {
             let mut transaction = database.begin_write()?;
             // Otherwise a start after a crash reads the whole file.
@@ -388,19 +486,23 @@ impl Store {
         Ok(())
     }
 
-    pub(crate) fn empty_draft(&self) -> Result<Draft, StoreError> {
-        Draft::beside(&self.file, |_| Ok(State::default()))
-    }
-
-    /// A copy without the free space. It gives up once it is no longer wanted.
+    /// A copy without the free space. It gives up once it is no longer wanted. After the switch it
+    /// also leaves out the streams' data, so none may be [inherited](Self::has_inherited).
     pub(crate) fn copied_draft(&self, is_wanted: &dyn Fn() -> bool) -> Result<Draft, StoreError> {
         self.with(|database| {
             let from = database.begin_read()?;
-            let space = rustix::fs::statvfs(&self.file).map_err(io::Error::from)?;
-            state(&from)?.check_room_for_copy(space.f_bavail.saturating_mul(space.f_frsize))?;
-            Draft::beside(&self.file, |to| {
+            let layout = Layout::of(&from)?;
+            let is_switched = layout == Layout::Switched;
+            if !is_switched {
+                let space = rustix::fs::statvfs(self.folder.file()).map_err(io::Error::from)?;
+                state(&from)?.check_room_for_copy(space.f_bavail.saturating_mul(space.f_frsize))?;
+            }
+            let draft = Draft::new(&self.folder, |to| {
                 let mut copied = State { last: state(&from)?.last, ..State::default() };
-                for table in TABLES {
+                if is_switched {
+                    VERSION_ROW.write(to)?.insert(&(), &VERSION_SWITCHED)?;
+                }
+                for table in layout.tables().filter(|it| !(is_switched && has_data(it.name))) {
                     let mut new = Schema::<Vec<u8>, Vec<u8>>::new(table.name).write(to)?;
                     let old = table.read(&from)?;
                     for row in old.starting_at(&Vec::new())? {
@@ -413,18 +515,21 @@ impl Store {
                     copied.grow(new.growth());
                 }
                 Ok(copied)
-            })
+            })?;
+            draft.0.has_data.store(!is_switched, Relaxed);
+            Ok(draft)
         })
     }
 
-    /// Continues with `draft`, whose last checkpoint must have the same entries as this store.
-    pub(crate) fn adopt(&self, draft: &Draft) -> Result<(), StoreError> {
-        let new = draft.replace(&self.file)?;
-        let old = std::mem::replace(&mut *self.database.lock(), new);
-        self.damage.lock().clear();
-        // Closing it reads some of its pages.
-        let _ = catch_unwind(AssertUnwindSafe(|| drop(old)));
-        self.sync_folder()
+    /// Continues with `draft`, whose last sync must have the same entries as this store.
+    pub(crate) fn adopt(&self, Draft(new, file): &Draft) -> Result<(), StoreError> {
+        self.folder.adopt(file, || {
+            let old = std::mem::replace(&mut *self.database.lock(), new.database());
+            self.has_data.fetch_and(new.has_data.load(Relaxed), Relaxed);
+            self.damage.lock().clear();
+            // Closing it reads some of its pages.
+            let _ = catch_unwind(AssertUnwindSafe(|| drop(old)));
+        })
     }
 }
 
@@ -443,11 +548,22 @@ pub(crate) fn open_verified(file: &Path) -> Result<ReadOnlyDatabase, StoreError>
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use loglog_client::{Sequence, WriterId};
     use proptest::prelude::*;
 
     use super::*;
     use crate::command::{Append, Create, Fork, Producer};
+    use crate::rules::Stream;
+
+    fn open(dir: &Path) -> Result<Store, StoreError> {
+        Store::open(lock_folder(dir)?)
+    }
+
+    fn read(view: &View, stream: &Stream, from: u64) -> Result<Vec<u8>, StoreError> {
+        Ok(view.stored(stream, from..stream.tail)?.into_iter().flat_map(|it| it.0).collect())
+    }
 
     fn run(store: &Store, path: usize, pieces: usize, action: Action, data: &[u8]) -> Outcome {
         let offset = store.state().unwrap().end();
@@ -462,12 +578,12 @@ mod tests {
             time: None,
             payload: command.encode(data),
         };
-        store.apply(&[entry]).unwrap().outcomes.remove(0).1
+        store.apply(&[entry], ForkBase::default()).unwrap().outcomes.remove(0).1
     }
 
     fn compare_with_model(steps: Vec<(u8, usize, usize, u8)>) {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path()).unwrap();
+        let store = open(dir.path()).unwrap();
         let mut model: [Option<Vec<u8>>; 5] = Default::default();
         for (step, (kind, path, source, position)) in (0u8..).zip(steps) {
             let found = store.read(|view| view.at_path(&source.to_string())).unwrap();
@@ -501,7 +617,7 @@ mod tests {
             let view = View::open(&store.database().begin_read().unwrap()).unwrap();
             for (path, expected) in model.iter().enumerate() {
                 let stream = view.at_path(&path.to_string()).unwrap().filter(|it| !it.is_deleted);
-                let read = stream.map(|it| view.page(&it, it.tail / 3..it.tail).unwrap());
+                let read = stream.map(|it| read(&view, &it, it.tail / 3).unwrap());
                 assert_eq!(read.as_deref(), expected.as_ref().map(|it| &it[it.len() / 3..]));
             }
         }
@@ -523,7 +639,7 @@ mod tests {
     #[test]
     fn a_flipped_bit_in_a_row_changes_no_answer_in_silence() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path()).unwrap();
+        let store = open(dir.path()).unwrap();
         let append = |epoch| {
             let progress = Progress { epoch, sequence: 0 };
             let producer = Some(Producer { id: "producer".to_owned(), progress });
@@ -537,7 +653,7 @@ mod tests {
             let of = |path: usize| {
                 let read = store.read(|view| {
                     let stream = view.at_path(&path.to_string())?;
-                    stream.map(|it| Ok((it.encode(), view.page(&it, 0..it.tail)?))).transpose()
+                    stream.map(|it| Ok((it.encode(), read(view, &it, 0)?))).transpose()
                 });
                 Ok((read?, store.foresee(&path.to_string(), &append(0), 0)?))
             };
@@ -556,7 +672,7 @@ mod tests {
             [keys.concat(), values.concat()].concat()
         });
         drop((transaction, store));
-        let file = dir.path().join(FILE);
+        let (file, folder) = (dir.path().join(FILE), lock_folder(dir.path()).unwrap());
         let (sound, mut flips) = (fs::read(&file).unwrap(), 0);
         for rows in rows.iter().filter(|rows| !rows.is_empty()) {
             let starts = (0..sound.len()).step_by(4096).flat_map(|page| page..page + 256);
@@ -569,8 +685,7 @@ mod tests {
                 redb::StorageBackend::set_len(&backend, damaged.len() as u64).unwrap();
                 redb::StorageBackend::write(&backend, 0, &damaged).unwrap();
                 let database = Database::builder().create_with_backend(backend).unwrap();
-                let database = Mutex::new(Arc::new(database));
-                let store = Store { file: file.clone(), database, damage: Mutex::default() };
+                let store = Store::of(Arc::clone(&folder), database);
                 match answers(&store) {
                     Ok(found) => assert_eq!(found, expected),
                     Err(_) => flips += store.damage().len(),
@@ -585,21 +700,21 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let left = dir.path().join(format!("{DRAFT_PREFIX}0"));
         fs::write(&left, "").unwrap();
-        let store = Store::open(dir.path()).unwrap();
+        let store = open(dir.path()).unwrap();
         assert!(!left.exists());
         let transaction = store.database().begin_write().unwrap();
-        VERSION_ROW.write(&transaction).unwrap().insert(&(), &3).unwrap();
+        VERSION_ROW.write(&transaction).unwrap().insert(&(), &4).unwrap();
         transaction.commit().unwrap();
-        assert!(matches!(Store::open(dir.path()), Err(StoreError::InUse)));
+        assert!(matches!(open(dir.path()), Err(StoreError::InUse)));
         drop(store);
-        assert!(matches!(Store::open(dir.path()), Err(StoreError::Later(3))));
+        assert!(matches!(open(dir.path()), Err(StoreError::Later(4))));
     }
 
     /// The CRC is that of `paths`, the key and the id.
     #[test]
     fn golden_bytes() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path()).unwrap();
+        let store = open(dir.path()).unwrap();
         create(&store, 7, b"x");
         let transaction = store.database().begin_read().unwrap();
         let table = redb::TableDefinition::<&[u8], loglog_gateway::rows::Checked>::new("paths");

@@ -1,20 +1,21 @@
 //! Mends a damaged store, and gives the space of deleted streams back.
 //!
-//! Damaged data is read from the log again. For all else a new store is built beside the one that
-//! serves, and takes its place when it has caught up.
+//! Damaged data from before the switch is read from the log again. Other damage ends this gateway,
+//! if the runner can build a new store. A smaller copy is made beside the store that serves.
 
-use std::io::{Write as _, stderr};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use loglog_client::{Entry, Length, Offset};
+use loglog_client::{Entry, Length, Offset, checkpoint};
+use loglog_gateway::cleaner::STREAMS;
 use tokio::time::{Instant, sleep};
 
 use crate::command::Command;
 use crate::error::{Damage, GatewayError, StoreError};
-use crate::gateway::{CHECKPOINT_INTERVAL, Gateway};
+use crate::fetch::ForkBase;
+use crate::gateway::{Gateway, SYNC_INTERVAL, tell};
 use crate::store::{Draft, Store};
 
 /// The wait after a failure, which may have cost a read of the whole log.
@@ -26,16 +27,18 @@ const CATCH_UP_BYTES: Length = Length::new(1 << 20);
 /// Entries in one transaction of a new store.
 const TRANSACTION_ENTRIES: usize = 256;
 
-/// Looks after the store, for ever.
-pub(crate) async fn run(gateway: Arc<Gateway>) {
+/// Looks after the store until only a new one helps.
+pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
     let (mut said, mut shrink_wait) = (String::new(), RETRY_WAIT);
     loop {
-        sleep(CHECKPOINT_INTERVAL).await;
-        let mended = mend(&gateway).await;
-        let wait = if mended.is_ok() { shrink_wait } else { RETRY_WAIT };
-        let failure = match mended {
-            Ok(()) => shrink(&gateway).await.err().map(|it| format!("it cannot shrink: {it}")),
-            Err(error) => Some(format!("its damage cannot be mended: {error}")),
+        sleep(SYNC_INTERVAL).await;
+        let (wait, failure) = if mend(&gateway).await {
+            (shrink_wait, shrink(&gateway).await.err().map(|it| format!("it cannot shrink: {it}")))
+        } else {
+            match can_rebuild(&gateway).await {
+                Ok(()) => return StoreError::from(Damage::Index).into(),
+                Err(error) => (RETRY_WAIT, Some(format!("its damage cannot be mended: {error}"))),
+            }
         };
         let Some(failure) = failure else {
             (said, shrink_wait) = (String::new(), RETRY_WAIT);
@@ -43,22 +46,26 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
         };
         shrink_wait = (2 * wait).min(SHRINK_WAIT_MAX);
         if failure != said {
-            let _ = writeln!(stderr(), "loglog-streams: the store serves on, but {failure}");
+            tell(&format!("the store serves on, but {failure}"));
             said = failure;
         }
         let began = Instant::now();
         let known = gateway.store.damage();
         while began.elapsed() < wait && gateway.store.damage() == known {
-            sleep(CHECKPOINT_INTERVAL).await;
+            sleep(SYNC_INTERVAL).await;
         }
     }
 }
 
-/// Mends all damage that reads have found.
-pub(crate) async fn mend(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
-    if gateway.store.damage().is_empty() {
-        return Ok(());
+async fn can_rebuild(Gateway { log, .. }: &Gateway) -> Result<(), loglog_client::Error> {
+    if checkpoint::find(log, STREAMS).await?.is_none() {
+        log.read(Offset::ZERO, Length::new(1)).await?;
     }
+    Ok(())
+}
+
+/// Mends the damaged data that reads have found, and returns whether no damage is left.
+pub(crate) async fn mend(gateway: &Arc<Gateway>) -> bool {
     let _mending = gateway.mending.lock().await;
     let mut is_mended = true;
     for damage in gateway.store.damage() {
@@ -67,12 +74,7 @@ pub(crate) async fn mend(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
             Damage::Index => false,
         };
     }
-    if is_mended {
-        return Ok(());
-    }
-    gateway.log.read(Offset::ZERO, Length::new(1)).await?;
-    let draft = gateway.with_store(Store::empty_draft).await?;
-    take_over(gateway, draft).await
+    is_mended
 }
 
 async fn mend_data(gateway: &Arc<Gateway>, offset: u64) -> Result<(), GatewayError> {
@@ -88,8 +90,15 @@ async fn mend_data(gateway: &Arc<Gateway>, offset: u64) -> Result<(), GatewayErr
 }
 
 async fn shrink(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
-    if !gateway.store.state()?.is_wasteful() {
+    let (store, is_switched) = (&gateway.store, gateway.store.is_switched());
+    let is_due = store.state()?.is_wasteful() || (is_switched && !store.has_no_data());
+    if !is_due || store.has_inherited() {
         return Ok(());
+    }
+    if is_switched {
+        // The store is small by now, so requests can wait for its copy.
+        let _position = gateway.position.lock().await;
+        return Ok(gateway.with_store(|it| it.adopt(&it.copied_draft(&|| true)?)).await?);
     }
     // It goes with this task, so that a gateway that stops need not wait for the copy.
     let task = Arc::new(());
@@ -99,12 +108,15 @@ async fn shrink(gateway: &Arc<Gateway>) -> Result<(), GatewayError> {
     take_over(gateway, draft).await
 }
 
-/// Brings `draft` as far as the store, and puts it in its place.
+/// Before the switch: brings `draft` as far as the store, and puts it in its place.
 async fn take_over(gateway: &Arc<Gateway>, draft: Draft) -> Result<(), GatewayError> {
     let draft = Arc::new(draft);
     let mut at = draft.store().state()?.end();
     let position = loop {
         let position = gateway.position.lock().await;
+        if gateway.store.is_switched() {
+            return Ok(());
+        }
         let to = *position;
         if to <= at + CATCH_UP_BYTES {
             break position;
@@ -126,23 +138,23 @@ async fn replay(
     draft: &Arc<Draft>,
     range: Range<Offset>,
 ) -> Result<(), GatewayError> {
-    let apply = |entries: Vec<Entry>, is_checkpoint: bool| {
+    let apply = |entries: Vec<Entry>, syncs: bool| {
         let draft = Arc::clone(draft);
         gateway.with_store(move |_| -> Result<(), StoreError> {
-            let mut applied = draft.store().apply(&entries)?;
+            let mut applied = draft.store().apply(&entries, ForkBase::default())?;
             while applied.has_garbage {
-                applied = draft.store().apply(&[])?;
+                applied = draft.store().apply(&[], ForkBase::default())?;
             }
-            if is_checkpoint { draft.store().checkpoint() } else { Ok(()) }
+            if syncs { draft.store().sync() } else { Ok(()) }
         })
     };
     if !range.is_empty() {
         let mut batches = gateway.log.entries(range).ready_chunks(TRANSACTION_ENTRIES);
         let mut saved_at = Instant::now();
         while let Some(batch) = batches.next().await {
-            let is_checkpoint = saved_at.elapsed() >= CHECKPOINT_INTERVAL;
-            apply(batch.into_iter().collect::<Result<_, _>>()?, is_checkpoint).await?;
-            if is_checkpoint {
+            let syncs = saved_at.elapsed() >= SYNC_INTERVAL;
+            apply(batch.into_iter().collect::<Result<_, _>>()?, syncs).await?;
+            if syncs {
                 saved_at = Instant::now();
             }
         }

@@ -32,6 +32,11 @@ pub(crate) async fn create(
     let mut create = headers::create(&head.headers)?;
     if let Some(fork) = &mut create.fork {
         fork.source = paths::resolve(gateway, &fork.source).await?;
+        if fork.position.is_some() {
+            // Data that cannot be read would hold up every gateway at this command.
+            gateway.catch_up().await?;
+            gateway.fork_base(permit.connection.owner(), fork).await?;
+        }
     }
     if create.content_type.is_empty() {
         create.content_type = match &create.fork {

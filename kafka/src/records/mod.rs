@@ -148,6 +148,11 @@ impl<'a> Batch<'a> {
             .then(|| i64::from_be_bytes(self.field(PRODUCER)))
     }
 
+    /// The same without a check of the batch's CRC.
+    pub(crate) fn transaction_of(bytes: &[u8]) -> Option<i64> {
+        (bytes.len() >= RECORDS).then(|| Batch(bytes).transaction())?
+    }
+
     pub(crate) fn each_record(self, mut visit: impl FnMut(&Record<'_>)) -> Verdict {
         let unpacked = codecs::unpack(self.codec(), &self.0[RECORDS..])?;
         let (mut rest, first) = (&unpacked[..], i64::from_be_bytes(self.field(FIRST_TIMESTAMP)));

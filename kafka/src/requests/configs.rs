@@ -183,7 +183,8 @@ async fn change(
             call.may(Right::Manage)?;
         }
         if only_validates {
-            return gateway.replica().state.topics.check_settings(name, &settings);
+            let state = &gateway.replica().state;
+            return state.topics.check_settings(name, &settings, state.version());
         }
         let command = Command::SetConfig {
             name: name.to_owned(),

@@ -1,14 +1,17 @@
 //! Fetch: waits for records, and chooses the batches of the answer.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::future::select_all;
+use futures_util::future::{join_all, select_all};
 use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::fetch_request::FetchPartition;
+use loglog_gateway::blocks::{Block, Sequence};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{FETCH_BYTES_MAX, FETCH_WAIT_MAX};
 use loglog_ingress::rights::Right;
+use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch_answer::{self, Fetched};
@@ -16,8 +19,9 @@ use super::{Answer, Call, check_not_moved};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
 use crate::log_reads;
+use crate::records::Batch;
 use crate::replica::{Bounds, Replica, Watched};
-use crate::rows::{Body, Row};
+use crate::rows::{Abort, Body, Row};
 use crate::session::{Close, Session};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
@@ -29,9 +33,30 @@ pub(super) const READ_COMMITTED: i8 = 1;
 #[derive(Default)]
 struct Plan {
     partitions: Vec<Verdict<Fetched>>,
+    unread: Vec<Unread>,
     bytes: usize,
     /// Whether a partition has more than the plan, so that waiting would gain nothing.
     has_more: bool,
+}
+
+/// What a partition wants of the rows of version 1.
+struct Stored {
+    id: PartitionId,
+    offsets: Range<i64>,
+    limit: usize,
+    reads_committed: bool,
+    may_use_store: bool,
+}
+
+/// The blocks from which a partition of the plan gets its rows.
+struct Unread {
+    /// Its number in the plan.
+    partition: usize,
+    blocks: Vec<Block>,
+    offsets: Range<i64>,
+    /// Its rows take up to so many bytes. The plan's first row may be larger.
+    bytes_max: usize,
+    is_first: bool,
 }
 
 fn wanted(request: &FetchRequest) -> impl Iterator<Item = (&str, &FetchPartition)> {
@@ -145,28 +170,37 @@ impl Plan {
             };
             let (from, end) = (wanted.fetch_offset, bounds.end_for(reads_committed));
             let limit = bytes_max.min(plan.bytes + size(wanted.partition_max_bytes));
-            let (unsaved, aborts) =
-                replica.unsaved(id).map(|it| (&it.rows[..], &it.aborts[..])).unwrap_or_default();
-            let mut aborts: Vec<_> =
-                aborts.iter().filter(|it| reads_committed && it.marker >= from).copied().collect();
-            let rows = if from >= end || (plan.bytes > 0 && plan.bytes >= limit) {
-                Vec::new()
-            } else if unsaved.first().is_some_and(|first| first.base <= from) {
-                let rows = &unsaved[unsaved.partition_point(|row| row.last < from)..];
-                plan.take(rows.iter().cloned().map(Ok), end, limit)?
-            } else if may_use_store {
-                // Begun under the lock, it has all rows from the start up to the unsaved ones.
-                let view = gateway.store.view()?;
-                drop(replica);
-                let rows = plan.take(view.rows(id, from)?, end, limit)?;
-                if let Some(last) = rows.last().filter(|_| reads_committed) {
-                    aborts.extend(view.aborts(id, from..last.last + 1)?);
-                }
-                rows
-            } else {
-                return Ok(None);
+            let aborts_in = |offsets: Range<i64>| match reads_committed {
+                true => replica.state.cleaning.aborts(id, offsets),
+                false => Vec::new(),
             };
-            aborts.retain(|abort| rows.last().is_some_and(|row| abort.first <= row.last));
+            let stored_end = replica.stored_end(id).filter(|stored_end| from < *stored_end);
+            let (rows, mut aborts) = match (stored_end, replica.state.sequences.get(id)) {
+                _ if from >= end || (plan.bytes > 0 && plan.bytes >= limit) => Default::default(),
+                (Some(stored_end), _) => {
+                    let offsets = from..end.min(stored_end);
+                    let mut aborts = aborts_in(offsets.clone());
+                    let stored = Stored { id, offsets, limit, reads_committed, may_use_store };
+                    let Some(rows) = plan.take_stored(gateway, replica, stored, &mut aborts)?
+                    else {
+                        return Ok(None);
+                    };
+                    (rows, aborts)
+                }
+                (None, Some(sequence)) => {
+                    match plan.take_blocks(sequence, from..end, limit, bytes_max) {
+                        Some(blocks_end) => (Vec::new(), aborts_in(from..blocks_end)),
+                        None => {
+                            let rows =
+                                plan.take(sequence.loose(from).cloned().map(Ok), end, limit)?;
+                            let aborts =
+                                aborts_in(from..rows.last().map_or(from, |row| row.last + 1));
+                            (rows, aborts)
+                        }
+                    }
+                }
+                (None, None) => Default::default(),
+            };
             aborts.sort_by_key(|abort| abort.first);
             aborts.dedup();
             plan.bytes += size_of_val(&aborts[..]);
@@ -174,6 +208,64 @@ impl Plan {
             plan.partitions.push(Ok(Fetched { bounds, rows, aborts }));
         }
         Ok(Some(plan))
+    }
+
+    /// Takes rows of version 1, and adds their aborts. `None` if it needs the store and may not.
+    fn take_stored(
+        &mut self,
+        gateway: &Gateway,
+        replica: MutexGuard<'_, Replica>,
+        Stored { id, offsets, limit, reads_committed, may_use_store }: Stored,
+        aborts: &mut Vec<Abort>,
+    ) -> StoreResult<Option<Vec<Row>>> {
+        let Range { start: from, end } = offsets;
+        let (unsaved, unsaved_aborts) =
+            replica.unsaved(id).map(|it| (&it.rows[..], &it.aborts[..])).unwrap_or_default();
+        aborts.extend(unsaved_aborts.iter().filter(|it| reads_committed && it.marker >= from));
+        let rows = if unsaved.first().is_some_and(|first| first.base <= from) {
+            let rows = &unsaved[unsaved.partition_point(|row| row.last < from)..];
+            self.take(rows.iter().cloned().map(Ok), end, limit)?
+        } else if may_use_store {
+            // Begun under the lock, it has all rows from the start up to the unsaved ones.
+            let view = gateway.store.view()?;
+            drop(replica);
+            let rows = self.take(view.rows(id, from)?, end, limit)?;
+            if let Some(last) = rows.last().filter(|_| reads_committed) {
+                aborts.extend(view.aborts(id, from..last.last + 1)?);
+            }
+            rows
+        } else {
+            return Ok(None);
+        };
+        aborts.retain(|abort| rows.last().is_some_and(|row| abort.first <= row.last));
+        Ok(Some(rows))
+    }
+
+    /// Takes blocks for the next partition, and returns their end. `None` if no block has `offsets`
+    /// or later ones. A whole block is read, so it must fit into the plan's `bytes_max`.
+    fn take_blocks(
+        &mut self,
+        sequence: &Sequence,
+        offsets: Range<i64>,
+        limit: usize,
+        bytes_max: usize,
+    ) -> Option<i64> {
+        sequence.blocks(offsets.start).next()?;
+        let (before, mut blocks, mut bodies) = (self.bytes, Vec::<Block>::new(), 0);
+        for block in sequence.blocks(offsets.start).take_while(|it| it.summary.base < offsets.end) {
+            let bytes = usize::try_from(block.live_bytes()).unwrap_or(usize::MAX);
+            bodies += block.summary.body_bytes as usize;
+            let fits = self.bytes.saturating_add(bytes) <= bytes_max;
+            if self.bytes > 0 && !(fits && (blocks.is_empty() || before + bodies <= limit)) {
+                break;
+            }
+            self.bytes += bytes;
+            blocks.push(block.clone());
+        }
+        let end = blocks.last().map_or(offsets.start, |it| it.summary.last + 1);
+        let (partition, bytes_max) = (self.partitions.len(), limit.saturating_sub(before));
+        self.unread.push(Unread { partition, blocks, offsets, bytes_max, is_first: before == 0 });
+        Some(end)
     }
 
     /// Takes rows before offset `end` until the plan has `limit` bytes, and always the plan's first.
@@ -196,19 +288,57 @@ impl Plan {
     }
 }
 
+impl Unread {
+    async fn read(&self, session: &Session) -> Verdict<Vec<Row>> {
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        for block in join_all(self.blocks.iter().map(|it| log_reads::rows_of(session, it))).await {
+            for row in block?.into_iter().filter(|row| row.last >= self.offsets.start) {
+                bytes += row.body.len();
+                let fits = bytes <= self.bytes_max || (self.is_first && rows.is_empty());
+                if row.base >= self.offsets.end || !fits {
+                    return Ok(rows);
+                }
+                rows.push(row);
+            }
+        }
+        Ok(rows)
+    }
+}
+
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.
-async fn load(call: &Call<'_>, Plan { mut partitions, bytes, .. }: Plan) -> Vec<Verdict<Fetched>> {
-    let (service, log) = (&call.session.service, &call.session.gateway.log);
-    let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows).collect();
-    let loaded = log_reads::load(log, &service.quotas.reads, call.session.owner(), rows).await;
-    for partition in &mut partitions {
-        let Ok(Fetched { rows, .. }) = partition else { continue };
-        match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {
-            Some(0) => *partition = loaded.clone().and(Err(Code::KafkaStorageError.into())),
-            Some(missing) => rows.truncate(missing),
-            None => {}
+async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec<Verdict<Fetched>> {
+    for (unread, rows) in
+        unread.iter().zip(join_all(unread.iter().map(|it| it.read(call.session))).await)
+    {
+        match (&mut partitions[unread.partition], rows) {
+            (Ok(fetched), Ok(rows)) => fetched.rows = rows,
+            (partition, Err(refusal)) => *partition = Err(refusal),
+            (Err(_), Ok(_)) => {}
         }
     }
-    service.metrics.fetched_bytes.inc_by(bytes as u64);
+    let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows).collect();
+    let (loaded, mut bytes) = (log_reads::load(call.session, rows).await, 0);
+    for partition in &mut partitions {
+        let Ok(Fetched { rows, aborts, .. }) = partition else { continue };
+        match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {
+            Some(0) => *partition = loaded.clone().and(Err(Code::KafkaStorageError.into())),
+            missing => {
+                rows.truncate(missing.unwrap_or(usize::MAX));
+                aborts.retain(|abort| has_batch_of(abort, rows));
+                bytes += rows.iter().map(|row| row.body.len() as u64).sum::<u64>();
+            }
+        }
+    }
+    call.session.service.metrics.fetched_bytes.inc_by(bytes);
     partitions
+}
+
+/// Compaction removes a transaction's batches and its marker before its abort. A consumer that got
+/// the abort alone would drop the producer's later batches, too.
+fn has_batch_of(abort: &Abort, rows: &[Row]) -> bool {
+    let within = rows[rows.partition_point(|row| row.last < abort.first)..].iter();
+    within.take_while(|row| row.base < abort.marker).any(|row| match &row.body {
+        Body::Inline(batch) => Batch::transaction_of(batch) == Some(abort.producer),
+        Body::InLog { .. } => false,
+    })
 }

@@ -3,10 +3,10 @@
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::FetchRequest;
+use loglog_gateway::blocks::INLINE_BYTES_MAX;
 
 use super::Call;
 use crate::error::Verdict;
-use crate::limits::INLINE_BYTES_MAX;
 use crate::records::{self, HEAD_BYTES};
 use crate::replica::Bounds;
 use crate::rows::{Abort, Body, Row};

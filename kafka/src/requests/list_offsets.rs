@@ -11,10 +11,12 @@ use redb::Durability;
 use super::Call;
 use super::fetch::READ_COMMITTED;
 use crate::error::{Code, Refusal, Verdict};
+use crate::gateway::Gateway;
 use crate::limits::BATCH_BYTES_MAX;
 use crate::log_reads;
 use crate::records::Batch;
 use crate::rows::{Body, Row};
+use crate::session::Session;
 use crate::state::topics::PartitionId;
 use crate::store::{StoreResult, View};
 
@@ -106,18 +108,13 @@ async fn find_from(
     mut offsets: Range<i64>,
     time: i64,
 ) -> Verdict<Option<Matches>> {
-    let (gateway, quotas, owner) =
-        (&call.session.gateway, &call.session.service.quotas, call.session.owner());
-    let _permit = quotas.records.take(owner, BATCH_BYTES_MAX).await;
-    if gateway.replica().unsaved(id).is_some_and(|it| it.rows[0].base < offsets.end) {
-        gateway.save(Durability::None).await?;
-    }
+    let quotas = &call.session.service.quotas;
+    let _permit = quotas.records.take(call.session.owner(), BATCH_BYTES_MAX).await;
     loop {
-        let range = offsets.clone();
-        let row =
-            gateway.with_store(move |it| candidate(&it.store.view()?, id, range, time)).await?;
-        let Some(mut row) = row else { return Ok(None) };
-        log_reads::load(&gateway.log, &quotas.reads, owner, vec![&mut row]).await?;
+        let Some(mut row) = candidate(call.session, id, offsets.clone(), time).await? else {
+            return Ok(None);
+        };
+        log_reads::load(call.session, vec![&mut row]).await?;
         let from = std::mem::replace(&mut offsets.start, row.last + 1);
         // Its late records may be deleted or compacted.
         if let Some(matches) = call.unpacking(move || look_into(&row, from, time)).await? {
@@ -126,7 +123,51 @@ async fn find_from(
     }
 }
 
-fn candidate(
+/// The first row in `offsets` that has had a record with at least this timestamp.
+async fn candidate(
+    session: &Session,
+    id: PartitionId,
+    mut offsets: Range<i64>,
+    time: i64,
+) -> Verdict<Option<Row>> {
+    let gateway = &session.gateway;
+    if gateway.replica().unsaved(id).is_some() {
+        gateway.save(Durability::None).await?;
+    }
+    let range = offsets.clone();
+    let stored = move |gateway: &Gateway| {
+        let replica = gateway.replica();
+        let Some(end) = replica.stored_end(id) else { return Ok((None, 0)) };
+        // Begun under the lock, it has the rows that no block has replaced.
+        let view = gateway.store.view()?;
+        drop(replica);
+        Ok((stored_candidate(&view, id, range, time)?, end))
+    };
+    if gateway.replica().stored_end(id).is_some() {
+        match gateway.with_store(stored).await? {
+            (Some(row), _) => return Ok(Some(row)),
+            (None, stored_end) => offsets.start = offsets.start.max(stored_end),
+        }
+    }
+    loop {
+        let is_late = |row: &&Row| row.last >= offsets.start && row.timestamp_max >= time;
+        let within = |row: Option<&Row>| row.filter(|row| row.base < offsets.end).cloned();
+        let block = {
+            let replica = gateway.replica();
+            let Some(sequence) = replica.state.sequences.get(id) else { return Ok(None) };
+            match sequence.blocks(offsets.start).find(|it| it.summary.timestamp_max >= time) {
+                Some(block) => block.clone(),
+                None => return Ok(within(sequence.loose(offsets.start).find(is_late))),
+            }
+        };
+        if let Some(row) = log_reads::rows_of(session, &block).await?.iter().find(is_late) {
+            return Ok(within(Some(row)));
+        }
+        offsets.start = block.summary.last + 1;
+    }
+}
+
+fn stored_candidate(
     view: &View,
     id: PartitionId,
     offsets: Range<i64>,

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Answer, Begun, Call, check_not_moved, each_of, why};
 use crate::command::{ByTopic, Command, Produced};
-use crate::error::{Code, Verdict, require};
+use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::{Gateway, Submitted, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
 use crate::records::{self, Batch, Inspected};
@@ -108,10 +108,11 @@ async fn inspect(call: &Call<'_>, acks: i16, bytes: Bytes) -> Verdict<Inspected>
     if is_quick { inspect() } else { call.unpacking(inspect).await }
 }
 
-/// Whether the topic is kept, if its settings allow the batch.
+/// Whether the batch counts as kept, as it can in version 1, if its settings allow the batch.
 fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<bool> {
-    let topics = &gateway.replica().state.topics;
-    let (is_kept, settings) = (topics.find(topic, index)?.1.is_kept, &topics.get(topic)?.settings);
+    let state = &gateway.replica().state;
+    let is_kept = state.topics.find(topic, index)?.1.is_kept && state.version() == 1;
+    let settings = &state.topics.get(topic)?.settings;
     let (length, max) = (batch.summary.length as u64, settings.batch_bytes_max());
     require!(
         length <= max,
@@ -147,6 +148,14 @@ fn check_served(session: &Session, parts: &ByTopic<Part>) -> Verdict {
     Ok(())
 }
 
+/// Holds a request back while the cleaner is behind. Clients repeat a refused one.
+async fn wait_for_room(gateway: &Gateway, until: Instant) -> Verdict {
+    let loose_memory = || gateway.replica().state.sequences.loose_memory();
+    let may_wait = || Instant::now() < until && !gateway.presence.is_leaving();
+    let admitted = gateway.cleaner.admit(loose_memory, may_wait).await;
+    admitted.map_err(|why| Refusal::new(Code::NotEnoughReplicas, why))
+}
+
 /// Decides which batches are admitted, and shares these out among entries.
 async fn draft(
     call: &Call<'_>,
@@ -155,7 +164,8 @@ async fn draft(
     parts: &mut ByTopic<Part>,
 ) -> Vec<Draft> {
     let (session, gateway) = (call.session, &call.session.gateway);
-    let serves = if acks == 0 { Ok(()) } else { check_served(session, parts) };
+    let room = wait_for_room(gateway, until).await;
+    let serves = if acks == 0 { room } else { check_served(session, parts).and(room) };
     let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
     for (topic, partitions) in parts {
         for (index, part) in partitions {

@@ -5,6 +5,7 @@
 //! and in checkpoints.
 
 pub(crate) mod brokers;
+pub(crate) mod cleaning;
 mod clock;
 mod expiry;
 pub(crate) mod group;
@@ -15,7 +16,10 @@ pub(crate) mod table;
 pub(crate) mod topics;
 mod transactions;
 
+use loglog_gateway::blocks::Sequences;
+
 use self::brokers::Brokers;
+use self::cleaning::Cleaning;
 use self::clock::Clock;
 use self::groups::Groups;
 use self::offsets::Offsets;
@@ -54,6 +58,9 @@ pub(crate) struct State {
     pub(crate) transactions: Transactions,
     pub(crate) groups: Groups,
     pub(crate) offsets: Offsets,
+    /// From version 2 on, these two have the rows and the aborts.
+    pub(crate) sequences: Sequences,
+    pub(crate) cleaning: Cleaning,
 }
 
 /// Bytes of an entry, and their offset in the log.
@@ -94,6 +101,7 @@ impl State {
         tables.extend(self.producers.tables());
         tables.extend(self.transactions.tables());
         tables.extend(self.offsets.tables());
+        tables.extend(self.cleaning.tables());
         tables.push(&mut self.version.0);
         tables
     }
@@ -134,16 +142,26 @@ impl State {
                 self.topics.create(at, name, partitions, settings)?;
             }
             Command::DeleteTopic { name, id } => {
+                let partitions = self.topics.get(&name)?.partition_ids();
                 self.topics.delete(&name, id)?;
+                partitions.for_each(|partition| self.sequences.delete(partition));
+                self.cleaning.forget_topic(id);
                 self.producers.forget_topic(at, id);
                 self.offsets.remove_where(|_, partition| partition.topic == id);
             }
             Command::AddPartitions { name, total } => self.topics.grow(&name, total)?,
             Command::SetConfig { name, configured_at, settings } => {
-                self.topics.configure(at, &name, configured_at, settings)?;
+                self.topics.configure(at, &name, configured_at, settings, self.version())?;
+                let partitions = self.topics.get(&name)?.partition_ids();
+                partitions.for_each(|id| self.sequences.note_change(id, at));
             }
             Command::DeleteRecords { name, configured_at, before } => {
                 outcome.each = self.topics.delete_records(&name, configured_at, &before)?;
+                for (index, _) in before {
+                    let Ok((id, partition)) = self.topics.find(&name, index) else { continue };
+                    self.sequences.delete_before(id, partition.start);
+                    self.cleaning.forget_aborts_before(id, partition.start);
+                }
             }
             Command::Produce { batches, adds } => {
                 let Data { mut offset, bytes: mut rest } = data;
@@ -229,10 +247,36 @@ impl State {
                 self.offsets.remove_where(|name, _| self.groups.get(name).is_none());
             }
             Command::Mark | Command::Piece { .. } => {}
-            Command::Switch => self.version.0.insert((), 2),
+            Command::Switch => self.switch(),
             Command::Expire(expiry) => self.expire(expiry),
+            Command::Inherit { partition, aborts } => {
+                self.sequences.get(partition).ok_or(Code::UnknownTopicOrPartition)?;
+                aborts.into_iter().for_each(|abort| self.cleaning.add_abort(partition, abort));
+            }
+            Command::Compacted(pass) => {
+                self.sequences.get(pass.partition).ok_or(Code::UnknownTopicOrPartition)?;
+                self.cleaning.note_pass(at, pass);
+            }
+            Command::UseArchive => self.cleaning.use_archive(at),
         }
         Ok(outcome)
+    }
+
+    fn switch(&mut self) {
+        if self.version() == 1 {
+            self.version.0.insert((), 2);
+            for (id, it) in self.topics.partitions().iter().filter(|(_, it)| it.start < it.end) {
+                self.sequences.inherit(*id, it.start..it.end);
+            }
+        }
+    }
+
+    /// From version 2 on, takes the rows and aborts of a command into the state.
+    pub(crate) fn absorb(&mut self, effects: &mut Effects) {
+        if self.version() > 1 {
+            effects.aborts.drain(..).for_each(|(id, abort)| self.cleaning.add_abort(id, abort));
+            effects.rows.drain(..).for_each(|(id, row)| self.sequences.push(id, row));
+        }
     }
 
     /// The producers that `Forget` removes. A transactional one cannot recover from that, so it
@@ -292,7 +336,7 @@ impl State {
             }
             self.producers.remember(at, id, producer, batch, base, crc);
         }
-        self.topics.append(at, id, batch, data, effects);
+        self.topics.append(at, id, batch, data, self.version(), effects);
         Ok(base)
     }
 

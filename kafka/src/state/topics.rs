@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+pub(crate) use loglog_gateway::blocks::SequenceId as PartitionId;
 use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::{Data, Effects};
 use crate::command::{ByTopic, ProducerEpoch, Summary};
 use crate::error::{Code, Verdict, require};
-use crate::limits::{INLINE_BYTES_MAX, PARTITIONS_MAX, TOPIC_NAME_BYTES_MAX};
+use crate::limits::{PARTITIONS_MAX, TOPIC_NAME_BYTES_MAX};
 use crate::records;
 use crate::rows::{Abort, Body, NO_TIMESTAMP, Row};
 use crate::settings::Settings;
@@ -28,14 +29,6 @@ pub(crate) struct Topic {
     pub(crate) configured_at: u64,
 }
 
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub(crate) struct PartitionId {
-    pub(crate) topic: u64,
-    pub(crate) index: i32,
-}
-
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Partition {
     /// Records before this offset are deleted.
@@ -45,6 +38,7 @@ pub(crate) struct Partition {
     pub(crate) bytes: u64,
     /// The highest timestamp that it has ever had.
     pub(crate) timestamp_peak: i64,
+    /// Before version 2: whether all its batches lie in its rows.
     pub(crate) is_kept: bool,
     /// The first offset of each open transaction, by its producer.
     open: BTreeMap<i64, i64>,
@@ -151,12 +145,12 @@ impl Topics {
         Ok(())
     }
 
-    pub(crate) fn check_settings(&self, name: &str, settings: &Settings) -> Verdict {
+    pub(crate) fn check_settings(&self, name: &str, settings: &Settings, version: u8) -> Verdict {
         let topic = self.get(name)?;
         let is_unused =
             topic.partition_ids().filter_map(|id| self.partitions.get(&id)).all(|it| it.end == 0);
         require!(
-            topic.settings.is_kept() || !settings.is_kept() || is_unused,
+            version > 1 || topic.settings.is_kept() || !settings.is_kept() || is_unused,
             InvalidConfig,
             "'{name}' has had records, so it cannot get cleanup.policy=compact or retention.ms=-1: \
              create a new topic with this setting"
@@ -208,10 +202,11 @@ impl Topics {
         name: &str,
         configured_at: u64,
         settings: Settings,
+        version: u8,
     ) -> Verdict {
         self.check_unchanged(name, configured_at)?;
-        self.check_settings(name, &settings)?;
-        for id in self.get(name)?.partition_ids() {
+        self.check_settings(name, &settings, version)?;
+        for id in self.get(name)?.partition_ids().filter(|_| version == 1) {
             self.partitions.update(&id, |it| it.is_kept = settings.is_kept());
         }
         self.topics.update(&name.to_owned(), |it| (it.settings, it.configured_at) = (settings, at));
@@ -242,15 +237,16 @@ impl Topics {
         id: PartitionId,
         batch: &Summary,
         data: Data<'_>,
+        version: u8,
         effects: &mut Effects,
     ) {
         self.partitions.update(&id, |partition| {
             if let Some(producer) = batch.producer.filter(|_| batch.is_transactional) {
                 partition.open.entry(producer.id).or_insert(partition.end);
             }
-            let body = match partition.is_kept || batch.length <= INLINE_BYTES_MAX {
+            let body = match partition.is_kept && version == 1 {
                 true => Body::Inline(Bytes::copy_from_slice(data.bytes)),
-                false => Body::InLog { offset: data.offset, length: batch.length },
+                false => Body::new(data.offset, data.bytes),
             };
             effects.rows.push((id, partition.push(at, batch.count, batch.timestamp_max, body)));
         });

@@ -20,6 +20,8 @@ use crate::presence::Presence;
 use crate::rows::{Abort, Row};
 use crate::state::{Data, Effects, Outcome, State};
 
+/// The cleaner's unit in a [`Rig`]: a block has 1 KiB.
+pub(crate) const UNIT: u64 = 64 << 10;
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 
 pub(crate) fn hex(bytes: &[u8]) -> String {
@@ -80,7 +82,8 @@ impl Rig {
             (tempfile::tempdir().unwrap(), slog::Logger::root(slog::Discard, slog::o!()));
         let (store, replica) = Folder::lock(folder.path())?.build(log, false, &logger).await?;
         let presence = Presence::new(1, commands::address());
-        let (gateway, inboxes) = Gateway::new(log.clone(), logger, presence, store, replica);
+        let (gateway, inboxes) =
+            Gateway::new(log.as_service(), logger, presence, store, replica, Some(UNIT));
         let (mut tasks, running) = (JoinSet::new(), Arc::clone(&gateway).run(inboxes));
         tasks.spawn(async { panic!("{}", running.await) });
         tasks.spawn(Arc::clone(&gateway.progress).run());

@@ -15,6 +15,7 @@ use super::hex;
 use super::scene::{Scene, login};
 use super::wire::{Connection, DEADLINE};
 use crate::command::Command;
+use crate::gateway::Gateway;
 use crate::service::Service;
 use crate::{GatewayError, Options, Server};
 
@@ -93,6 +94,10 @@ impl Served {
         Self { address, log, service, runtime: handle, told, stop: Some(stop), thread }
     }
 
+    pub(crate) fn gateway(&self) -> Arc<Gateway> {
+        self.service.gateway.borrow().clone().unwrap()
+    }
+
     /// Does what SIGTERM does, and does not wait.
     pub(crate) fn stop(&mut self) {
         self.stop = None;
@@ -113,12 +118,17 @@ impl Served {
         connection
     }
 
+    /// Appends a command as another gateway would.
+    pub(crate) fn append(&self, command: &Command) {
+        block_on(self.log.client().as_service().append(command.encode(0, &[]))).unwrap();
+    }
+
     /// The commands in the log that a client has caused.
     pub(crate) fn commands(&self) -> Vec<Command> {
-        let (log, mut all) = (self.log.client(), Vec::new());
+        let (log, mut all) = (self.log.client().with_service_entries(), Vec::new());
         let mut entries = log.entries(Offset::ZERO..block_on(log.end()).unwrap());
         while let Some(entry) = block_on(entries.next()) {
-            all.push(Command::decode(&entry.unwrap().payload).unwrap().unwrap().command);
+            all.extend(Command::decode(&entry.unwrap().payload).unwrap().map(|it| it.command));
         }
         all.retain(|it| {
             use Command::{Alive, Mark, Piece, Switch};

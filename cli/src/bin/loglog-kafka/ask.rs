@@ -17,6 +17,8 @@ use tokio::time::timeout;
 const WAIT: Duration = Duration::from_secs(10);
 /// A checkpoint can have more than a GiB.
 const CHECKPOINT_WAIT: Duration = Duration::from_secs(600);
+/// A copy of a terabyte takes hours.
+const CLEAN_WAIT: Duration = Duration::from_secs(7 * 24 * 3600);
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -24,8 +26,11 @@ pub(crate) enum Command {
     Topics(Args),
     /// List the consumer groups with their lag in each topic
     Groups(Args),
-    /// Write a checkpoint now, and print the offset of the log at which it begins
+    /// Write a checkpoint now, and print the offset up to which the log can be trimmed
     Checkpoint(Args),
+    /// Copy all live records to the end of the log, and print the offset up to which it can be
+    /// trimmed. Use it to erase deleted records, or before a large trim of a shared log
+    Clean(Args),
 }
 
 #[derive(clap::Args)]
@@ -55,12 +60,13 @@ impl Command {
             Self::Checkpoint(args) => {
                 (args, args.ask("POST", "/checkpoint", CHECKPOINT_WAIT).await?)
             }
+            Self::Clean(args) => (args, args.ask("POST", "/clean", CLEAN_WAIT).await?),
         };
         let text = match self {
             _ if args.json => format!("{answer:#}"),
             Self::Topics(_) => topics(serde_json::from_value(answer)?),
             Self::Groups(_) => groups(serde_json::from_value(answer)?),
-            Self::Checkpoint(_) => answer["offset"].to_string(),
+            Self::Checkpoint(_) | Self::Clean(_) => answer["offset"].to_string(),
         };
         match writeln!(stdout(), "{}", text.trim_end()) {
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
@@ -108,24 +114,39 @@ impl Args {
 }
 
 fn topics(topics: Vec<TopicReport>) -> String {
-    let mut rows =
-        vec![["topic", "partitions", "offsets", "kept", "settings"].map(String::from).to_vec()];
-    for TopicReport { name, partitions, offsets, kept, settings } in topics {
+    let heading = ["topic", "partitions", "offsets", "bytes", "log from", "settings"];
+    let mut rows = vec![heading.map(String::from).to_vec()];
+    for TopicReport { name, partitions, offsets, bytes, oldest_log_offset, settings, .. } in topics
+    {
         let settings: Vec<_> =
             settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let kept = if kept { "yes" } else { "no" }.to_owned();
-        rows.push(vec![name, partitions.to_string(), grouped(offsets), kept, settings.join(" ")]);
+        let oldest = oldest_log_offset.map_or("-".to_owned(), |it| it.to_string());
+        rows.push(vec![
+            name,
+            partitions.to_string(),
+            grouped(offsets),
+            grouped(bytes),
+            oldest,
+            settings.join(" "),
+        ]);
     }
     table(&rows)
 }
 
 fn groups(groups: Vec<GroupReport>) -> String {
-    let mut rows = vec![["group", "state", "members", "topic", "lag"].map(String::from).to_vec()];
-    for GroupReport { name, state, members, lag } in groups {
+    let has_losses = groups.iter().any(|it| !it.lost.is_empty());
+    let heading = ["group", "state", "members", "topic", "lag"]
+        .into_iter()
+        .chain(has_losses.then_some("lost"));
+    let mut rows = vec![heading.map(String::from).collect::<Vec<_>>()];
+    for GroupReport { name, state, members, lag, lost } in groups {
         let group = vec![name, state, members.to_string()];
-        rows.extend(
-            lag.iter().map(|(topic, lag)| [&group[..], &[topic.clone(), grouped(*lag)]].concat()),
-        );
+        for (topic, lag) in &lag {
+            let own = [topic.clone(), grouped(*lag)]
+                .into_iter()
+                .chain(lost.get(topic).map(|it| grouped(*it)));
+            rows.push(group.iter().cloned().chain(own).collect());
+        }
         rows.extend(lag.is_empty().then_some(group));
     }
     table(&rows)

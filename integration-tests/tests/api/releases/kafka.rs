@@ -42,7 +42,7 @@ fn assert_opens(folder: &str, is_trimmed: bool) {
         assert_answers(&stored, &gateway);
 
         let log = block_on(Client::connect(running.endpoints())).unwrap();
-        block_on(log.append(Bytes::from_static(b"\xffLLkafka\x63"))).unwrap();
+        block_on(log.as_service().append(Bytes::from_static(b"\xffLLkafka\x63"))).unwrap();
         let (status, _) = within("the end", DEADLINE, || gateway.process.0.try_wait().unwrap());
         let said = gateway.output();
         assert!(status.code() == Some(1) && said.contains("version 99, which a later"), "{said}");

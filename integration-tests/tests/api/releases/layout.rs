@@ -9,6 +9,7 @@ use std::ops::Range;
 use loglog::{
     Client, Compression, Offset, PackBuilder, PackOptions, Replica, ReplicaOptions, block_on,
 };
+use loglog_client::checkpoint::Named;
 use loglog_core::log::control::Control;
 use loglog_proto::entry::{self, EntryRef, Kind};
 use loglog_proto::header::{HEADER, SegmentHeader};
@@ -166,8 +167,10 @@ fn a_gateway_writes_the_same_commands() {
             let now = gateway.ask(method, stream, &header_lines(&asked["headers"]), body);
             assert_eq!(asked["answer"]["status"], now.status, "{asked} now gets {now:?}");
         }
-        let written = entries(&block_on(Client::connect(node.address())).unwrap());
-        let now: Vec<_> = written.iter().filter_map(|entry| timeless(&entry.payload)).collect();
+        let log = block_on(Client::connect(node.address())).unwrap();
+        let written = entries(&log.with_service_entries());
+        let commands = written.iter().filter(|entry| Named::of(entry).is_none());
+        let now: Vec<_> = commands.filter_map(|entry| timeless(&entry.payload)).collect();
         let then = elements(&expected["entries"]).iter();
         let then = then.filter_map(|entry| timeless(&from_hex(text(&entry["payload_hex"]))));
         assert_eq!(now.len(), writes.len());

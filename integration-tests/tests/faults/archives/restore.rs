@@ -88,7 +88,8 @@ fn the_manuals_steps_bring_back_gateways_replicas_and_copiers() {
     run!(0, "copy --once {} {to}", node.address());
     run!(0, "archive {old} --endpoints {}", node.address());
     let archived = entries(&log).len();
-    // The archive lacks this, but the gateway and the target have it.
+    // The archive lacks these, but the gateway and the target have them.
+    append(&log, 1000..1001);
     assert_eq!(gateway.ask("POST", "s", JSON, "2").status, 204);
     run!(0, "copy --once {} {to}", node.address());
     let writer = format!("copy/{}", block_on(log.cluster()).unwrap());
@@ -105,10 +106,11 @@ fn the_manuals_steps_bring_back_gateways_replicas_and_copiers() {
     let (node, log) = dir.node("restored", &KEEP);
     append(&log, 600..601);
     run!(0, "archive {new} --endpoints {}", node.address());
-    until("retention trims", DEADLINE, || start(&log) > 0);
     let both = format!("{new},{}", node.address());
-
+    // The restored log has the streams' hold, which only a gateway moves.
+    assert_eq!(start(&log), 0);
     let gateway = Gateway::start(dir.0.path(), &both, "--data new-store").unwrap();
+    until("retention trims", DEADLINE, || start(&log) > 0);
     assert_eq!(gateway.ask("GET", "s", "", "").body, "[1]");
     let counted = tokio::runtime::Runtime::new().unwrap().block_on(async {
         let log = loglog_archive::connect(Client::builder(), &both).await.unwrap();

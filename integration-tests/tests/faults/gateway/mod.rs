@@ -1,7 +1,9 @@
 //! Gateways as real processes.
 
 mod access;
+mod cleaning;
 mod crowds;
+mod life_cycle;
 mod manual;
 mod nginx;
 mod others;

@@ -2,13 +2,14 @@
 
 use loglog_integration_tests::until;
 
-use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, node};
+use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, node, withhold};
 
 #[test]
-fn a_store_is_made_only_from_the_whole_of_one_log() {
+fn without_a_hold_a_store_is_made_only_from_the_whole_of_one_log() {
     let (dir, other_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (node, other) = (node(dir.path()), node(other_dir.path()));
     let (dir, at) = (dir.path(), node.address());
+    withhold(at);
     let gateway = Gateway::start(dir, at, "--cursor first").unwrap();
     gateway.ask("PUT", "s", TEXT, &"x".repeat(3 << 20));
     let [end, _] = loglog(dir, &format!("end --endpoints {at}"));

@@ -1,4 +1,5 @@
-//! A gateway's store is damaged, holds much less than it did, or outlives its log.
+//! A gateway's store is damaged, holds much less than it did, or outlives its log. Where a test
+//! withholds the hold, the store has all data.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +9,7 @@ use loglog_client::{Client, Offset, block_on};
 use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::{DaemonOptions, http, until};
 
-use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, node, program};
+use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, node, program, withhold};
 
 const FILE: &str = "loglog-streams-data/streams-1.redb";
 
@@ -51,8 +52,15 @@ fn wait_for_text(gateway: &Gateway, stream: &str, text: &str) {
 
 #[test]
 fn damage_in_data_paths_and_settings_is_found_and_mended_from_the_log() {
+    [true, false].into_iter().for_each(find_and_mend_damage);
+}
+
+fn find_and_mend_damage(has_hold: bool) {
     let dir = tempfile::tempdir().unwrap();
     let (dir, node) = (dir.path(), node(dir.path()));
+    if !has_hold {
+        withhold(node.address());
+    }
     let start = || Gateway::start(dir, node.address(), "").unwrap();
     assert!(check(dir).unwrap_err().contains("has no store"));
     let gateway = start();
@@ -63,7 +71,6 @@ fn damage_in_data_paths_and_settings_is_found_and_mended_from_the_log() {
         damage(dir, text);
         assert!(check(dir).unwrap_err().contains("damaged"));
         let gateway = start();
-        assert_eq!(gateway.ask("GET", "ledger", "", "").status, 500);
         wait_for_text(&gateway, "ledger", "amount 1000");
         stop(gateway);
         check(dir).unwrap();
@@ -89,6 +96,7 @@ fn a_command_that_meets_damage_waits_until_it_is_mended() {
 fn after_a_trim_damage_shows_in_health_until_an_archive_mends_it_or_its_stream_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let (dir, node) = (dir.path(), node(dir.path()));
+    withhold(node.address());
     let at = node.address();
     let gateway = Gateway::start(dir, at, "").unwrap();
     for name in ["kept", "sound", "dropped"] {
@@ -132,6 +140,7 @@ fn after_a_trim_damage_shows_in_health_until_an_archive_mends_it_or_its_stream_i
 fn a_store_gives_the_space_of_deleted_streams_back_while_it_serves() {
     let dir = tempfile::tempdir().unwrap();
     let (dir, node) = (dir.path(), node(dir.path()));
+    withhold(node.address());
     let gateway = Gateway::start(dir, node.address(), "").unwrap();
     let size = || fs::metadata(dir.join(FILE)).unwrap().len();
     assert_eq!(gateway.ask("PUT", "long", TEXT, &"x".repeat(20 << 20)).status, 201);
@@ -158,6 +167,7 @@ fn s36_a_gateway_that_missed_nothing_restarts_after_a_trim_to_a_late_seal() {
     let options = || DaemonOptions::new(program("loglogd"), dir.join("node")).set("listen.peer=");
     // Without a limit nothing is sealed, so the cursor lies in the segment of the entries.
     let node = options().start();
+    withhold(node.address());
     let gateway = Gateway::start(dir, node.address(), "").unwrap();
     gateway.ask("PUT", "ledger", TEXT, "amount 1000");
     stop(gateway);

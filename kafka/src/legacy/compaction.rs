@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use redb::Durability;
-use sha2::{Digest as _, Sha256};
 
+use crate::compaction::{hash, open};
 use crate::error::Verdict;
 use crate::gateway::Gateway;
 use crate::limits::KEPT_BYTES_MAX;
-use crate::records::{Batch, Record};
+use crate::records::Record;
 use crate::replica::{Bounds, Replica};
 use crate::rows::{Abort, Body, Row};
 use crate::state::topics::PartitionId;
@@ -113,21 +113,6 @@ async fn compact(gateway: &Arc<Gateway>, job: Job, mut done: Done) -> Verdict<Do
         done = Done { end: pass.unwritten.end, tombstone_at: pass.tombstone_at };
     }
     Ok(done)
-}
-
-/// Nobody can make two keys with the same hash.
-fn hash(key: &[u8]) -> [u8; 16] {
-    *Sha256::digest(key).first_chunk().expect("it has 32 bytes")
-}
-
-/// A row's batch, and whether consumers with `read_committed` get its records. `None` for bytes
-/// that no gateway has checked: a client of the log can append any command. These stay as they are.
-fn open<'a>(row: &'a Row, aborts: &[Abort]) -> Option<(Batch<'a>, bool)> {
-    let Body::Inline(bytes) = &row.body else { return None };
-    let batch = Batch::new(bytes).ok()?;
-    let later = &aborts[aborts.partition_point(|it| it.marker < row.base)..];
-    let abort = batch.transaction().and_then(|id| later.iter().find(|it| it.producer == id));
-    Some((batch, !batch.is_marker() && abort.is_none_or(|it| row.base < it.first)))
 }
 
 impl Pass {

@@ -1,0 +1,84 @@
+//! Keeps what was last read from the log, since a block serves many small reads.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+use loglog_client::Client;
+use loglog_ingress::{Owner, Quota};
+use parking_lot::Mutex;
+
+use super::format::Block;
+use super::reads::{ReadError, read_block};
+use super::row::Row;
+
+/// Enough for the blocks of a few readers that replay at once.
+const BYTES_MAX: usize = 16 << 20;
+/// What a value takes beside its own bytes.
+const OVERHEAD_BYTES: usize = 128;
+
+/// Values by their offset in one log, whose bytes never change. The oldest goes first.
+pub struct Cache<V>(Mutex<Kept<V>>);
+
+struct Kept<V> {
+    values: HashMap<u64, V>,
+    order: VecDeque<(u64, usize)>,
+    bytes: usize,
+}
+
+impl<V> Default for Cache<V> {
+    fn default() -> Self {
+        Self(Mutex::new(Kept { values: HashMap::new(), order: VecDeque::new(), bytes: 0 }))
+    }
+}
+
+impl<V: Clone> Cache<V> {
+    pub fn get(&self, offset: u64) -> Option<V> {
+        self.0.lock().values.get(&offset).cloned()
+    }
+
+    pub fn insert(&self, offset: u64, value: V, bytes: usize) {
+        let kept = &mut *self.0.lock();
+        if kept.values.insert(offset, value).is_none() {
+            kept.order.push_back((offset, bytes + OVERHEAD_BYTES));
+            kept.bytes += bytes + OVERHEAD_BYTES;
+        }
+        while kept.bytes > BYTES_MAX
+            && let Some((oldest, bytes)) = kept.order.pop_front()
+        {
+            kept.values.remove(&oldest);
+            kept.bytes -= bytes;
+        }
+    }
+}
+
+impl Cache<Arc<[Row]>> {
+    /// As [`read_block`]. A read from the log takes a unit of `reads`.
+    pub async fn rows_of(
+        &self,
+        log: &Client,
+        (reads, owner): (&Quota, Owner),
+        block: &Block,
+    ) -> Result<Arc<[Row]>, ReadError> {
+        if let Some(rows) = self.get(block.offset) {
+            return Ok(rows);
+        }
+        let _permit = reads.take(owner, 1).await;
+        let rows: Arc<[Row]> = read_block(log, block).await?.into();
+        self.insert(block.offset, Arc::clone(&rows), rows.iter().map(Row::memory).sum());
+        Ok(rows)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_value_goes_when_the_limit_is_passed() {
+        let cache = Cache::default();
+        for offset in [1, 2, 2, 3, 4] {
+            cache.insert(offset, offset, BYTES_MAX / 4);
+        }
+        assert_eq!([1, 2, 3, 4].map(|it| cache.get(it)), [None, Some(2), Some(3), Some(4)]);
+    }
+}

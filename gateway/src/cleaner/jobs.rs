@@ -1,0 +1,112 @@
+//! The jobs that write blocks for every service: gathering, copying and merging.
+
+use std::collections::VecDeque;
+
+use futures_util::future::try_join_all;
+
+use super::plan::Piece;
+use super::runs::Run;
+use super::sizes::Sizes;
+use super::{Service, Trouble};
+use crate::blocks::{Draft, Sequence, SequenceId};
+
+/// Whether large bodies are copied into the blocks, or stay where they are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Bodies {
+    Copied,
+    Left,
+}
+
+pub(super) async fn gather(
+    service: &impl Service,
+    loose: &[(SequenceId, bool)],
+    sizes: Sizes,
+) -> Result<(), Trouble> {
+    let run = |id, sequence: &Sequence, takes_rest| Run::gathered(id, sequence, takes_rest, sizes);
+    rewrite(service, loose.iter().copied().collect(), run, Bodies::Left, sizes).await
+}
+
+/// Copies the oldest of the pieces that begin before `offset`, as far as one round goes.
+pub(super) async fn copy(
+    service: &impl Service,
+    pieces: &[Piece],
+    offset: u64,
+    sizes: Sizes,
+) -> Result<(), Trouble> {
+    let old = pieces.iter().take_while(|it| it.extent.start < offset).filter_map(|it| it.place);
+    let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, offset), sizes);
+    rewrite(service, old.collect(), run, Bodies::Copied, sizes).await
+}
+
+pub(super) async fn merge(
+    service: &impl Service,
+    small: &[(SequenceId, i64)],
+    sizes: Sizes,
+) -> Result<(), Trouble> {
+    let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
+    rewrite(service, small.iter().copied().collect(), run, Bodies::Copied, sizes).await
+}
+
+/// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
+async fn rewrite<P: Copy>(
+    service: &impl Service,
+    mut wanted: VecDeque<(SequenceId, P)>,
+    choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
+    bodies: Bodies,
+    sizes: Sizes,
+) -> Result<(), Trouble> {
+    let (cleaner, mut written) = (service.cleaner(), 0);
+    while written < sizes.round() {
+        let runs = next_runs(service, &mut wanted, &choose, sizes);
+        if runs.is_empty() {
+            break;
+        }
+        let reading = runs.iter().map(async |run| match bodies {
+            Bodies::Copied => cleaner.read(run).await,
+            Bodies::Left => Ok(run.loose.clone()),
+        });
+        let mut draft = Draft::default();
+        for (run, rows) in runs.iter().zip(try_join_all(reading).await?) {
+            draft.add(run.rewrite(), &rows, sizes.block());
+        }
+        written += draft.bytes() as u64;
+        cleaner.append(&draft).await?;
+    }
+    Ok(())
+}
+
+/// The runs for one entry, which has at most one rewrite of each sequence.
+fn next_runs<P: Copy>(
+    service: &impl Service,
+    wanted: &mut VecDeque<(SequenceId, P)>,
+    choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
+    sizes: Sizes,
+) -> Vec<Run> {
+    /// Apply waits meanwhile, so no more places than this are put off for one entry.
+    const PUT_OFF_MAX: usize = 256;
+    let (mut runs, mut bytes, mut put_off) = (Vec::<Run>::new(), 0, Vec::new());
+    let mut taken = std::collections::BTreeSet::new();
+    service.sequences(|sequences| {
+        while put_off.len() < PUT_OFF_MAX
+            && let Some((id, place)) = wanted.pop_front()
+        {
+            if taken.contains(&id) {
+                put_off.push((id, place));
+                continue;
+            }
+            let Some(run) = sequences.get(id).and_then(|it| choose(id, it, place)) else {
+                continue;
+            };
+            // The index takes a little beside the bodies.
+            bytes += run.bytes() + size_of::<Run>();
+            if bytes > sizes.entry() && !runs.is_empty() {
+                put_off.push((id, place));
+                break;
+            }
+            taken.insert(id);
+            runs.push(run);
+        }
+    });
+    put_off.into_iter().rev().for_each(|place| wanted.push_front(place));
+    runs
+}

@@ -1,0 +1,316 @@
+//! The cleaner: it gathers loose rows into blocks, copies live data from the log's start to its
+//! end, moves the service's hold, and trims what is dead.
+//!
+//! Every gateway watches, and one works. Safety does not depend on which, or on how many do.
+//!
+//! Source: docs/internals/cleaner.md.
+
+mod jobs;
+mod plan;
+mod runs;
+mod sightings;
+mod sizes;
+mod survey;
+mod trimmer;
+mod worker;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use loglog_client::checkpoint::Checkpoint;
+use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset};
+use loglog_ingress::{Owner, Quota};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, oneshot};
+use tokio::time::sleep;
+
+pub use self::runs::Run;
+use self::sightings::Sightings;
+pub use self::sightings::{KAFKA, STREAMS};
+pub use self::sizes::Sizes;
+pub use self::worker::run;
+use crate::blocks::{Draft, IsSound, ReadError, Row, Sequences, load_bodies, read_block};
+use crate::{Behind, Progress};
+
+/// Reads of the cleaner that are in flight at once.
+const READS_MAX: usize = 8;
+const ROOM_POLL: Duration = Duration::from_millis(20);
+
+/// What a gateway gives to the cleaner.
+pub trait Service: Send + Sync + 'static {
+    /// What its own jobs remember from one round to the next.
+    type Jobs: Default + Send;
+
+    fn cleaner(&self) -> &Cleaner;
+
+    /// Apply waits while `look` runs.
+    fn sequences<T>(&self, look: impl FnOnce(&Sequences) -> T) -> T;
+
+    /// The topics whose rows may stay in the archive alone, once the nodes' retention waits.
+    fn archivable(&self) -> BTreeSet<u64>;
+
+    /// The oldest offset that apply reads for the entries from `at` on, if it breaks rule 5.
+    fn oldest_read_since(&self, _at: u64) -> Option<u64> {
+        None
+    }
+
+    /// Appends a checkpoint of all that is applied.
+    fn write_checkpoint(
+        self: &Arc<Self>,
+    ) -> impl Future<Output = Result<Checkpoint, Trouble>> + Send;
+
+    /// Whether a job of its own is due, such as compaction or blocks for inherited rows.
+    fn has_work(&self, jobs: &mut Self::Jobs, report: &Report) -> bool;
+
+    /// Does a short step of that job.
+    fn work(
+        self: &Arc<Self>,
+        jobs: &mut Self::Jobs,
+        report: &Report,
+    ) -> impl Future<Output = Result<(), Trouble>> + Send;
+}
+
+/// Why a step has failed. The cleaner tries again.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{why}")]
+pub struct Trouble {
+    why: String,
+    /// Whether it goes away by itself, or health tells it anyway.
+    is_passing: bool,
+}
+
+impl Trouble {
+    /// One that somebody has to cure.
+    pub fn lasting(why: impl ToString) -> Self {
+        Self { why: why.to_string(), is_passing: false }
+    }
+
+    pub fn passing(why: impl ToString) -> Self {
+        Self { why: why.to_string(), is_passing: true }
+    }
+
+    pub const fn is_passing(&self) -> bool {
+        self.is_passing
+    }
+}
+
+impl From<Error> for Trouble {
+    fn from(error: Error) -> Self {
+        Self { is_passing: error.is_retryable(), why: error.to_string() }
+    }
+}
+
+impl From<AppendError> for Trouble {
+    fn from(error: AppendError) -> Self {
+        Self {
+            is_passing: error.is_retryable() || error.may_have_happened(),
+            why: error.to_string(),
+        }
+    }
+}
+
+impl From<ReadError> for Trouble {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Log(error) => error.into(),
+            damaged @ ReadError::Damaged(_) => Self::lasting(damaged),
+        }
+    }
+}
+
+impl From<Behind> for Trouble {
+    fn from(behind: Behind) -> Self {
+        Self::passing(behind)
+    }
+}
+
+/// How things stood at the last round.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    pub sizes: Sizes,
+    /// The start of the log on the nodes.
+    pub start: Offset,
+    pub hold: Offset,
+    /// Where the newest checkpoint's state lies.
+    pub checkpoint_at: Offset,
+    /// Of this service in the log, and what no service needs there.
+    pub live_bytes: u64,
+    pub dead_bytes: u64,
+    /// While the nodes' retention waits for a hold: where it would have the log begin.
+    pub overdue_before: Option<Offset>,
+    /// Once the log ends here, the disks have no more room for clients' data.
+    full_at: Option<Offset>,
+    /// Whether dead space grows faster than it is freed.
+    is_behind: bool,
+    trouble: Option<String>,
+}
+
+/// Whether clients may append data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Room {
+    Enough,
+    /// They wait until the cleaner has caught up.
+    Soon,
+    /// They are refused with [`FULL`].
+    None,
+}
+
+const FULL: &str = "the nodes' disks are nearly full, so new data is refused: delete topics or \
+    streams, lower their retention, or add space";
+
+/// An operator's request, and who waits for the hold after it.
+struct Wish {
+    /// Whether all live data is copied, or only a checkpoint is written.
+    copies: bool,
+    answer: oneshot::Sender<Result<Offset, Trouble>>,
+}
+
+/// What a gateway's tasks share with its [cleaner](run).
+pub struct Cleaner {
+    name: &'static str,
+    log: Client,
+    progress: Arc<Progress>,
+    is_sound: IsSound,
+    /// A test's unit for [`Sizes`].
+    unit: Option<u64>,
+    reads: Quota,
+    sightings: Mutex<Sightings>,
+    /// The last block or checkpoint of this gateway ends here.
+    own_work_end: Mutex<Offset>,
+    report: Mutex<Report>,
+    wishes: Mutex<Vec<Wish>>,
+    is_wished: Notify,
+}
+
+impl Cleaner {
+    /// For the service whose hold has this `name`. `log` must be a [service's](Client::as_service).
+    pub fn new(
+        name: &'static str,
+        log: Client,
+        progress: Arc<Progress>,
+        is_sound: IsSound,
+        unit: Option<u64>,
+    ) -> Self {
+        Self {
+            name,
+            log,
+            sightings: Mutex::new(Sightings {
+                owned_from: progress.applied(),
+                ..Sightings::default()
+            }),
+            progress,
+            is_sound,
+            unit,
+            reads: Quota::new(READS_MAX),
+            own_work_end: Mutex::default(),
+            report: Mutex::default(),
+            wishes: Mutex::default(),
+            is_wished: Notify::new(),
+        }
+    }
+
+    /// To be called for each entry before it is applied, apart from the gateway's own commands.
+    pub fn note(&self, entry: &Entry) {
+        self.sightings.lock().note(entry, self.name);
+    }
+
+    pub fn report(&self) -> Report {
+        self.report.lock().clone()
+    }
+
+    /// `loose_memory` is that of the service's sequences.
+    pub(crate) fn room(&self, loose_memory: usize) -> Room {
+        let report = self.report.lock();
+        if report.full_at.is_some_and(|at| self.progress.applied() >= at) {
+            Room::None
+        } else if report.is_behind || loose_memory >= 2 * report.sizes.loose() {
+            Room::Soon
+        } else {
+            Room::Enough
+        }
+    }
+
+    /// Holds clients' data back while the cleaner is behind, and `may_wait` allows it. The error is
+    /// the reason for a refusal that clients should retry.
+    pub async fn admit(
+        &self,
+        loose_memory: impl Fn() -> usize,
+        may_wait: impl Fn() -> bool,
+    ) -> Result<(), &'static str> {
+        loop {
+            match self.room(loose_memory()) {
+                Room::Enough => return Ok(()),
+                Room::Soon if may_wait() => sleep(ROOM_POLL).await,
+                Room::Soon => return Err("the cleaner is behind: see the gateways' /health/ready"),
+                Room::None => return Err(FULL),
+            }
+        }
+    }
+
+    /// Why an operator must look, if so.
+    pub fn trouble(&self) -> Option<String> {
+        let trouble = self.report.lock().trouble.clone();
+        match (self.room(0) == Room::None, trouble) {
+            (true, Some(why)) => Some(format!("{FULL}. Also, {why}")),
+            (true, None) => Some(FULL.to_owned()),
+            (false, trouble) => trouble,
+        }
+    }
+
+    /// Makes sure that the service has a hold. A new one holds the whole log.
+    pub async fn hold_all(&self) -> Result<(), Trouble> {
+        let holds = self.log.holds().await?;
+        if holds.get(self.name).is_none() {
+            // A released gateway may have saved the cursor, and still needs it there.
+            let saved = self.log.names().await?.into_iter().find(|it| it.name == self.name);
+            let cursor = saved.and_then(|it| it.offset).map_or(holds.start, Offset::new);
+            self.set_hold(HeldCursor::new(self.name, holds.start, cursor, 0)).await?;
+        }
+        Ok(())
+    }
+
+    async fn set_hold(&self, held: HeldCursor) -> Result<(), Trouble> {
+        match self.log.set_hold(held).await {
+            Ok(_) => Ok(()),
+            Err(error) => {
+                let is_trimmed =
+                    matches!(&error, Error::Refused(it) if it.code == loglog_client::Code::Trimmed);
+                let why = format!("the nodes refuse the hold {}: {error}", self.name);
+                Err(Trouble { why, is_passing: error.is_retryable() || is_trimmed })
+            }
+        }
+    }
+
+    /// Has a checkpoint written, and with `copies` all live data copied. Returns the hold then.
+    pub async fn wish(&self, copies: bool) -> Result<Offset, Trouble> {
+        let (answer, answered) = oneshot::channel();
+        self.wishes.lock().push(Wish { copies, answer });
+        self.is_wished.notify_one();
+        answered.await.map_err(|_| Trouble::passing("the gateway stops"))?
+    }
+
+    /// The rows of `run` that are not deleted, with all bodies inline and checked.
+    pub async fn read(&self, run: &Run) -> Result<Vec<Row>, Trouble> {
+        let reading = run.blocks.iter().map(|block| async {
+            let _permit = self.reads.take(Owner::SERVER, 1).await;
+            read_block(&self.log, block).await
+        });
+        let (mut rows, start) = (try_join_all(reading).await?.concat(), run.range().start);
+        rows.extend(run.loose.iter().cloned());
+        rows.retain(|row| row.last >= start);
+        let reads = (&self.reads, Owner::SERVER);
+        load_bodies(&self.log, reads, rows.iter_mut().collect(), self.is_sound).await?;
+        Ok(rows)
+    }
+
+    /// Appends rewrites, and returns the offset of their entry once it is applied. A sequence whose
+    /// rewrite was void has another `changed_at` than that.
+    pub async fn append(&self, draft: &Draft) -> Result<u64, Trouble> {
+        let appended = self.log.append(draft.encode(self.name)).await?;
+        *self.own_work_end.lock() = appended.end;
+        self.progress.reach(appended.end).await?;
+        Ok(appended.offset.get())
+    }
+}

@@ -1,0 +1,144 @@
+//! Trims the start of the log, as far as only services' dead entries lie there.
+
+use loglog_client::{Code, Error, Holds, Length, Offset};
+use loglog_proto::holds::SAVED_CURSORS_TOLD;
+
+use super::sightings::owner;
+use super::sizes::Sizes;
+use super::{Cleaner, Trouble};
+
+/// So much of the log is read in one round, so that gathering does not wait long.
+const CHECK_BYTES: Length = Length::new(256 << 20);
+
+#[derive(Debug, Default)]
+pub(super) struct Trimmer {
+    /// From the log's start up to here, every entry belongs to one of `services`.
+    checked_end: Offset,
+    services: Vec<String>,
+    /// The entry that has stopped that check, and its service.
+    foreign: Option<(Offset, Option<String>)>,
+    /// A trim to this base has freed nothing.
+    tried: Offset,
+    /// Why the last step has trimmed less than the holds allow.
+    pub(super) obstacle: Option<String>,
+}
+
+/// How far the holds let the cleaner trim.
+pub(super) fn target(holds: &Holds, sizes: Sizes) -> Offset {
+    let newest = holds.end.saturating_back(Length::new(sizes.margin()));
+    holds.holds.iter().map(|it| it.hold).fold(newest, Offset::min)
+}
+
+impl Trimmer {
+    /// Returns whether it has got further.
+    pub(super) async fn step(
+        &mut self,
+        cleaner: &Cleaner,
+        holds: &Holds,
+        sizes: Sizes,
+    ) -> Result<bool, Trouble> {
+        self.obstacle = None;
+        let target = target(holds, sizes);
+        if target <= holds.start {
+            return Ok(false);
+        }
+        let base = self.spare_archivers(cleaner, holds, base_of(cleaner, target).await?).await?;
+        if base <= holds.start.max(self.tried) {
+            return Ok(false);
+        }
+        let checked_before = self.checked_end;
+        let owned_end = self.check(cleaner, holds, base).await?;
+        let base = if owned_end < base { base_of(cleaner, owned_end).await? } else { base };
+        if base <= holds.start.max(self.tried) {
+            return Ok(self.checked_end > checked_before.max(holds.start));
+        }
+        match cleaner.log.trim(base).await {
+            Ok(trimmed) if trimmed.start > holds.start.get() => return Ok(true),
+            Ok(_) => self.tried = base,
+            Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
+                self.obstacle =
+                    Some(format!("the nodes refuse this gateway's trims: {}", refusal.message));
+            }
+            Err(error) => return Err(error.into()),
+        }
+        Ok(false)
+    }
+
+    /// An archiver needs every byte, and saves its cursor at the base of a segment. Other readers
+    /// lose nothing here, since no user's entry is trimmed.
+    async fn spare_archivers(
+        &mut self,
+        cleaner: &Cleaner,
+        holds: &Holds,
+        base: Offset,
+    ) -> Result<Offset, Trouble> {
+        for (number, (at, name)) in
+            (1..).zip(&holds.saved_cursors).take_while(|(_, it)| it.0 < base)
+        {
+            let its_base = base_of(cleaner, *at).await?;
+            if its_base == *at {
+                self.obstacle = Some(format!(
+                    "cursor {name:?} keeps the log from offset {at} on: let its reader catch up, or \
+                     run `loglog names release`"
+                ));
+                return Ok(*at);
+            }
+            // An archiver may hide behind these. The trim to the next base brings them together.
+            if number == SAVED_CURSORS_TOLD {
+                let segment = cleaner.log.segment_at(*at).await?.segment;
+                return Ok(segment.map_or(its_base, |it| it.end.min(base)));
+            }
+        }
+        Ok(base)
+    }
+
+    /// Up to where, but not beyond `end`, every entry belongs to a service with a hold.
+    async fn check(
+        &mut self,
+        cleaner: &Cleaner,
+        holds: &Holds,
+        end: Offset,
+    ) -> Result<Offset, Trouble> {
+        let is_held = |service: &str| holds.get(service).is_some();
+        if self.checked_end < holds.start || !self.services.iter().all(|it| is_held(it)) {
+            (self.checked_end, self.services, self.foreign) = (holds.start, Vec::new(), None);
+        }
+        self.foreign.take_if(|(_, service)| service.as_deref().is_some_and(is_held));
+        // What the gateway has applied need not be read again.
+        let unseen_end = {
+            let sightings = cleaner.sightings.lock();
+            let are_held = sightings.services.iter().all(|it| is_held(it));
+            if are_held { sightings.owned_from.min(end) } else { end }
+        };
+        if self.foreign.is_none() && self.checked_end < unseen_end {
+            let mut entries = cleaner
+                .log
+                .entries(self.checked_end..unseen_end.min(self.checked_end + CHECK_BYTES));
+            while let Some(entry) = entries.next().await.transpose()? {
+                match owner(&entry) {
+                    Some(service) if self.services.iter().any(|it| it == service) => {}
+                    Some(service) if is_held(service) => self.services.push(service.to_owned()),
+                    service => {
+                        self.foreign = Some((entry.offset, service.map(str::to_owned)));
+                        break;
+                    }
+                }
+            }
+            let stopped_at = self.foreign.as_ref().map(|(at, _)| *at);
+            self.checked_end = stopped_at.or(entries.at()).unwrap_or(self.checked_end);
+        }
+        if let Some((at, _)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
+            self.obstacle = Some(format!(
+                "the entry at offset {at} is another program's, and only you may remove it: set \
+                 limits in the nodes' [keep], or run `loglog trim`"
+            ));
+        }
+        Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })
+    }
+}
+
+/// The base of the segment that has the committed byte at `offset`.
+async fn base_of(cleaner: &Cleaner, offset: Offset) -> Result<Offset, Trouble> {
+    // A log in memory has no segments, and is trimmed at any entry.
+    Ok(cleaner.log.segment_at(offset).await?.segment.map_or(offset, |it| it.base_offset))
+}

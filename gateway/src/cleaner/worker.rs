@@ -1,0 +1,396 @@
+//! The cleaner's rounds. Each looks at the log and the state, and then does what is due in the order
+//! copy, apply, hold, trim. So a crash anywhere only wastes a copy (rule 2).
+
+use std::convert::Infallible;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use loglog_client::checkpoint::{self, Checkpoint};
+use loglog_client::{HeldCursor, Holds, Length, Offset};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::plan::{Facts, Piece, Plan, plan};
+use super::sizes::Sizes;
+use super::survey::Survey;
+use super::trimmer::{self, Trimmer};
+use super::{Report, Service, Trouble, Wish, jobs};
+
+/// Between two rounds, unless the log grows by [`Sizes::step`] before.
+const REST: Duration = Duration::from_secs(1);
+const GROWTH_POLL: Duration = Duration::from_millis(20);
+/// So long work must be due before another gateway than the last one does it.
+const PATIENCE_MS: Range<u64> = 10_000..20_000;
+/// A hold that moves little, and the live bytes beside it, are saved no more often.
+const HOLD_INTERVAL: Duration = Duration::from_secs(2);
+/// An archive is asked for its end no more often, since each listing of a bucket costs money.
+const ARCHIVE_INTERVAL: Duration = Duration::from_secs(5);
+/// What outlives the nodes' retention, and is costly to copy, is copied so often.
+const OVERDUE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+
+struct Worker<S: Service> {
+    service: Arc<S>,
+    jobs: S::Jobs,
+    trimmer: Trimmer,
+    /// The newest whole checkpoint that it knows, and its size or 0.
+    checkpoint: Option<(Checkpoint, u64)>,
+    hold_saved: Instant,
+    archived: (Range<u64>, Option<Instant>),
+    /// When this gateway takes over, and the signs of another's work since which it waits.
+    takeover: Option<(Instant, [Offset; 3])>,
+    /// With the end of the log when each came.
+    wishes: Vec<(Wish, u64)>,
+    /// On full disks: all before this offset is copied, or so much was dead after that.
+    sweep: Sweep,
+    /// What lies before this offset may be copied for the nodes' retention, since then.
+    overdue_pass: Option<(u64, Instant)>,
+}
+
+#[derive(Clone, Copy)]
+enum Sweep {
+    Until(u64),
+    Done { dead: u64 },
+}
+
+/// What a round has seen.
+struct Look {
+    holds: Holds,
+    held: HeldCursor,
+    sizes: Sizes,
+    survey: Survey,
+    plan: Plan,
+    /// A new gateway reads the log from here on.
+    replay_from: u64,
+    is_full: bool,
+}
+
+/// Cleans for ever. The gateway must have caught up, and each new trouble goes to `tell`.
+pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
+    let mut worker = Worker {
+        service: Arc::clone(&service),
+        jobs: S::Jobs::default(),
+        trimmer: Trimmer::default(),
+        checkpoint: None,
+        hold_saved: Instant::now(),
+        archived: (0..0, None),
+        takeover: None,
+        wishes: Vec::new(),
+        sweep: Sweep::Done { dead: 0 },
+        overdue_pass: None,
+    };
+    let (cleaner, mut told) = (service.cleaner(), None);
+    // It works until it sees that another gateway does.
+    *cleaner.own_work_end.lock() = cleaner.progress.applied();
+    loop {
+        let began_at = cleaner.progress.applied();
+        let outcome = Box::pin(worker.round()).await;
+        if let Err(trouble) = &outcome {
+            worker
+                .wishes
+                .drain(..)
+                .for_each(|(wish, _)| drop(wish.answer.send(Err(trouble.clone()))));
+            let report = &mut *cleaner.report.lock();
+            report.is_behind = false;
+            if !trouble.is_passing {
+                report.trouble = Some(format!("space cannot be freed: {trouble}"));
+            }
+        }
+        let trouble = cleaner.trouble();
+        if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
+            tell(why);
+        }
+        told = trouble;
+        let grown = began_at + Length::new(cleaner.report().sizes.step());
+        let resting = async {
+            while cleaner.progress.applied() < grown {
+                if timeout(GROWTH_POLL, cleaner.is_wished.notified()).await.is_ok() {
+                    break;
+                }
+            }
+        };
+        match outcome {
+            Ok(true) => {}
+            Ok(false) => drop(timeout(REST, resting).await),
+            Err(_) => sleep(REST).await,
+        }
+    }
+}
+
+impl<S: Service> Worker<S> {
+    /// Returns whether it has done something, so that more may be due.
+    async fn round(&mut self) -> Result<bool, Trouble> {
+        let service = Arc::clone(&self.service);
+        let cleaner = service.cleaner();
+        let new: Vec<_> = std::mem::take(&mut *cleaner.wishes.lock());
+        let known = self.wishes.len();
+        self.wishes.extend(new.into_iter().map(|wish| (wish, 0)));
+        let Some(look) = self.look().await? else { return cleaner.hold_all().await.map(|()| true) };
+        self.wishes[known..].iter_mut().for_each(|it| it.1 = look.holds.end.get());
+        self.answer_wishes(&look)?;
+
+        let copy_before = self.copy_before(&look);
+        let Look { holds, sizes, survey, plan, .. } = &look;
+        let report = self.publish(&look, copy_before);
+        let copies =
+            plan.pieces.iter().any(|it| it.place.is_some() && it.extent.start < copy_before);
+        let merges = !survey.small.is_empty() && !look.is_full && !survey.has_inherited;
+        let checkpoints = self.is_checkpoint_due(&look, copy_before);
+        let works = service.has_work(&mut self.jobs, &report);
+        let writes = copies || merges || checkpoints || works || !survey.loose.is_empty();
+        let saves = self.is_hold_due(&look);
+        let trims =
+            trimmer::target(holds, *sizes) > holds.start + Length::new(holds.segment_bytes_max);
+        if !self.may_work(writes || saves || trims, &look) {
+            cleaner.report.lock().trouble.take_if(|_| !trims && !writes);
+            return Ok(false);
+        }
+
+        jobs::gather(&*service, &survey.loose, *sizes).await?;
+        if saves {
+            let cursor = self.checkpoint.map_or(look.held.cursor, |(it, _)| it.first);
+            let hold = Offset::new(plan.hold);
+            cleaner.set_hold(HeldCursor::new(cleaner.name, hold, cursor, plan.live)).await?;
+            self.hold_saved = Instant::now();
+        }
+        let has_trimmed = self.trimmer.step(cleaner, holds, *sizes).await?;
+        if checkpoints {
+            self.write_checkpoint().await?;
+        }
+        if copies {
+            jobs::copy(&*service, &plan.pieces, copy_before, *sizes).await?;
+        }
+        if works {
+            service.work(&mut self.jobs, &report).await?;
+        }
+        if merges {
+            jobs::merge(&*service, &survey.small, *sizes).await?;
+        }
+        let obstacle = self.obstacle(&look).map(|why| format!("space cannot be freed: {why}"));
+        cleaner.report.lock().trouble = obstacle;
+        Ok(copies
+            || merges
+            || checkpoints
+            || works
+            || saves
+            || has_trimmed
+            || survey.loose.iter().any(|it| it.1))
+    }
+
+    /// `None` if the service has no hold.
+    async fn look(&mut self) -> Result<Option<Look>, Trouble> {
+        let service = Arc::clone(&self.service);
+        let cleaner = service.cleaner();
+        let holds = cleaner.log.holds().await?;
+        let Some(held) = holds.get(cleaner.name).cloned() else { return Ok(None) };
+        cleaner.progress.reach(holds.end).await?;
+        self.learn_checkpoint(&held).await?;
+        let (sizes, archivable) = (Sizes::of(&holds, cleaner.unit), service.archivable());
+        let is_stale = self.archived.1.is_none_or(|at| at.elapsed() >= ARCHIVE_INTERVAL);
+        if holds.retention_start > held.hold && !archivable.is_empty() && is_stale {
+            // An archive that cannot be read has nothing that the nodes may drop.
+            let range = cleaner.log.archived().await.ok().flatten().unwrap_or_default();
+            self.archived = (range.start.get()..range.end.get(), Some(Instant::now()));
+        }
+        let applied = cleaner.progress.applied().get();
+        let mut survey = service.sequences(|it| Survey::of(it, sizes, &archivable));
+        let mut pieces = std::mem::take(&mut survey.pieces);
+        // Without a checkpoint, or with rows that only stores have, all behind the hold is needed.
+        let (from, bytes) = match self.checkpoint.filter(|_| !survey.has_inherited) {
+            Some((Checkpoint { at, .. }, bytes)) => {
+                (service.oldest_read_since(at.get()).unwrap_or(u64::MAX).min(at.get()), bytes)
+            }
+            None => (held.hold.get(), 0),
+        };
+        pieces.push(Piece { extent: from..u64::MAX, bytes, place: None, is_archivable: false });
+        let others = holds.holds.iter().filter(|it| it.name != cleaner.name);
+        let facts = Facts {
+            sizes,
+            log: holds.start.get()..holds.end.get(),
+            applied,
+            hold: held.hold.get(),
+            others: others.map(|it| (it.hold.get(), it.live_bytes)).collect(),
+            least_free: holds.least_free_bytes,
+            retention_start: holds.retention_start.get(),
+            archived: self.archived.0.clone(),
+            loose_bytes: survey.inline_bytes,
+        };
+        let is_full = holds.free_bytes < sizes.reserve(bytes);
+        let plan = plan(&facts, pieces);
+        Ok(Some(Look { plan, holds, held, sizes, survey, replay_from: from, is_full }))
+    }
+
+    /// Takes the checkpoint at the cursor, unless this gateway has written a newer one.
+    async fn learn_checkpoint(&mut self, held: &HeldCursor) -> Result<(), Trouble> {
+        let cleaner = self.service.cleaner();
+        if self.checkpoint.is_none_or(|(known, _)| known.first < held.cursor) {
+            let found = checkpoint::at(&cleaner.log, cleaner.name, held.cursor).await?;
+            self.checkpoint = found.map(|it| (it, 0));
+        }
+        self.checkpoint.take_if(|(it, _)| it.at < held.hold);
+        if let Some(((known, bytes), (seen, size))) =
+            self.checkpoint.as_mut().zip(cleaner.sightings.lock().checkpoint)
+            && *known == seen
+        {
+            *bytes = size;
+        }
+        Ok(())
+    }
+
+    async fn write_checkpoint(&mut self) -> Result<(), Trouble> {
+        let cleaner = self.service.cleaner();
+        self.checkpoint = Some((self.service.write_checkpoint().await?, 0));
+        *cleaner.own_work_end.lock() = cleaner.log.end().await?;
+        Ok(())
+    }
+
+    fn is_checkpoint_due(&self, look: &Look, copy_before: u64) -> bool {
+        let Some((Checkpoint { at, first }, bytes)) = self.checkpoint else {
+            return !look.survey.has_inherited;
+        };
+        // Otherwise the services' checkpoints would cause each other.
+        let of_checkpoints = self.service.cleaner().sightings.lock().checkpoint_bytes_since;
+        let distance = look.holds.end.get().saturating_sub(at.get()).saturating_sub(of_checkpoints);
+        let is_due = distance >= look.sizes.checkpoint_distance(bytes)
+            || look.replay_from < copy_before
+            || self.wishes.iter().any(|(_, end)| look.replay_from < *end);
+        // While the cursor cannot be saved, each would be in vain.
+        is_due && first <= look.held.cursor && !look.survey.has_inherited
+    }
+
+    fn is_hold_due(&self, Look { held, plan, sizes, .. }: &Look) -> bool {
+        let moved = plan.hold - held.hold.get();
+        let is_live_stale = plan.live.abs_diff(held.live_bytes) > (plan.live / 8).max(sizes.step());
+        let may_save = self.hold_saved.elapsed() >= HOLD_INTERVAL || !self.wishes.is_empty();
+        self.checkpoint.is_some_and(|(it, _)| it.first > held.cursor)
+            || moved > sizes.step()
+            || is_live_stale
+            || (moved > 0 && may_save)
+    }
+
+    /// Adds to the plan what depends on earlier rounds: wishes, full disks and the nodes' retention.
+    fn copy_before(&mut self, Look { holds, plan, sizes, survey, is_full, .. }: &Look) -> u64 {
+        // What is left of a disk that another program has filled is for deleting.
+        if survey.has_inherited || holds.free_bytes < sizes.round() {
+            return 0;
+        }
+        let (end, mut before) = (holds.end.get(), plan.copy_before);
+        self.sweep = match self.sweep {
+            _ if !is_full => Sweep::Done { dead: 0 },
+            Sweep::Done { dead } if plan.dead >= dead + sizes.round() / 2 => Sweep::Until(end),
+            Sweep::Done { dead } => Sweep::Done { dead: dead.min(plan.dead) },
+            Sweep::Until(until) if plan.hold >= until.min(end.saturating_sub(sizes.margin())) => {
+                // What is about to be trimmed will not stay dead.
+                let trimmed =
+                    trimmer::target(holds, *sizes).get().saturating_sub(holds.start.get());
+                Sweep::Done {
+                    dead: plan.dead.saturating_sub(trimmed.saturating_sub(holds.segment_bytes_max)),
+                }
+            }
+            until @ Sweep::Until(_) => until,
+        };
+        if let Sweep::Until(until) = self.sweep {
+            before = before.max(until.min(plan.copy_limit));
+        }
+        if plan.overdue_before > before {
+            self.overdue_pass.take_if(|(_, began)| began.elapsed() >= OVERDUE_INTERVAL);
+            let (until, _) = self.overdue_pass.get_or_insert((end, Instant::now()));
+            before = before.max(plan.overdue_before.min(*until));
+        }
+        self.wishes
+            .iter()
+            .filter(|(wish, _)| wish.copies)
+            .map(|(_, end)| *end)
+            .fold(before, u64::max)
+    }
+
+    fn answer_wishes(
+        &mut self,
+        Look { holds, held, plan, sizes, survey, .. }: &Look,
+    ) -> Result<(), Trouble> {
+        self.wishes.retain(|(wish, _)| !wish.answer.is_closed());
+        if survey.has_inherited && !self.wishes.is_empty() {
+            return Err(Trouble::passing(
+                "the gateways still move their old data into blocks: try again",
+            ));
+        }
+        let saved = self
+            .checkpoint
+            .filter(|(it, _)| it.first <= held.cursor && plan.hold == held.hold.get());
+        let is_done = |(wish, end): &mut (Wish, u64)| {
+            saved.is_some_and(|(it, _)| it.at.get() >= *end) && (!wish.copies || plan.hold >= *end)
+        };
+        self.wishes
+            .extract_if(.., is_done)
+            .for_each(|(wish, _)| drop(wish.answer.send(Ok(held.hold))));
+        let lacks_room = |(wish, end): &mut (Wish, u64)| {
+            wish.copies
+                && plan.bytes_before(*end).saturating_add(sizes.reserve(0)) > holds.free_bytes
+        };
+        for (wish, end) in self.wishes.extract_if(.., lacks_room) {
+            let needed = (plan.bytes_before(end) + sizes.reserve(0)) >> 20;
+            let why =
+                format!("a copy of all live data needs {needed} MiB of free space on the nodes");
+            drop(wish.answer.send(Err(Trouble::lasting(why))));
+        }
+        Ok(())
+    }
+
+    fn publish(&self, Look { holds, held, plan, sizes, .. }: &Look, copy_before: u64) -> Report {
+        let reserve = sizes.reserve(self.checkpoint.map_or(0, |(_, bytes)| bytes));
+        let full_at = holds.end.get().saturating_add(holds.free_bytes).saturating_sub(reserve);
+        let report = &mut *self.service.cleaner().report.lock();
+        let trouble = report.trouble.take();
+        *report = Report {
+            sizes: *sizes,
+            start: holds.start,
+            hold: held.hold,
+            checkpoint_at: self.checkpoint.map_or(Offset::ZERO, |(it, _)| it.at),
+            live_bytes: plan.live,
+            dead_bytes: plan.dead,
+            overdue_before: Some(holds.retention_start).filter(|at| *at > holds.start),
+            full_at: Some(Offset::new(full_at)),
+            is_behind: plan.hold < copy_before
+                && plan.dead > sizes.overdue_dead(plan.all_live)
+                && trouble.is_none(),
+            trouble,
+        };
+        report.clone()
+    }
+
+    /// Whether this gateway has written the last block or checkpoint, or has waited long enough for
+    /// the one that has.
+    fn may_work(&mut self, is_due: bool, look: &Look) -> bool {
+        let cleaner = self.service.cleaner();
+        let work_at = cleaner.sightings.lock().work_at;
+        if work_at <= *cleaner.own_work_end.lock() || !self.wishes.is_empty() {
+            self.takeover = None;
+            return true;
+        }
+        let signs = [work_at, look.held.hold, look.holds.start];
+        self.takeover.take_if(|(_, before)| !is_due || *before != signs);
+        let patience = look.sizes.scaled(Duration::from_millis(rand::random_range(PATIENCE_MS)));
+        let (at, _) = self.takeover.get_or_insert((Instant::now() + patience.max(2 * REST), signs));
+        let takes_over = is_due && Instant::now() >= *at;
+        if takes_over {
+            *cleaner.own_work_end.lock() = work_at;
+        }
+        takes_over
+    }
+
+    /// What keeps dead space in the log, if that is much.
+    fn obstacle(&self, Look { holds, plan, sizes, is_full, .. }: &Look) -> Option<String> {
+        let name = self.service.cleaner().name;
+        let is_blocked = plan.hold >= holds.start.get().saturating_add(sizes.ahead());
+        let other = holds.holds.first().filter(|it| it.name != name && is_blocked);
+        let other = other.filter(|_| plan.dead > sizes.overdue_dead(plan.all_live)).map(|it| {
+            format!(
+                "{:?} holds the log from offset {} on: start that service, so that it moves its data",
+                it.name, it.hold
+            )
+        });
+        let matters = *is_full || plan.dead > sizes.dead();
+        // The nodes' retention frees the space where the cleaner may not.
+        let is_kept = holds.retention_start > Offset::ZERO && !is_full;
+        self.trimmer.obstacle.clone().filter(|_| !is_kept).or(other).filter(|_| matters)
+    }
+}

@@ -1,0 +1,73 @@
+//! A gateway's `--data`: one store, and drafts that are to replace it.
+
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+
+use crate::error::StoreError;
+
+/// No other gateway can use the folder while this lives.
+pub struct Folder {
+    file: PathBuf,
+    draft_prefix: &'static str,
+    locked: File,
+}
+
+/// The place for a new store until it is whole. So an old one stays if no new one can be built.
+/// Unless it is adopted, its file goes with it.
+pub struct DraftFile(PathBuf);
+
+impl Folder {
+    /// Makes the folder if it is missing, and removes the drafts that a crash has left.
+    pub fn lock(dir: &Path, file: &str, draft_prefix: &'static str) -> Result<Self, StoreError> {
+        DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+        let locked = File::open(dir)?;
+        match locked.try_lock() {
+            Ok(()) => {}
+            Err(TryLockError::WouldBlock) => return Err(StoreError::InUse),
+            Err(TryLockError::Error(error)) => return Err(error.into()),
+        }
+        for found in fs::read_dir(dir)? {
+            let found = found?;
+            if found.file_name().to_string_lossy().starts_with(draft_prefix) {
+                fs::remove_file(found.path())?;
+            }
+        }
+        Ok(Self { file: dir.join(file), draft_prefix, locked })
+    }
+
+    /// The store's file.
+    pub fn file(&self) -> &Path {
+        &self.file
+    }
+
+    pub fn has_store(&self) -> bool {
+        self.file.exists()
+    }
+
+    pub fn draft(&self) -> DraftFile {
+        let name = format!("{}-{:016x}", self.draft_prefix, rand::random::<u64>());
+        DraftFile(self.file.with_file_name(name))
+    }
+
+    /// Makes a synced draft the store, so that a crash leaves either whole. `switch` runs once the
+    /// old file is gone, even if the folder then cannot be synced.
+    pub fn adopt(&self, draft: &DraftFile, switch: impl FnOnce()) -> Result<(), StoreError> {
+        fs::rename(&draft.0, &self.file)?;
+        switch();
+        Ok(self.locked.sync_all()?)
+    }
+}
+
+impl DraftFile {
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for DraftFile {
+    fn drop(&mut self) {
+        // The next start removes what is left.
+        let _ = fs::remove_file(&self.0);
+    }
+}

@@ -1,0 +1,231 @@
+//! HTTP streams whose cleaner has small sizes, so that it copies and trims all the time.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use loglog_client::{Client, Offset, block_on};
+use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::{Daemon, DaemonOptions, http, until};
+use rand::rngs::SmallRng;
+use rand::seq::IteratorRandom as _;
+use rand::{Rng as _, SeedableRng as _};
+use tempfile::TempDir;
+
+use crate::kit::gateway::{DEADLINE, Gateway, Http, JSON, TEXT, program, withhold};
+
+const UNIT: u64 = 256 << 10;
+const HOLD: &str = "streams/checkpoint";
+
+struct Site {
+    log: Client,
+    node: Daemon,
+    dir: TempDir,
+}
+
+impl Site {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let options = DaemonOptions::new(program("loglogd"), dir.path().join("node"));
+        let node = options.set("listen.peer=").set("segment.bytes_max=64 KiB").start();
+        Self { log: block_on(Client::connect(node.address())).unwrap(), node, dir }
+    }
+
+    fn start_with(&self, flags: &str) -> Gateway {
+        Gateway::start(self.dir.path(), self.node.address(), flags).unwrap()
+    }
+
+    fn start(&self, data: &str) -> Gateway {
+        self.start_with(&format!("--data {data} --cleaner-unit {UNIT}"))
+    }
+
+    fn end(&self) -> Offset {
+        block_on(self.log.end()).unwrap()
+    }
+
+    /// Makes dead bytes until the cleaner has trimmed all that came before.
+    fn turn_over(&self, gateway: &Gateway) {
+        let end = self.end();
+        until("the log has turned over", DEADLINE, || {
+            gateway.ask("PUT", "scratch", TEXT, &"x".repeat(60_000));
+            gateway.ask("DELETE", "scratch", "", "");
+            block_on(self.log.ends()).unwrap().start >= end
+        });
+    }
+}
+
+fn messages(all: &[String]) -> String {
+    format!("[{}]", all.join(","))
+}
+
+fn assert_has(gateway: &Gateway, model: &BTreeMap<String, Vec<String>>) {
+    for (name, all) in model {
+        let answer = gateway.ask("GET", name, "", "");
+        assert!(answer.body == messages(all), "{name}: {}{:.200}", answer.head, answer.body);
+    }
+}
+
+#[test]
+fn streams_and_their_forks_outlive_copies_trims_kills_and_all_folders() {
+    let (site, rng) = (Site::new(), &mut SmallRng::seed_from_u64(1));
+    let mut gateways = vec![site.start("0"), site.start("1")];
+    // Each stream's messages, and for each of its own appends the offset and the messages before.
+    let (mut model, mut appends) = (BTreeMap::<String, Vec<String>>::new(), BTreeMap::new());
+    for step in 0..300 {
+        let gateway = &gateways[step % 2];
+        let sized = |it| format!("\"{step} {}\"", "x".repeat([9, 9, 900, 5000, 40_000][it]));
+        let new: Vec<_> = (0..3).map(|_| sized(rng.random_range(0..5))).collect();
+        let (name, known) = (format!("s{step}"), model.keys().choose(rng).cloned());
+        match (rng.random_range(0..10), known) {
+            (0..2, Some(known)) if model.len() > 4 => {
+                assert_eq!(gateway.ask("DELETE", &known, "", "").status, 204);
+                model.remove(&known);
+            }
+            (2, Some(known)) if appends.contains_key(&known) => {
+                let (offset, before): &(String, usize) = &appends[&known];
+                let fork = format!(
+                    "{JSON}stream-forked-from: /v1/stream/{known}\r\n\
+                     stream-fork-offset: {offset}\r\nstream-fork-sub-offset: 2\r\n"
+                );
+                assert_eq!(gateway.ask("PUT", &name, &fork, &messages(&new)).status, 201);
+                model.insert(name, [&model[&known][..before + 2], &new].concat());
+            }
+            (3..9, Some(known)) => {
+                let head = gateway.ask("GET", &format!("{known}?offset=now"), "", "");
+                let offset = head.header("stream-next-offset").unwrap().to_owned();
+                assert_eq!(gateway.ask("POST", &known, JSON, &messages(&new)).status, 204);
+                appends.entry(known.clone()).or_insert((offset, model[&known].len()));
+                model.get_mut(&known).unwrap().extend(new);
+            }
+            _ => {
+                assert_eq!(gateway.ask("PUT", &name, JSON, &messages(&new)).status, 201);
+                model.insert(name, new);
+            }
+        }
+        if step % 100 == 50 {
+            drop(gateways.remove(0));
+            gateways.insert(0, site.start(if step == 50 { "0" } else { "new" }));
+            assert_has(&gateways[0], &model);
+        }
+    }
+    site.turn_over(&gateways[0]);
+    assert_has(&gateways[1], &model);
+    gateways.clear();
+    let last = site.start("empty");
+    assert_has(&last, &model);
+    model.keys().for_each(|name| drop(last.ask("DELETE", name, "", "")));
+    site.turn_over(&last);
+    until("the space is free", DEADLINE, || {
+        block_on(site.log.ends()).unwrap().length().get() < 4 * UNIT
+    });
+}
+
+#[test]
+fn the_pieces_of_a_slow_body_are_moved_like_all_live_data() {
+    let site = Site::new();
+    let gateway = site.start("a");
+    gateway.ask("PUT", "long", TEXT, "");
+    let body: String = (0..40_000).map(|it| format!("{it:07} ")).collect();
+    let request = Http::request("POST", "long", TEXT, &body);
+    let (mut slow, before) = (Http::connect(gateway.address()).unwrap(), site.end());
+    slow.send(&request[..200_000]).unwrap();
+    until("pieces are in the log", DEADLINE, || (site.end() - before).get() > 180_000);
+    site.turn_over(&gateway);
+    slow.send(&request[200_000..]).unwrap();
+    assert_eq!(slow.response().unwrap().status, 204);
+    assert!(gateway.ask("GET", "long", "", "").body == body);
+    site.turn_over(&gateway);
+    assert!(site.start("b").ask("GET", "long", "", "").body == body);
+}
+
+/// The fork's command follows the checkpoint, so a new gateway must read its source again.
+#[test]
+fn rule_5_what_a_fork_has_read_stays_until_the_next_checkpoint() {
+    let site = Site::new();
+    let gateway = site.start("a");
+    let long = format!("[\"{}\",2]", "x".repeat(20_000));
+    gateway.ask("PUT", "source", JSON, &long);
+    let source_end = site.end();
+    gateway.ask("PUT", "filler", TEXT, &"x".repeat(300_000));
+    let held = || block_on(site.log.holds()).unwrap().get(HOLD).unwrap().clone();
+    until("a checkpoint behind the source", DEADLINE, || held().cursor > source_end);
+    let fork = format!(
+        "{JSON}stream-forked-from: /v1/stream/source\r\nstream-fork-offset: -1\r\n\
+         stream-fork-sub-offset: 1\r\n"
+    );
+    assert_eq!(gateway.ask("PUT", "fork", &fork, "").status, 201);
+    let (fork_end, live_bytes) = (site.end(), held().live_bytes);
+    for name in ["fork", "source", "filler"] {
+        assert_eq!(gateway.ask("DELETE", name, "", "").status, 204);
+    }
+    until("the cleaner has seen that", DEADLINE, || held().live_bytes < live_bytes / 10);
+    let held = held();
+    assert!(held.hold < source_end || held.cursor > fork_end, "{held:?}");
+    block_on(site.log.trim(site.end())).unwrap();
+    assert_eq!(site.start("b").ask("PUT", "source", JSON, "").status, 201);
+}
+
+#[test]
+fn streams_that_only_a_store_has_move_into_the_log_once_it_may_be_held() {
+    let site = Site::new();
+    withhold(site.node.address());
+    let mut gateway = site.start("a");
+    let mut model = BTreeMap::new();
+    for number in 0..40 {
+        let all: Vec<_> = (0..number).map(|it| format!("\"{}\"", "x".repeat(it * 200))).collect();
+        assert_eq!(gateway.ask("PUT", &format!("s{number}"), JSON, &messages(&all)).status, 201);
+        model.insert(format!("s{number}"), all);
+    }
+    let fork = format!("{JSON}stream-forked-from: /v1/stream/s9\r\n");
+    gateway.ask("PUT", "fork", &fork, "1");
+    gateway.ask("DELETE", "s9", "", "");
+    let source = model.remove("s9").unwrap();
+    model.insert("fork".to_owned(), [&source[..], &["1".to_owned()]].concat());
+    block_on(site.log.trim(site.end())).unwrap();
+    block_on(site.log.release(HOLD)).unwrap();
+
+    // It is killed whenever it has got a little further.
+    until("the first checkpoint", DEADLINE, || {
+        let end = site.end();
+        gateway.ask("POST", "s1", JSON, "2");
+        model.get_mut("s1").unwrap().push("2".to_owned());
+        let holds = block_on(site.log.holds()).unwrap();
+        if holds.get(HOLD).is_some() && site.end() > end {
+            signal(gateway.process.0.id(), "KILL");
+            gateway.process.0.wait().unwrap();
+            gateway = site.start("a");
+            assert_has(&gateway, &model);
+        }
+        holds.get(HOLD).is_some_and(|it| it.cursor > it.hold)
+    });
+    let store = site.dir.path().join("a/streams-1.redb");
+    let has_data =
+        || fs::read(&store).unwrap().windows(7800).step_by(100).any(|it| it == [b'x'; 7800]);
+    until("the store has shrunk", DEADLINE, || !has_data());
+    assert_has(&gateway, &model);
+    drop(gateway);
+    assert_has(&site.start("b"), &model);
+}
+
+#[test]
+fn users_neither_see_commands_nor_can_append_one_and_their_entries_stay() {
+    let site = Site::new();
+    let gateway = site.start("a");
+    gateway.ask("PUT", "ledger", TEXT, "one");
+    let before = site.end();
+    gateway.ask("POST", "ledger", TEXT, " two");
+    let mut all = site.log.with_service_entries().entries(before..);
+    let mut payloads = std::iter::from_fn(|| block_on(all.next())).map(|it| it.unwrap().payload);
+    let command = payloads.find(|it| it.ends_with(b" two")).unwrap();
+    assert!(block_on(site.log.entries(Offset::ZERO..site.end()).next()).is_none());
+    block_on(site.log.append(command)).unwrap();
+    assert_eq!(gateway.ask("GET", "ledger", "", "").body, "one two");
+
+    let own = block_on(site.log.append("a user's")).unwrap();
+    let told = format!("the entry at offset {} is another program's", own.offset);
+    until("health names the obstacle", DEADLINE, || {
+        gateway.ask("PUT", "scratch", TEXT, &"x".repeat(60_000));
+        gateway.ask("DELETE", "scratch", "", "");
+        http::get(gateway.address(), "/health/ready").body.contains(&told)
+    });
+    assert!(block_on(site.log.ends()).unwrap().start <= own.offset);
+}

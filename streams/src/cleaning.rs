@@ -1,0 +1,92 @@
+//! What the gateway gives to the cleaner: its streams, checkpoints, and blocks for inherited data.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use loglog_client::checkpoint::Checkpoint;
+use loglog_gateway::blocks::{Draft, Rewrite, SequenceId, Sequences};
+use loglog_gateway::cleaner::{Cleaner, Report, Service, Sizes, Trouble};
+
+use crate::checkpoint;
+use crate::error::StoreError;
+use crate::gateway::Gateway;
+use crate::pages::View;
+
+/// Streams that one entry can take over from the store.
+const INHERITED_PER_ENTRY: usize = 1024;
+
+impl Service for Gateway {
+    type Jobs = ();
+
+    fn cleaner(&self) -> &Cleaner {
+        &self.cleaner
+    }
+
+    fn sequences<T>(&self, look: impl FnOnce(&Sequences) -> T) -> T {
+        self.store.sequences(look)
+    }
+
+    fn archivable(&self) -> BTreeSet<u64> {
+        BTreeSet::new()
+    }
+
+    fn oldest_read_since(&self, at: u64) -> Option<u64> {
+        self.store.switched(|it| it.head.oldest_read_since(at))
+    }
+
+    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Trouble> {
+        checkpoint::write(self).await
+    }
+
+    fn has_work(&self, (): &mut (), _: &Report) -> bool {
+        self.store.has_inherited()
+    }
+
+    /// All stores have the same chunks, so it goes on where any gateway has stopped.
+    async fn work(self: &Arc<Self>, (): &mut (), report: &Report) -> Result<(), Trouble> {
+        let sizes = report.sizes;
+        let drafting = self.with_store(move |store| {
+            store.read(|view| {
+                let left = store.sequences(|all| {
+                    let left = all.iter().filter_map(|(id, it)| {
+                        Some((id, it.changed_at(), it.drafted_end()..it.inherited_end()?))
+                    });
+                    left.take(INHERITED_PER_ENTRY).collect()
+                });
+                draft(view, left, sizes)
+            })
+        });
+        match drafting.await.map_err(Trouble::lasting)? {
+            Some(draft) => self.cleaner.append(&draft).await.map(drop),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Blocks for the first of the positions that are `left` in the store. `None` if it has none.
+fn draft(
+    view: &View,
+    left: Vec<(SequenceId, u64, Range<i64>)>,
+    sizes: Sizes,
+) -> Result<Option<Draft>, StoreError> {
+    let (mut draft, mut damage) = (Draft::default(), None);
+    for (id, changed_at, range) in left {
+        let Some(room) = sizes.entry().checked_sub(draft.bytes()).filter(|it| *it > 0) else {
+            break;
+        };
+        let (start, end) = (range.start.cast_unsigned(), range.end.cast_unsigned());
+        let mut rows = Vec::new();
+        // A damaged stream must not keep the others from the log.
+        match view.walk_own(id.topic, start..end, start + room as u64, |row| rows.push(row)) {
+            Ok(()) => {}
+            Err(error) => damage = Some(error),
+        }
+        if let Some(last) = rows.last() {
+            let (adopts, range) = (last.last + 1 == range.end, range.start..last.last + 1);
+            let rewrite = Rewrite { id, changed_at, range, adopts, blocks: Vec::new() };
+            draft.add(rewrite, &rows, sizes.block());
+        }
+    }
+    if draft.bytes() > 0 { Ok(Some(draft)) } else { damage.map_or(Ok(None), Err) }
+}

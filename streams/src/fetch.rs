@@ -1,0 +1,226 @@
+//! Gets the bytes of a stream from wherever they lie: the store, memory, or the log.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use loglog_client::Error;
+use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Row, load_bodies};
+use loglog_ingress::{Owner, Quota};
+
+use crate::chunks::{self, stream_id};
+use crate::command::{Fork, Format};
+use crate::error::StoreError;
+use crate::gateway::Gateway;
+use crate::pages::{ADVANCE_BYTES_MAX, Advance, PAGE_BYTES, View};
+use crate::rules::Stream;
+use crate::store::Store;
+
+/// Reads of the log that requests have in flight.
+const READS_MAX: usize = 32;
+
+pub(crate) struct Fetcher {
+    reads: Quota,
+    blocks: Cache<Arc<[Row]>>,
+    /// The newest large bodies, for which live readers wait.
+    bodies: Cache<Bytes>,
+}
+
+/// Why bytes cannot be had. They are never skipped for it (rule 6).
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FetchError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Log(#[from] ReadError),
+    /// It is deleted. Or a client of the log has forged a block.
+    #[error("the stream does not have these bytes")]
+    Missing,
+}
+
+/// Neighbouring chunks, each with whether an append or the wanted range ends with it.
+#[derive(Default)]
+pub(crate) struct Fetched {
+    chunks: Vec<(Bytes, bool)>,
+    /// The oldest offset of the log that they have needed.
+    oldest: Option<u64>,
+}
+
+/// Where a fork begins in its source, if that has the position, and what it took to find out.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ForkBase {
+    pub(crate) position: Option<u64>,
+    pub(crate) oldest_read: Option<u64>,
+}
+
+/// Some of the wanted bytes, and the positions that their stream contributes.
+struct Part {
+    source: Source,
+    range: Range<u64>,
+}
+
+enum Source {
+    Row(Row),
+    Block(Block),
+}
+
+impl Default for Fetcher {
+    fn default() -> Self {
+        Self { reads: Quota::new(READS_MAX), blocks: Cache::default(), bodies: Cache::default() }
+    }
+}
+
+impl Fetcher {
+    /// Apply has met this data at this offset of the log.
+    pub(crate) fn note_body(&self, offset: u64, data: &[u8]) {
+        self.bodies.insert(offset, Bytes::copy_from_slice(data), data.len());
+    }
+}
+
+impl Fetched {
+    pub(crate) fn concat(&self) -> Vec<u8> {
+        self.chunks.iter().map(|(bytes, _)| &bytes[..]).collect::<Vec<_>>().concat()
+    }
+}
+
+/// Where the first chunks of `range` lie, up to the one that reaches position `enough`.
+fn locate(
+    store: &Store,
+    view: &View,
+    (id, range): (u64, Range<u64>),
+    enough: u64,
+) -> Result<Option<Vec<Part>>, StoreError> {
+    let Some(stream) = view.stream(id)? else { return Ok(None) };
+    let mut parts = Vec::new();
+    for (owner, mut range) in view.owners(&stream, range)? {
+        // The view is older than this, so it still has what has not reached a block.
+        let stored_end = store.stored_end(owner).min(range.end);
+        view.walk_own(owner, range.start..stored_end, enough, |row| {
+            parts.push(Part { source: Source::Row(row), range: range.clone() });
+        })?;
+        range.start = range.start.max(stored_end);
+        let wanted = range.start.cast_signed()..range.end.min(enough).cast_signed();
+        store.switched(|switched| {
+            let sequence =
+                switched.sequences.get(stream_id(owner)).filter(|_| !wanted.is_empty())?;
+            let blocks =
+                sequence.blocks(wanted.start).take_while(|it| it.summary.base < wanted.end);
+            let loose = sequence.loose(wanted.start).take_while(|it| it.base < wanted.end);
+            let sources = blocks.cloned().map(Source::Block).chain(loose.cloned().map(Source::Row));
+            parts.extend(sources.map(|source| Part { source, range: range.clone() }));
+            Some(())
+        });
+    }
+    Ok(Some(parts))
+}
+
+impl Gateway {
+    /// The first chunks of `range` in the stream with this id: at least `bytes_min`, or all.
+    async fn fetch_once(
+        self: &Arc<Self>,
+        owner: Owner,
+        (id, range): (u64, Range<u64>),
+        bytes_min: u64,
+    ) -> Result<Fetched, FetchError> {
+        let (mut at, enough) = (range.start, range.end.min(range.start.saturating_add(bytes_min)));
+        let is_quick = range.end.saturating_sub(at) < PAGE_BYTES / 16 || self.store.has_no_data();
+        let locating = move |store: &Store| store.read(|it| locate(store, it, (id, range), enough));
+        let parts = if is_quick { locating(&self.store) } else { self.with_store(locating).await };
+
+        let Fetcher { reads, blocks, bodies } = &self.fetcher;
+        let (mut rows, mut fetched) = (Vec::new(), Fetched::default());
+        let mut needs = |offset| fetched.oldest = fetched.oldest.into_iter().chain([offset]).min();
+        for Part { source, range } in parts?.ok_or(FetchError::Missing)? {
+            match source {
+                Source::Row(row) => rows.push((row, range.end)),
+                Source::Block(block) => {
+                    needs(block.entry_at);
+                    let all = blocks.rows_of(&self.log, (reads, owner), &block).await?;
+                    let wanted = range.start.cast_signed()..range.end.min(enough).cast_signed();
+                    let first = all.partition_point(|row| row.last < wanted.start);
+                    let own = all[first..].iter().take_while(|row| row.base < wanted.end);
+                    rows.extend(own.map(|row| (row.clone(), range.end)));
+                }
+            }
+        }
+        for (row, _) in &mut rows {
+            if let Body::InLog { offset, .. } = row.body {
+                needs(row.at);
+                bodies.get(offset).into_iter().for_each(|it| row.body = Body::Inline(it));
+            }
+        }
+        let loading = rows.iter_mut().map(|(row, _)| row).collect();
+        load_bodies(&self.log, (reads, owner), loading, chunks::is_sound).await?;
+
+        for (row, end) in rows {
+            let bytes = chunks::slice(&row, &(at..end)).ok_or(FetchError::Missing)?;
+            at += bytes.len() as u64;
+            fetched.chunks.push((bytes, chunks::ends_append(&row) || at == end));
+        }
+        if at >= enough { Ok(fetched) } else { Err(FetchError::Missing) }
+    }
+
+    /// The first page of `range` in the stream with this id. Of JSON it has whole messages.
+    pub(crate) async fn page(
+        self: &Arc<Self>,
+        owner: Owner,
+        id: u64,
+        range: Range<u64>,
+    ) -> Result<Vec<u8>, FetchError> {
+        let fetch = || self.fetch_once(owner, (id, range.clone()), PAGE_BYTES);
+        let fetched = match fetch().await {
+            // Rule 6: a gateway that has caught up knows where the cleaner has copied them.
+            Err(FetchError::Log(ReadError::Log(Error::Trimmed { .. })))
+                if self.catch_up().await.is_ok() =>
+            {
+                fetch().await
+            }
+            fetched => fetched,
+        };
+        Ok(fetched?.concat())
+    }
+
+    /// Whether a read may begin at `position`.
+    pub(crate) async fn is_boundary(
+        self: &Arc<Self>,
+        owner: Owner,
+        stream: &Stream,
+        position: u64,
+    ) -> Result<bool, FetchError> {
+        match stream.is_boundary(position) {
+            Some(is_boundary) => Ok(is_boundary),
+            None => Ok(self.page(owner, stream.id, position - 1..position).await? == b"\n"),
+        }
+    }
+
+    /// Where `fork` would begin in the present state. It never waits for apply.
+    pub(crate) async fn fork_base(
+        self: &Arc<Self>,
+        owner: Owner,
+        fork: &Fork,
+    ) -> Result<ForkBase, FetchError> {
+        let found = self.store.read(|view| view.at_path(&fork.source))?.and_then(|source| {
+            Some((source.position(fork.position.unwrap_or((source.family, source.tail)))?, source))
+        });
+        let Some((position, source)) = found else { return Ok(ForkBase::default()) };
+        let mut base = ForkBase::default();
+        let mut fetch = async |range: Range<u64>| {
+            let fetched = match self.fetch_once(owner, (source.id, range), u64::MAX).await {
+                Err(FetchError::Missing) => Fetched::default(),
+                fetched => fetched?,
+            };
+            base.oldest_read = base.oldest_read.into_iter().chain(fetched.oldest).min();
+            Ok::<_, FetchError>(fetched)
+        };
+        let is_boundary = match source.is_boundary(position) {
+            Some(is_boundary) => is_boundary,
+            None => fetch(position - 1..position).await?.concat() == b"\n",
+        };
+        let mut advance = Advance::new(source.format() == Format::Json, position, fork.further);
+        if is_boundary && fork.further > 0 {
+            let fetched = fetch(position..source.tail.min(position + ADVANCE_BYTES_MAX)).await?;
+            fetched.chunks.iter().all(|(bytes, is_last)| advance.pass(bytes, *is_last));
+        }
+        Ok(ForkBase { position: advance.position().filter(|_| is_boundary), ..base })
+    }
+}

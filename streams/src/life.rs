@@ -1,0 +1,190 @@
+//! Opens the store in `--data` or builds a new one from the log, and runs a gateway on it.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use loglog_client::checkpoint as found;
+use loglog_client::{Client, Error, Offset};
+use loglog_gateway::cleaner::{self, STREAMS};
+use loglog_gateway::runner::{Beginning, Fault, Life, Remedy};
+use loglog_gateway::{Folder, resume_at};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::error::{GatewayError, StoreError};
+use crate::gateway::{Gateway, blocking, tell};
+use crate::options::Options;
+use crate::store::{Draft, Store};
+use crate::{checkpoint, upgrade, upkeep};
+
+pub(crate) struct Runner<'a> {
+    pub(crate) log: Client,
+    pub(crate) folder: Arc<Folder>,
+    pub(crate) options: Options,
+    /// The gateway that serves, if one does.
+    pub(crate) current: &'a watch::Sender<Option<Arc<Gateway>>>,
+    pub(crate) is_stopping: watch::Receiver<bool>,
+    /// It stays open while no node answers, since each opening after a crash may read all of it.
+    pub(crate) opened: parking_lot::Mutex<Option<Arc<Store>>>,
+}
+
+/// A store, and the offset from which the log is to be applied to it.
+type Start = (Arc<Store>, Offset);
+
+impl Life for Runner<'_> {
+    type Store = Start;
+    type Error = GatewayError;
+
+    fn remedy(error: &GatewayError) -> Remedy {
+        match error {
+            GatewayError::Log(cause) if cause.is_retryable() => Remedy::Wait,
+            GatewayError::NoCheckpointYet { .. } => Remedy::Wait,
+            GatewayError::Log(Error::Trimmed { .. }) => Remedy::NewStore(Fault::Trimmed),
+            GatewayError::Store(StoreError::Damaged(_)) => Remedy::NewStore(Fault::Damaged),
+            GatewayError::Outdated => Remedy::NewStore(Fault::Outdated),
+            _ => Remedy::Operator,
+        }
+    }
+
+    async fn open(&self) -> Result<Option<Start>, GatewayError> {
+        if !self.folder.has_store() {
+            return Ok(None);
+        }
+        let (folder, opened) = (Arc::clone(&self.folder), self.opened.lock().clone());
+        let store = match opened {
+            Some(store) => store,
+            None => Arc::new(blocking(move || Store::open(folder)).await?),
+        };
+        *self.opened.lock() = Some(Arc::clone(&store));
+        let Some(last) = store.state()?.last_entry() else { return Ok(None) };
+        self.reach_log().await?;
+        let log = self.log.as_service();
+        last.check(&log).await?;
+        if !store.is_switched() && has_missed_switch(&log, last.end).await? {
+            return Err(GatewayError::Outdated);
+        }
+        Ok(Some((store, resume_at(&log, last.end).await?)))
+    }
+
+    async fn build(&self, is_faulty: bool) -> Result<Start, GatewayError> {
+        self.reach_log().await?;
+        let (log, mut loaded) = (&self.log, None);
+        if let Some(found) = found::find(log, STREAMS).await? {
+            loaded =
+                checkpoint::load(log, found, self.draft().await?).await?.map(|it| (it, found.at));
+        }
+        let (draft, at) = match loaded {
+            Some(loaded) => loaded,
+            None => self.without_cursor(is_faulty).await?,
+        };
+        *self.opened.lock() = None;
+        Ok((Arc::new(blocking(move || draft.into_store()).await?), at))
+    }
+
+    fn has_store(&self) -> bool {
+        self.folder.has_store()
+    }
+
+    async fn serve(&mut self, start: Start) -> GatewayError {
+        let mut tasks = JoinSet::new();
+        let Err(error) = self.run(start, &mut tasks).await;
+        if let Some(gateway) = self.current.send_replace(None) {
+            gateway.end_live_reads();
+        }
+        tasks.shutdown().await;
+        error
+    }
+
+    fn warn(&self, text: &str) {
+        tell(text);
+    }
+}
+
+/// Whether a released gateway has taken the store that ends at `end` past the switch, or a
+/// checkpoint spares it the way there.
+async fn has_missed_switch(log: &Client, end: Offset) -> Result<bool, Error> {
+    let Some(held) = log.holds().await?.get(STREAMS).cloned() else { return Ok(false) };
+    if found::at(log, STREAMS, held.cursor).await?.is_some() {
+        return Ok(true);
+    }
+    let mut entries = log.entries(held.hold.min(end)..end);
+    while let Some(entry) = entries.next().await.transpose()? {
+        if upgrade::switch_of(&entry).is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+impl Runner<'_> {
+    async fn reach_log(&self) -> Result<(), Error> {
+        // Unlike a request, this fails at once if no node answers.
+        self.log.welcome().await?;
+        // This refuses the archive of another log.
+        self.log.known_ends().await.map(drop)
+    }
+
+    async fn draft(&self) -> Result<Draft, StoreError> {
+        let folder = Arc::clone(&self.folder);
+        blocking(move || Draft::empty(&folder)).await
+    }
+
+    /// For a log before its first checkpoint, or one whose hold was released.
+    async fn without_cursor(&self, had_store: bool) -> Result<(Draft, Offset), GatewayError> {
+        let (log, is_confirmed) = (&self.log, self.options.no_streams_trimmed);
+        let beginning = Beginning::find(log, STREAMS, had_store, is_confirmed).await?;
+        let holds = log.holds().await?;
+        let is_held = holds.get(STREAMS).is_some();
+        if !is_held
+            && holds.start > Offset::ZERO
+            && let Some(found) = found::newest_in(log, STREAMS, holds.start..holds.end).await?
+            && let Some(draft) = checkpoint::load(log, found, self.draft().await?).await?
+        {
+            return Ok((draft, found.at));
+        }
+        match beginning {
+            Beginning::At(at) => Ok((self.draft().await?, at)),
+            Beginning::Lost(start) if is_held => Err(GatewayError::NoCheckpointYet { start }),
+            Beginning::Lost(start) => Err(GatewayError::Lost { start }),
+            Beginning::Unknown(start) => Err(GatewayError::Trimmed { start }),
+        }
+    }
+
+    async fn run(
+        &self,
+        (store, applied): Start,
+        tasks: &mut JoinSet<GatewayError>,
+    ) -> Result<Infallible, GatewayError> {
+        *self.opened.lock() = Some(Arc::clone(&store));
+        let cursor = self.options.cursor.as_deref();
+        if let Some(name) = cursor {
+            self.log.set_cursor(name, applied).await?;
+        }
+        if *self.is_stopping.borrow() {
+            return std::future::pending().await;
+        }
+        let gateway = Gateway::new(&self.log, store, applied, self.options.cleaner_unit)?;
+        self.current.send_replace(Some(Arc::clone(&gateway)));
+        // In tasks of their own, so that no flood of connections delays them.
+        let (follower, keeper, progress) =
+            (Arc::clone(&gateway), Arc::clone(&gateway), Arc::clone(&gateway.progress));
+        tasks.spawn(async move { follower.follow().await.unwrap_err() });
+        tasks.spawn(upkeep::run(keeper));
+        tasks.spawn(async {
+            progress.run().await;
+            std::future::pending().await
+        });
+        let cleaning = Arc::clone(&gateway);
+        tasks.spawn(async move {
+            upgrade::run(&cleaning, tell).await;
+            match cleaner::run(cleaning, tell).await {}
+        });
+        tokio::select! {
+            Some(ended) = tasks.join_next() => {
+                Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))
+            }
+            expired = gateway.expire() => expired,
+            never = gateway.keep_cursor(cursor) => match never {},
+        }
+    }
+}

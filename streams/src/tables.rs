@@ -1,0 +1,72 @@
+//! The list of a store's tables, and its version.
+
+use loglog_gateway::rows::Schema;
+use redb::{ReadTransaction, TableHandle as _};
+
+use crate::apply::{DEADLINES, GARBAGE, PIECES, PRODUCERS};
+use crate::error::{Damage, StoreError};
+use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
+
+/// A store has this version until the log's switch, so that an earlier release still opens it.
+pub(crate) const VERSION_WITH_DATA: u64 = 2;
+pub(crate) const VERSION_SWITCHED: u64 = 3;
+/// Version 1 lacks this table. Later ones must keep it as it is.
+pub(crate) const VERSION_ROW: Schema<(), u64> = Schema::new("version");
+
+/// The rows of all sequences, and under the empty key the [head](crate::chunks::Head). A store of
+/// version 2 may lack this table.
+pub(crate) const SEQUENCES: Bytes = Schema::new("sequences");
+
+type Bytes = Schema<Vec<u8>, Vec<u8>>;
+
+/// The tables of the state machine. Checkpoints depend on their order.
+pub(crate) const TABLES: [Bytes; 9] = [
+    Schema::new(PATHS.name),
+    Schema::new(STREAMS.name),
+    Schema::new(CHUNKS.name),
+    Schema::new(DATA.name),
+    Schema::new(PRODUCERS.name),
+    Schema::new(PIECES.name),
+    Schema::new(DEADLINES.name),
+    Schema::new(GARBAGE.name),
+    SEQUENCES,
+];
+
+/// Whether this table has the streams' data from before the switch.
+pub(crate) fn has_data(table: &str) -> bool {
+    [CHUNKS.name, DATA.name].contains(&table)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Layout {
+    Empty,
+    Version1,
+    WithData,
+    Switched,
+}
+
+impl Layout {
+    pub(crate) fn of(transaction: &ReadTransaction) -> Result<Self, StoreError> {
+        let names: Vec<_> = transaction.list_tables()?.map(|it| it.name().to_owned()).collect();
+        if !names.iter().any(|name| name == VERSION_ROW.name) {
+            return Ok(if names.is_empty() { Self::Empty } else { Self::Version1 });
+        }
+        let layout = match VERSION_ROW.read(transaction)?.get(&())?.ok_or(Damage::Index)? {
+            VERSION_WITH_DATA => Self::WithData,
+            VERSION_SWITCHED => Self::Switched,
+            later => return Err(StoreError::Later(later)),
+        };
+        // A write would take a table whose name is damaged for an empty one.
+        layout.tables().try_for_each(|table| table.read(transaction).map(drop))?;
+        Ok(layout)
+    }
+
+    /// Those of [`TABLES`] that such a store surely has.
+    pub(crate) fn tables(self) -> impl Iterator<Item = Bytes> {
+        TABLES.into_iter().filter(move |it| match self {
+            Self::Empty | Self::Version1 => false,
+            Self::WithData => it.name != SEQUENCES.name,
+            Self::Switched => true,
+        })
+    }
+}
