@@ -33,6 +33,7 @@ def check(history: History) -> list[tuple[str, str]]:
     if history.is_complete:
         found += check_writes(history, visible)
         found += check_groups(history, visible)
+        found += check_tables(history)
         for reading in history.readings:
             found += check_agreement(history.reference[reading.partition], reading)
     else:
@@ -172,6 +173,38 @@ def check_groups(history: History, visible: Visible) -> Violations:
     read = {key for it in history.readings if it.reader == GROUP for _, key in it.records}
     for key in sorted(visible.keys() - read):
         yield "lost", f"no member of the group '{GROUP}' got {key}"
+
+
+def check_tables(history: History) -> Violations:
+    """Compaction moves no record, and keeps the newest of each key unless that is a tombstone.
+
+    A record that has failed may be stored at any offset, and may have a copy of a later one behind.
+    """
+    sure = {it.offset: it for it in history.changes if it.is_acknowledged and it.offset is not None}
+    sent = {(it.key, it.value) for it in history.changes}
+    for reader, span, records in history.tables:
+        last = {key: (offset, value) for offset, key, value in records}
+        for offset, key, value in records:
+            expected = sure.get(offset)
+            if (key, value) not in sent or (
+                expected and (expected.key, expected.value) != (key, value)
+            ):
+                yield "offsets", f"{reader} has another record at {offset} of the table"
+        # The key of a record at such an offset is not known.
+        unsure = [it for it in range(max(sure, default=0) + 1) if it not in sure]
+        for key, change in {it.key: it for at, it in sorted(sure.items()) if at in span}.items():
+            assert change.offset is not None
+            offset, value = last.get(key, (-1, None))
+            # The reading takes time, in which a later record can replace this one.
+            is_replaced = any(it > change.offset for it in unsure) or any(
+                it.key == key and (it.offset is None or it.offset > change.offset)
+                for it in history.changes
+            )
+            if offset < change.offset and not is_replaced:
+                if change.value is not None:
+                    yield "lost", f"{reader} lacks key {key} at {change.offset} of the table"
+                elif value is not None and span.stop > max(sure):
+                    yield "returned", f"{reader} has the deleted key {key} at {offset}"
 
 
 def check_servers(history: History) -> Violations:

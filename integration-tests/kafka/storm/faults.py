@@ -1,6 +1,7 @@
 """The faults that overlap in a storm. The seed decides which begins when, and how long it lasts."""
 
 import http.client
+import os
 import shutil
 import signal
 import time
@@ -17,6 +18,8 @@ SECONDS = 16
 # Longer than gateways wait for each other, and than the clients' requests and sessions last.
 LONG_SECONDS = (6.5, 10.0)
 SHORT_SECONDS = (0.1, 1.5)
+# What the nodes leave free on their disk.
+FREE_MIN = 1 << 20
 
 Fault = AbstractContextManager[None]
 Kinds = dict[str, Callable[[Server], Fault]]
@@ -44,6 +47,11 @@ class Faults(Worker):
         super().__init__("faults", seed, history)
         self.cluster, self.witness = cluster, witness
         self.nodes, self.gateways = cluster.nodes, list(cluster.gateways)
+        # HTTP gateways, and the archiver.
+        self.others: list[Server] = []
+        self.archiver: Server | None = None
+        # Whether the witness, too, loses its store.
+        self.deletes_all = False
 
     @contextmanager
     def stopped(self, servers: list[Server], how: int = signal.SIGKILL) -> Iterator[None]:
@@ -57,11 +65,28 @@ class Faults(Worker):
             server.start()
 
     @contextmanager
-    def without_store(self, gateway: Server) -> Iterator[None]:
-        with self.stopped([gateway]):
-            if gateway.data.exists():
-                shutil.rmtree(gateway.data)
+    def without_store(self, *gateways: Server) -> Iterator[None]:
+        with self.stopped(list(gateways)):
+            for gateway in gateways:
+                if gateway.data.exists():
+                    shutil.rmtree(gateway.data)
             yield
+
+    @contextmanager
+    def full_disks(self, _: Server) -> Iterator[None]:
+        """Another program leaves the nodes a little more or less than their reserve."""
+        filler, space = self.nodes[0].data.with_name("filler"), os.statvfs(self.nodes[0].data)
+        left = FREE_MIN + self.random.randrange(-100_000, 600_000)
+        with filler.open("wb") as file, suppress(OSError):
+            os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_frsize - left)
+        yield
+        filler.unlink()
+
+    def delete_all_stores(self) -> None:
+        everyone = [*self.gateways, *self.others]
+        with self.without_store(*everyone), self.history.fault("all stores deleted", ""):
+            pass
+        self.settle()
 
     def settle(self) -> None:
         self.cluster.wait_until_whole()
@@ -96,6 +121,18 @@ class Faults(Worker):
                 "gateway killed": lambda it: self.stopped([it]),
                 "gateway killed, store deleted": self.without_store,
             }
+        return kinds
+
+    def other_faults(self, server: Server) -> Kinds:
+        name = "archiver" if server is self.archiver else "HTTP gateway"
+        back = [(port(server), port(node)) for node in self.nodes]
+        kinds: Kinds = {
+            f"{name} killed": lambda it: self.stopped([it]),
+            f"{name} paused": paused,
+            f"{name} cut off from the log": lambda _: broken(back, CUT),
+        }
+        if server is not self.archiver:
+            kinds[f"{name} killed, store deleted"] = self.without_store
         return kinds
 
     def node_faults(self) -> Kinds:
@@ -147,8 +184,11 @@ class Faults(Worker):
             [(*at, choice([*self.gateway_faults(it).items()]), it, False) for at in self.plan(11)]
             for it in self.gateways
         ]
-        kinds = [*self.node_faults().items()]
+        kinds = [*self.node_faults().items(), ("disks full", self.full_disks)]
         series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in self.plan(10)])
+        for server in [*self.others, *filter(None, [self.archiver])]:
+            kinds = [*self.other_faults(server).items()]
+            series.append([(*at, choice(kinds), server, False) for at in self.plan(14)])
         return series
 
     def work(self) -> None:

@@ -32,6 +32,20 @@ class Sent:
 
 
 @dataclass
+class Change:
+    """A record for the compacted table. Without a value it deletes its key."""
+
+    key: str
+    value: str | None
+    is_acknowledged: bool = False
+    offset: int | None = None
+
+
+# A reader, the offsets that it has asked for, and the offset, key and value of each record.
+Table = tuple[str, range, list[tuple[int, str, str | None]]]
+
+
+@dataclass
 class Outage:
     """The time of a fault of any kind."""
 
@@ -62,6 +76,8 @@ class History:
     # One consumer follows all partitions from their starts. All others are compared with it.
     reference: dict[Partition, Reading] = field(default_factory=dict)
     readings: list[Reading] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    tables: list[Table] = field(default_factory=list)
     # A group, and an offset that was seen to be committed. Each group's are in the order of time.
     commits: list[tuple[str, Partition, int]] = field(default_factory=list)
     # Those that a consumer has committed after a higher one. librdkafka repeats a refused

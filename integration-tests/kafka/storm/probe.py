@@ -12,6 +12,8 @@ FETCH, LIST_OFFSETS, OFFSET_FETCH, FIND_COORDINATOR = (1, 4), (2, 2), (9, 1), (1
 GZIP, TRANSACTIONAL, CONTROL = 1, 16, 32
 # Less than most partitions have, so that fetches also begin inside transactions.
 FETCH_BYTES = 16_000
+# An offset, a key and a value.
+Record = tuple[int, bytes, bytes | None]
 
 
 class Refused(OSError):
@@ -91,7 +93,7 @@ class Probe:
         answer.check_code()
         return max(offset, 0)
 
-    def read(self, partition: Partition, span: range) -> Iterator[tuple[int, bytes, bytes]]:
+    def read(self, partition: Partition, span: range) -> Iterator[Record]:
         """Offset, key and value of each committed record."""
         at, head = span.start, struct.pack(">iiiib", -1, 0, 1, FETCH_BYTES, True)
         while at < span.stop:
@@ -116,8 +118,9 @@ class Probe:
                     yield from decode_records(Fields(body), base, count)
 
 
-def decode_records(body: Fields, base: int, count: int) -> Iterator[tuple[int, bytes, bytes]]:
+def decode_records(body: Fields, base: int, count: int) -> Iterator[Record]:
     for _ in range(count):
         record = Fields(body.read(body.varint()))
         _attributes, _time, delta = record.read(1), record.varint(), record.varint()
-        yield base + delta, record.read(record.varint()), record.read(record.varint())
+        key, length = record.read(record.varint()), record.varint()
+        yield base + delta, key, record.read(length) if length >= 0 else None

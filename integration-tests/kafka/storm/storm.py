@@ -4,6 +4,8 @@ import faulthandler
 import json
 import os
 import pickle
+import signal
+import subprocess
 import sys
 import time
 from collections import Counter
@@ -15,12 +17,14 @@ from typing import TypeVar
 import finales
 import network
 from checker import GROUP, check
+from churn import Churn
 from cluster import SYSTEM, Cluster, Gateway, Kafka, Server, System
 from confluent_kafka.admin import AdminClient, NewTopic
-from faults import Faults
+from faults import FREE_MIN, Faults
 from history import History, Partition, Reading
 from probe import Probe
-from records import INPUTS, PARTITIONS, PARTITIONS_EACH, TOPICS
+from records import CHURNED, INPUTS, PARTITIONS, PARTITIONS_EACH, TOPICS
+from streamer import Streamer, archiver, http_gateway
 from timeouts import HANG_SECONDS, NO_ANSWER, Stalled, wait_for
 from trimmer import Trimmer
 from workload import (
@@ -40,10 +44,12 @@ LOADED = "loading a checkpoint"
 LOGGED = {
     LOADED: "checkpoints loaded",
     "trimmed beyond the store": "stores overtaken by a trim",
+    "wrote a checkpoint": "checkpoints written",
     "a gateway is silent": "timeouts of gateways",
     "a member is silent": "timeouts of members",
     "a transaction has timed out": "timeouts of transactions",
 }
+CLEANER = ["--cleaner-unit=131072"]
 T = TypeVar("T")
 
 
@@ -59,7 +65,15 @@ def system_for(seed: int) -> System:
         # Its default is above the scaled timeout of a session.
         return Kafka(3, ["group.min.session.timeout.ms=1000"])
     settings = ["segment.bytes_max=64 KiB", f"network.threads={1 + seed % 2}"]
-    return Cluster(nodes=3, gateways=3, settings=settings)
+    settings.append(f"data.free_min={FREE_MIN} B")
+    cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=CLEANER)
+    # A disk that a fault can fill. It goes with the run's namespace.
+    (disk := cluster.folder / "disk").mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128M", "tmpfs", disk], check=True)
+    for node in cluster.nodes:
+        node.data = disk / node.data.name
+        node.command.append(f"--set=data.dir={node.data}")
+    return cluster
 
 
 class Storm:
@@ -84,13 +98,37 @@ class Storm:
         self.readers.append(Reference("reference", *shared))
         self.clients = self.writers + self.processors + self.readers
         self.committer = Committer(f"committer-{seed}", *shared)
+        self.churn = Churn("churn", *shared)
+        self.streamer = Streamer(seed, self.history, self.faults.others)
+        self.servers = list(dict.fromkeys(self.cluster.gateways + self.cluster.nodes))
+        if self.is_ours:
+            self.faults.others += [http_gateway(self.cluster, it, CLEANER) for it in (1, 2)]
+            self.faults.archiver = archiver(self.cluster)
+            self.faults.deletes_all = seed % 5 == 0
+            self.servers += [*self.faults.others, self.faults.archiver]
+
+    def start_services(self) -> None:
+        """The archiver comes before the first trim. With its archive the witness applies all."""
+        archive = self.faults.archiver
+        self.cluster.loglog("archive", archive.data, "--cursor=archiver")
+        self.witness.stop(signal.SIGTERM)
+        self.witness.command = [
+            f"{it},{archive.data}" if str(it).startswith("--endpoints=") else it
+            for it in self.witness.command
+        ]
+        for server in [archive, self.witness, *self.faults.others]:
+            server.start()
+        self.witness.ready()
 
     def begin(self) -> None:
-        network.prepare(list(dict.fromkeys(self.cluster.nodes + self.cluster.gateways)))
+        network.prepare(self.servers)
         # Nothing leaves it, since `run` removes the folder.
         self.cluster.__enter__()
+        if self.is_ours:
+            self.start_services()
         admin = AdminClient({"bootstrap.servers": self.cluster.bootstrap})
         topics = [NewTopic(name, PARTITIONS_EACH, config=it) for name, it in TOPICS.items()]
+        topics += [NewTopic(name, 1, config=it) for name, it in CHURNED.items()]
         for created in admin.create_topics(topics).values():
             created.result()
         # A JVM can take long to start, and the others would use processor time meanwhile.
@@ -100,7 +138,8 @@ class Storm:
             if client is not self.writers[-1]:
                 client.start()
         if self.is_ours:
-            self.trimmer.start()
+            for worker in self.trimmer, self.churn, self.streamer:
+                worker.start()
 
     def wait_for_writers(self) -> None:
         now = time.monotonic()
@@ -114,10 +153,12 @@ class Storm:
         else:
             self.wait_for_writers()
         self.faults.settle()
+        if self.faults.deletes_all:
+            self.faults.delete_all_stores()
         for client in self.clients:
             client.is_restless = False
         # A finale is long, and what it tests needs few records.
-        for worker in [*self.clients, self.trimmer]:
+        for worker in [*self.clients, self.trimmer, self.churn, self.streamer]:
             worker.slowness = 3
         # So a finale is the same without the mixed faults.
         self.faults.random.seed(f"{self.seed} finale")
@@ -133,7 +174,7 @@ class Storm:
     def drain(self) -> None:
         """The clients that went through the faults must finish their work."""
         self.wait_for_writers()
-        finish(self.trimmer, *self.writers)
+        finish(self.trimmer, self.churn, self.streamer, *self.writers)
         self.trimmer.patience = 15
         wait_for("all inputs to be processed", lambda: all(map(self.is_processed, INPUTS)))
         finish(*self.processors)
@@ -183,31 +224,40 @@ class Storm:
         trimmer, gateways = self.trimmer, self.cluster.gateways
 
         def is_trimmed() -> bool:
-            # Running gateways begin where a new one does only if a second checkpoint follows.
-            while not trimmer.log_start and trimmer.marks:
-                trimmer.trim(min(trimmer.marks), "trims after the storm")
-            trimmer.checkpoint(self.witness)
+            trimmer.wish(self.witness, "/clean")
+            trimmer.trim(trimmer.applied(self.witness))
             return trimmer.log_start > 0
 
         def bounds(gateway: Gateway) -> tuple:
             with trimmer.probe(gateway) as probe:
                 return tuple((probe.start(it), probe.end(it, is_stable=True)) for it in PARTITIONS)
 
-        wait_for("a trim", is_trimmed)
-        new = self.cluster.add_gateway().start()
+        wait_for("a trim", lambda: trimmer.log_start > 0 or is_trimmed())
+        new = self.cluster.add_gateway(*CLEANER).start()
         for it in gateways:
             wait_for(it.data.name, lambda it=it: trimmer.applied(it))
         wait_for("states at one offset", lambda: len(set(map(trimmer.applied, gateways))) == 1)
         wait_for("equal starts and ends", lambda: len(set(map(bounds, gateways))) == 1)
         wait_for("replays", lambda: [trimmer.replay(it, PARTITIONS) for it in gateways])
-        if LOADED in new.output() and LOADED not in self.witness.log.read_text():
+        wait_for("tables", lambda: [trimmer.read_table(it) for it in gateways])
+        if LOADED not in new.output():
+            self.history.noticed.append(("error", "the new gateway has loaded no checkpoint"))
+        elif LOADED not in self.witness.log.read_text().partition("serving")[2]:
             self.history.note("new gateways compared with one that applied all")
-        else:
-            why = "the new gateway must load a checkpoint, and the witness must load none"
-            self.history.noticed.append(("error", why))
+
+    def compare_streams(self) -> None:
+        self.servers.append(new := http_gateway(self.cluster, 3, CLEANER).start())
+        for gateway in [*self.faults.others, new]:
+            for name in self.streamer.streams:
+                self.streamer.check(name, [gateway])
+
+    def check_archive(self) -> None:
+        checked = self.cluster.loglog("archive", "check", self.faults.archiver.data, check=False)
+        if checked.returncode != 0:
+            self.history.noticed.append(("lost", f"the archive: {checked.stdout}{checked.stderr}"))
 
     def end(self) -> None:
-        for server in dict.fromkeys(self.cluster.gateways + self.cluster.nodes):
+        for server in dict.fromkeys(self.cluster.gateways + self.servers):
             name = server.data.name
             if (code := server.process.poll()) is not None:
                 self.history.noticed.append(("crashed", f"{name} exited with {code}"))
@@ -226,6 +276,9 @@ def totals(history: History) -> Counter[str]:
         name.startswith("java") and it == "committed" for name, it in history.transactions.items()
     )
     counts["records visible"] = sum(len(it.records) for it in history.reference.values())
+    if history.tables:
+        _, span, records = history.tables[-1]
+        counts["records that compaction has removed"] = len(span) - len(records)
     counts["records read again"] = sum(len(it.records) for it in history.readings)
     for line, event in LOGGED.items():
         counts[event] = sum(log.count(line) for log in history.logs.values())
@@ -242,6 +295,8 @@ def main(seed: int, folder: Path, parts: list[str]) -> None:
         storm.drain()
         if storm.is_ours:
             storm.compare_gateways()
+            storm.compare_streams()
+            storm.check_archive()
     except (Stalled, TimeoutError) as stalled:
         faulthandler.dump_traceback()
         storm.history.noticed.append(("stalled", str(stalled)))

@@ -1,4 +1,4 @@
-"""Has checkpoints written, trims the log at their marks, and reads what gateways still have."""
+"""Trims as far as the holds let an operator, and reads what gateways still have."""
 
 import json
 from contextlib import closing, suppress
@@ -7,7 +7,7 @@ from checker import GROUP
 from cluster import Cluster, Gateway
 from history import History, Partition, Reading
 from probe import Probe, Refused
-from records import INPUTS, ORDINARY, PARTITIONS, checked_key
+from records import INPUTS, PARTITIONS, TABLE, checked_key
 from timeouts import NO_ANSWER
 from workload import PROCESSORS, Worker
 
@@ -16,10 +16,6 @@ class Trimmer(Worker):
     def __init__(self, seed: int, history: History, cluster: Cluster, witness: Gateway) -> None:
         super().__init__("trimmer", seed, history)
         self.cluster, self.witness = cluster, witness
-        # For each mark that is not trimmed yet, the partitions' ends just after its checkpoint.
-        self.marks: dict[int, dict[Partition, int]] = {}
-        # Records before these offsets may be gone.
-        self.released = dict.fromkeys(PARTITIONS, 0)
         self.log_start = 0
         self.patience = 1.0
 
@@ -27,13 +23,14 @@ class Trimmer(Worker):
         while self.goes_on(self.random.uniform(0.3, 1.2)):
             gateway = self.random.choice(self.cluster.gateways)
             with suppress(*NO_ANSWER):
-                # While readers stand still, more would only take processor time.
-                if len(self.marks) < 4:
-                    self.checkpoint(gateway)
-                self.replay(gateway, [self.random.choice(PARTITIONS)])
+                if self.random.random() < 0.3:
+                    self.wish(gateway, self.random.choice(["/checkpoint", "/clean"]))
             with suppress(*NO_ANSWER):
-                if passed := self.passed_marks():
-                    self.trim(max(passed), "trims in the storm")
+                self.replay(gateway, [self.random.choice(PARTITIONS)])
+                self.read_table(gateway)
+            with suppress(*NO_ANSWER):
+                self.watch_groups()
+                self.trim(self.applied(self.witness) if self.random.random() < 0.3 else 0)
 
     def probe(self, gateway: Gateway) -> closing[Probe]:
         return closing(Probe(gateway.address, self.patience))
@@ -56,35 +53,36 @@ class Trimmer(Worker):
         self.history.commits.append((group, partition, offset))
         return offset
 
-    def checkpoint(self, gateway: Gateway) -> int:
-        mark = self.ask(gateway, "/checkpoint", "POST")["offset"]
-        self.history.note("checkpoints written", mark)
-        with self.probe(gateway) as probe:
-            self.marks[mark] = {it: probe.end(it) for it in ORDINARY}
-        return mark
-
-    def passed_marks(self) -> list[int]:
-        """Those that all readers and the witness have passed. Other gateways may be behind."""
-        applied, needed = self.applied(self.witness), {}
+    def watch_groups(self) -> None:
         with self.probe(self.witness) as probe:
-            for it in ORDINARY:
-                read = self.history.reference[it].records
-                groups = [GROUP, PROCESSORS] if it in INPUTS else [GROUP]
-                committed = [self.committed(probe, group, it) for group in groups]
-                needed[it] = min(read[-1][0] + 1 if read else 0, *committed)
-        return [
-            mark
-            for mark, ends in self.marks.items()
-            if mark <= applied and all(ends[it] <= needed[it] for it in ORDINARY)
-        ]
+            for it in PARTITIONS:
+                for group in [GROUP, PROCESSORS] if it in INPUTS else [GROUP]:
+                    self.committed(probe, group, it)
 
-    def trim(self, mark: int, event: str) -> None:
-        self.released |= self.marks[mark]
-        self.marks = {other: ends for other, ends in self.marks.items() if other > mark}
-        done = self.cluster.loglog("trim", f"--before={mark}", check=False, timeout=self.patience)
+    def wish(self, gateway: Gateway, path: str) -> None:
+        """Any gateway then works as the cleaner, so two may do that at once."""
+        self.history.note(f"requests for {path}", self.ask(gateway, path, "POST")["offset"])
+
+    def trim(self, before: int) -> None:
+        """Spares what the archiver lacks. With 0 it only learns how far the cleaner has trimmed."""
+        options = {"check": False, "timeout": self.patience}
+        names = self.cluster.loglog("names", "list", "--json", **options)
+        if names.returncode != 0:
+            return
+        archived = next(it["offset"] for it in json.loads(names.stdout) if it["name"] == "archiver")
+        done = self.cluster.loglog("trim", f"--before={min(before, archived)}", **options)
         if done.returncode == 0 and int(done.stdout) > self.log_start:
             self.log_start = int(done.stdout)
-            self.history.note(event, f"at {mark}, the log begins at {self.log_start}")
+            self.history.note("trims in the storm", f"the log begins at {self.log_start}")
+
+    def read_table(self, gateway: Gateway) -> None:
+        with self.probe(gateway) as probe:
+            span = range(probe.start(TABLE), probe.end(TABLE))
+            read = [
+                (at, key.decode(), value and value.decode())
+                for at, key, value in probe.read(TABLE, span)
+            ]
+        self.history.tables.append((gateway.data.name, span, read))
 
     def replay(self, gateway: Gateway, partitions: list[Partition]) -> list[Reading]:
         """Reads all that this gateway has in the partitions."""
@@ -92,7 +90,7 @@ class Trimmer(Worker):
         with self.probe(gateway) as probe:
             for it in partitions:
                 span = range(probe.start(it), probe.end(it, is_stable=True))
-                if span.start > self.released[it]:
+                if span.start > 0:
                     self.history.noticed.append(("lost", f"{name} begins {it} at {span.start}"))
                 read = probe.read(it, span)
                 records = [(at, checked_key(self.history, key, value)) for at, key, value in read]
