@@ -92,7 +92,7 @@ class Gateway(Server):
     def ready(self, seconds=60):
         def serves():
             assert self.is_running(), self.output()
-            return f"serving {self.address}" in self.output()
+            return f"serving {self.address}" in self.output().replace("http://", "")
 
         until(f"the gateway at {self.address}", serves, seconds)
         return self
@@ -122,7 +122,7 @@ class System:
     def __init__(self):
         self.folder = Path(tempfile.mkdtemp(prefix="loglog-kafka-"))
         self.host = "127." + ".".join(str(random.SystemRandom().randint(1, 254)) for _ in range(3))
-        self.nodes, self.gateways = [], []
+        self.nodes, self.gateways, self.http_gateways = [], [], []
 
     @property
     def bootstrap(self):
@@ -130,7 +130,7 @@ class System:
 
     @property
     def servers(self):
-        return list(dict.fromkeys(self.gateways + self.nodes))
+        return list(dict.fromkeys(self.gateways + self.http_gateways + self.nodes))
 
     def restart(self, index):
         """Restarts one machine as an operator does, and waits until the next one may stop."""
@@ -202,6 +202,15 @@ class Cluster(System):
         self.gateways.append(Gateway(address, data, command))
         return self.gateways[-1]
 
+    def add_http_gateway(self, *flags):
+        """A gateway for streams. It is not started."""
+        number = len(self.http_gateways) + 1
+        data, address = self.folder / f"streams-{number}", f"{self.host}:{19500 + number}"
+        command = [PROGRAMS / "loglog-streams", f"--endpoints={self.endpoints}"]
+        command += [f"--listen={address}", f"--data={data}", *flags]
+        self.http_gateways.append(Gateway(address, data, command))
+        return self.http_gateways[-1]
+
     def loglog(self, *arguments, check=True, **more):
         command = [PROGRAMS / "loglog", f"--endpoints={self.endpoints}", *map(str, arguments)]
         options = {"capture_output": True, "text": True, "timeout": 60, "env": ENVIRONMENT, **more}
@@ -213,7 +222,7 @@ class Cluster(System):
         for node in self.nodes:
             node.start()
         until("a leader", lambda: self.loglog("names", "list", check=False).returncode == 0)
-        for gateway in [gateway.start() for gateway in self.gateways]:
+        for gateway in [gateway.start() for gateway in self.gateways + self.http_gateways]:
             gateway.ready()
 
     def wait_until_whole(self):

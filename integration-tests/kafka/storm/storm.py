@@ -24,7 +24,7 @@ from faults import FREE_MIN, Faults
 from history import History, Partition, Reading
 from probe import Probe
 from records import CHURNED, INPUTS, PARTITIONS, PARTITIONS_EACH, TOPICS
-from streamer import Streamer, archiver, http_gateway
+from streamer import Streamer, archiver
 from timeouts import HANG_SECONDS, NO_ANSWER, Stalled, wait_for
 from trimmer import Trimmer
 from workload import (
@@ -102,7 +102,7 @@ class Storm:
         self.streamer = Streamer(seed, self.history, self.faults.others)
         self.servers = list(dict.fromkeys(self.cluster.gateways + self.cluster.nodes))
         if self.is_ours:
-            self.faults.others += [http_gateway(self.cluster, it, CLEANER) for it in (1, 2)]
+            self.faults.others += [self.cluster.add_http_gateway(*CLEANER) for _ in range(2)]
             self.faults.archiver = archiver(self.cluster)
             self.faults.deletes_all = seed % 5 == 0
             self.servers += [*self.faults.others, self.faults.archiver]
@@ -116,7 +116,7 @@ class Storm:
             f"{it},{archive.data}" if str(it).startswith("--endpoints=") else it
             for it in self.witness.command
         ]
-        for server in [archive, self.witness, *self.faults.others]:
+        for server in archive, self.witness:
             server.start()
         self.witness.ready()
 
@@ -246,7 +246,7 @@ class Storm:
             self.history.note("new gateways compared with one that applied all")
 
     def compare_streams(self) -> None:
-        self.servers.append(new := http_gateway(self.cluster, 3, CLEANER).start())
+        self.servers.append(new := self.cluster.add_http_gateway(*CLEANER).start())
         for gateway in [*self.faults.others, new]:
             for name in self.streamer.streams:
                 self.streamer.check(name, [gateway])

@@ -15,12 +15,6 @@ MESSAGE_BYTES = [10, 10, 10, 10, 300, 300, 5000, 40_000]
 STREAMS_MAX = 4
 
 
-def http_gateway(cluster: Cluster, number: int, flags: list[str]) -> Server:
-    address, data = f"{cluster.host}:{19500 + number}", cluster.folder / f"streams-{number}"
-    command = [PROGRAMS / "loglog-streams", f"--endpoints={cluster.endpoints}", *flags]
-    return Server(address, data, [*command, f"--listen={address}", f"--data={data}"])
-
-
 def archiver(cluster: Cluster) -> Server:
     """It listens nowhere. Its port only marks its connections."""
     data = cluster.folder / "archive"
