@@ -139,3 +139,16 @@ fn s48_only_saved_cursors_are_told_to_services() {
     block_on(log.set_cursor("archiver", Offset::ZERO)).unwrap();
     assert_eq!(block_on(log.holds()).unwrap().saved_cursors, [(Offset::ZERO, "archiver".into())]);
 }
+
+#[test]
+fn s44_a_trim_of_service_entries_leaves_an_archivers_cursor_at_its_base() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = small_segments(&dir).start();
+    let log = connect(&node);
+    let middle = serve(&log);
+    serve(&log);
+    let base = block_on(log.segment_at(middle)).unwrap().segment.unwrap().base_offset;
+    block_on(log.set_cursor("archiver", base)).unwrap();
+    assert_eq!(block_on(log.trim(base)).unwrap().start, base.get());
+    assert_eq!(block_on(log.cursor("archiver")).unwrap().at(), base);
+}

@@ -192,9 +192,9 @@ impl<T> Consensus<T> {
                     // A trim moves cursors, and must not overwrite what is planned for them.
                     self.change_names(&mut names, turn);
                     self.seal_before(&control, turn);
-                    if let AdminRequest::Trim { passed, .. } = &request {
+                    if let AdminRequest::Trim { passed, to, .. } = &request {
                         self.settle_segment(true, turn);
-                        self.move_cursors(passed.clone(), turn);
+                        self.move_cursors(passed.clone(), to.offset, turn);
                     }
                     if let Control::Trim(start) = &control
                         && self.writers.names.are_due_before_trim(

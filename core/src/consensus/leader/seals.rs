@@ -83,13 +83,19 @@ impl<T> Consensus<T> {
     }
 
     /// Before a trim, moves the cursors in `passed` to its end. They have missed no user's entry,
-    /// and this way readers of earlier releases go on, too.
-    pub(super) fn move_cursors(&mut self, passed: Range<Offset>, turn: &mut Turn<T>) {
+    /// and this way readers of earlier releases go on, too. One at the new `start` stays, since it
+    /// may be an archiver's, and is known as such only at the base of a segment.
+    pub(super) fn move_cursors(
+        &mut self,
+        passed: Range<Offset>,
+        start: Offset,
+        turn: &mut Turn<T>,
+    ) {
         if passed.is_empty() || self.members.disk_full(&self.local, 0) {
             return;
         }
         let (names, mut moved) = (self.names_at_end(), Names::default());
-        let cursors = names.cursors().filter(|(at, _)| passed.contains(at));
+        let cursors = names.cursors().filter(|(at, _)| passed.contains(at) && *at != start);
         let names = cursors.map(|(_, name)| (name.to_string(), Some(Named::Cursor(passed.end))));
         moved.apply(passed.end, Statement { is_full: false, names: names.collect() });
         if moved.is_empty() {
