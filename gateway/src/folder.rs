@@ -1,6 +1,7 @@
 //! A gateway's `--data`: one store, and drafts that are to replace it.
 
 use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
@@ -43,6 +44,15 @@ impl Folder {
 
     pub fn has_store(&self) -> bool {
         self.file.exists()
+    }
+
+    /// Gives the store's file a second name, under which it outlives its replacement.
+    pub fn keep_store(&self, name: &str) -> Result<PathBuf, StoreError> {
+        let kept = self.file.with_file_name(name);
+        match fs::hard_link(&self.file, &kept) {
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error.into()),
+            _ => Ok(kept),
+        }
     }
 
     pub fn draft(&self) -> DraftFile {

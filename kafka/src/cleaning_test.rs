@@ -322,6 +322,25 @@ async fn rule_3_a_pass_ends_at_a_void_rewrite() {
     assert!(state.cleaning.compacted(id).is_none(), "the tombstone could go before its value");
 }
 
+#[tokio::test]
+async fn a_pass_gets_past_loose_rows_that_lose_nothing() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    rig.submit(Command::Switch).await;
+    rig.submit(create("t", 1, COMPACTED)).await;
+    // The first run takes two of them.
+    for key in [1, 2, 3, 3, 4] {
+        rig.produce("t", batch(sized(key, 3500))).await;
+    }
+    let (mut compactor, sizes) = (Compactor::default(), Sizes::new(UNIT, 0));
+    while compactor.is_due(&rig.gateway.replica().state, sizes) {
+        compactor.step(&rig.gateway, sizes).await.unwrap();
+    }
+    let state = &rig.gateway.replica().state;
+    let compacted = state.cleaning.compacted(state.topics.find("t", 0).unwrap().0);
+    assert_eq!(compacted.map(|it| it.end), Some(4));
+}
+
 #[test]
 fn retention_and_the_search_by_time_look_into_blocks() {
     let log = MemoryLog::new();

@@ -124,15 +124,15 @@ enum Cut {
 pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Searched) -> Verdict {
     let (mut cuts, mut topics) = (Vec::new(), BTreeMap::new());
     {
-        let (replica, overdue_before) =
-            (gateway.replica(), gateway.cleaner.report().overdue_before);
+        let (report, replica) = (gateway.cleaner.report(), gateway.replica());
         let state = &replica.state;
         let has_archive = gateway.log.has_archive() || state.cleaning.uses_archive();
         searched.retain(|id, _| state.sequences.get(*id).is_some());
         for (name, topic) in state.topics.all() {
             // The nodes' retention stands for the broker's default.
-            let default =
-                overdue_before.filter(|_| topic.settings.sets_no_retention() && !has_archive);
+            let default = report
+                .overdue_before
+                .filter(|_| topic.settings.sets_no_retention() && !has_archive);
             let at = aged_before(state, topic).max(default.map_or(0, |it| it.get()));
             let count = cuts.len();
             for id in topic.partition_ids() {
@@ -142,8 +142,8 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
                     continue;
                 };
                 // Without an archive, what the log has lost never comes back.
-                let lost =
-                    replica.bounds_of(id).filter(|_| !has_archive).map(|it| Cut::At(it.start));
+                let lost = sequence.end_of_rows_before(report.start.get());
+                let lost = lost.filter(|_| !has_archive).map(Cut::At);
                 let by_size = topic.settings.retention_bytes().map(|max| by_size(sequence, max));
                 let by_age = by_age(sequence, at, searched.get(&id) != Some(&at));
                 let is_due =

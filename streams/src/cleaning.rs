@@ -72,16 +72,18 @@ fn draft(
 ) -> Result<Option<Draft>, StoreError> {
     let (mut draft, mut damage) = (Draft::default(), None);
     for (id, changed_at, range) in left {
-        let Some(room) = sizes.entry().checked_sub(draft.bytes()).filter(|it| *it > 0) else {
+        let (mut rows, mut weight) = (Vec::new(), draft.bytes());
+        if weight >= sizes.entry() {
             break;
-        };
-        let (start, end) = (range.start.cast_unsigned(), range.end.cast_unsigned());
-        let mut rows = Vec::new();
-        // A damaged stream must not keep the others from the log.
-        match view.walk_own(id.topic, start..end, start + room as u64, |row| rows.push(row)) {
-            Ok(()) => {}
-            Err(error) => damage = Some(error),
         }
+        let positions = range.start.cast_unsigned()..range.end.cast_unsigned();
+        let walked = view.walk_own(id.topic, positions, |row| {
+            weight += row.weight();
+            rows.push(row);
+            weight < sizes.entry()
+        });
+        // A damaged stream must not keep the others from the log.
+        damage = walked.err().or(damage);
         if let Some(last) = rows.last() {
             let (adopts, range) = (last.last + 1 == range.end, range.start..last.last + 1);
             let rewrite = Rewrite { id, changed_at, range, adopts, blocks: Vec::new() };

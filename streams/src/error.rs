@@ -51,9 +51,9 @@ pub enum GatewayError {
     )]
     Lost { start: Offset },
     #[error(
-        "it is trimmed up to offset {start}, and has no checkpoint of streams yet. A gateway that \
-         has its store writes one. To give up all streams instead, run `loglog names release \
-         streams/checkpoint --accept-loss`, and start with --no-streams-trimmed"
+        "it is trimmed up to offset {start}, and the gateway that copies the streams into it has \
+         written no checkpoint yet. If that one has lost its folder, see \
+         docs/operations/gateways.md#if-the-copy-fails"
     )]
     NoCheckpointYet { start: Offset },
     #[error("an earlier release has taken the store past the log's switch to blocks")]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use loglog_client::Error;
+use loglog_gateway::Behind;
 use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Row, load_bodies};
 use loglog_ingress::{Owner, Quota};
 
@@ -33,6 +34,8 @@ pub(crate) enum FetchError {
     Store(#[from] StoreError),
     #[error(transparent)]
     Log(#[from] ReadError),
+    #[error(transparent)]
+    Behind(#[from] Behind),
     /// It is deleted. Or a client of the log has forged a block.
     #[error("the stream does not have these bytes")]
     Missing,
@@ -95,8 +98,9 @@ fn locate(
     for (owner, mut range) in view.owners(&stream, range)? {
         // The view is older than this, so it still has what has not reached a block.
         let stored_end = store.stored_end(owner).min(range.end);
-        view.walk_own(owner, range.start..stored_end, enough, |row| {
+        view.walk_own(owner, range.start..stored_end.min(enough), |row| {
             parts.push(Part { source: Source::Row(row), range: range.clone() });
+            true
         })?;
         range.start = range.start.max(stored_end);
         let wanted = range.start.cast_signed()..range.end.min(enough).cast_signed();
@@ -170,9 +174,8 @@ impl Gateway {
         let fetch = || self.fetch_once(owner, (id, range.clone()), PAGE_BYTES);
         let fetched = match fetch().await {
             // Rule 6: a gateway that has caught up knows where the cleaner has copied them.
-            Err(FetchError::Log(ReadError::Log(Error::Trimmed { .. })))
-                if self.catch_up().await.is_ok() =>
-            {
+            Err(FetchError::Log(ReadError::Log(Error::Trimmed { .. }))) => {
+                self.progress.catch_up().await?;
                 fetch().await
             }
             fetched => fetched,

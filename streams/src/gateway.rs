@@ -131,8 +131,18 @@ impl Gateway {
     /// Why an operator must look, if so.
     pub(crate) fn trouble(&self) -> Option<String> {
         let own = [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
-        let all: Vec<_> = own.into_iter().chain([self.cleaner.trouble()]).flatten().collect();
+        let all: Vec<_> =
+            own.into_iter().chain([self.loss(), self.cleaner.trouble()]).flatten().collect();
         (!all.is_empty()).then(|| all.join(". Also, "))
+    }
+
+    fn loss(&self) -> Option<String> {
+        let id = self.cleaner.report().lost.filter(|_| !self.log.has_archive())?;
+        let path = self.store.read(|view| view.stream(id.topic)).ok()??.path;
+        Some(format!(
+            "{path} has lost data to a trim while its hold was released: delete it, or name the \
+             log's archive in --endpoints"
+        ))
     }
 
     /// Waits until the streams have their hold, or are known to get none.

@@ -17,6 +17,8 @@ use crate::options::Options;
 use crate::store::{Draft, Store};
 use crate::{checkpoint, upgrade, upkeep};
 
+const KEPT: &str = "streams-before-switch.redb";
+
 pub(crate) struct Runner<'a> {
     pub(crate) log: Client,
     pub(crate) folder: Arc<Folder>,
@@ -77,8 +79,19 @@ impl Life for Runner<'_> {
             Some(loaded) => loaded,
             None => self.without_cursor(is_faulty).await?,
         };
-        *self.opened.lock() = None;
-        Ok((Arc::new(blocking(move || draft.into_store()).await?), at))
+        let (old, folder) = (self.opened.lock().take(), Arc::clone(&self.folder));
+        let replacing = move || {
+            if let Some(path) = old.and_then(|old| only_in(&old, draft.store(), at).ok()?) {
+                let kept = folder.keep_store(KEPT)?;
+                tell(&format!(
+                    "the old store has {path}, and the log's checkpoint does not. That store stays \
+                     as {}: see docs/operations/gateways.md#if-the-copy-fails",
+                    kept.display()
+                ));
+            }
+            draft.into_store()
+        };
+        Ok((Arc::new(blocking(replacing).await?), at))
     }
 
     fn has_store(&self) -> bool {
@@ -98,6 +111,24 @@ impl Life for Runner<'_> {
     fn warn(&self, text: &str) {
         tell(text);
     }
+}
+
+/// A stream of which `old` may be the only copy, since the switch has passed it over. `new` has the
+/// state at offset `at`. The stream may also just have been deleted.
+fn only_in(old: &Store, new: &Store, at: Offset) -> Result<Option<String>, StoreError> {
+    let takes_unmarked = new.switched(|it| Some(it.head.takes_unmarked));
+    let Some(takes_unmarked) = takes_unmarked.filter(|_| !old.is_switched()) else {
+        return Ok(None);
+    };
+    old.read(|view| {
+        for row in view.streams.starting_at(&0)? {
+            let (id, stream) = row?;
+            if (id < at.get() || !takes_unmarked) && new.read(|it| it.stream(id))?.is_none() {
+                return Ok(Some(stream.path));
+            }
+        }
+        Ok(None)
+    })
 }
 
 /// Whether a released gateway has taken the store that ends at `end` past the switch, or a

@@ -40,7 +40,7 @@ pub struct Options {
     pub cursor: Option<String>,
 
     /// Confirm that the trimmed part of the log had no streams, so that a new gateway can start
-    /// without it. If it had streams, this gateway will disagree with the others
+    /// without it. If it had streams, the gateways will lack them
     #[arg(long)]
     pub no_streams_trimmed: bool,
 

@@ -84,16 +84,15 @@ impl<T: ReadableTable<&'static [u8], Checked>> Pages<T> {
         Ok(owners.into_iter().rev().filter(|(_, part)| !part.is_empty()).collect())
     }
 
-    /// Shows `visit` the stored chunks of the stream `id` that have a position in `range`, up to
-    /// the one that reaches position `enough`.
+    /// Shows `visit` the stored chunks of the stream `id` that have a position in `range`, for as
+    /// long as it returns true.
     pub(crate) fn walk_own(
         &self,
         id: u64,
         range: Range<u64>,
-        enough: u64,
-        mut visit: impl FnMut(Row),
+        mut visit: impl FnMut(Row) -> bool,
     ) -> Result<(), StoreError> {
-        let (mut at, end) = (range.start, range.end.min(enough));
+        let Range { start: mut at, end } = range;
         if at >= end {
             return Ok(());
         }
@@ -103,7 +102,9 @@ impl<T: ReadableTable<&'static [u8], Checked>> Pages<T> {
             let ((_, chunk_end), (offset, is_last)) = chunk.ok_or(Damage::Index)?;
             let bytes = self.data.get(&offset)?.ok_or(Damage::Index)?;
             let base = chunk_end.checked_sub(bytes.len() as u64).filter(|base| *base <= at);
-            visit(Chunk::inherited(offset, bytes).row(base.ok_or(Damage::Index)?, is_last));
+            if !visit(Chunk::inherited(offset, bytes).row(base.ok_or(Damage::Index)?, is_last)) {
+                break;
+            }
             at = chunk_end;
         }
         Ok(())
@@ -117,10 +118,11 @@ impl<T: ReadableTable<&'static [u8], Checked>> Pages<T> {
     ) -> Result<Vec<(bytes::Bytes, bool)>, StoreError> {
         let mut found = Vec::new();
         for (id, part) in self.owners(stream, range)? {
-            self.walk_own(id, part.clone(), u64::MAX, |row| {
+            self.walk_own(id, part.clone(), |row| {
                 let own = part.start.max(row.base.cast_unsigned())..part.end;
                 let is_last = chunks::ends_append(&row) || row.bytes_so_far >= part.end;
                 found.extend(chunks::slice(&row, &own).map(|bytes| (bytes, is_last)));
+                true
             })?;
         }
         Ok(found)

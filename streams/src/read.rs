@@ -240,6 +240,8 @@ impl Reader {
         if end - from <= PAGE_BYTES {
             return Ok(reply.body(self.next(end, true, true).await?));
         }
+        // Once the response has begun, an error could only cut it.
+        self.page(from, from + 1).await?;
         // A proxy that asks in HTTP/1.0 gets no chunks, and would take a cut body for the whole. In
         // JSON each line end becomes a comma or the closing bracket, and the opening one is added.
         let length = end - from + u64::from(self.stream.format() == Format::Json);

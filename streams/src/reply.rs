@@ -129,8 +129,12 @@ impl From<FetchError> for Failure {
     fn from(error: FetchError) -> Self {
         match error {
             FetchError::Store(error) => error.into(),
+            FetchError::Behind(error) => Self::unavailable(error),
             FetchError::Missing => Rejection::Missing.into(),
             FetchError::Log(ReadError::Log(error)) if error.is_retryable() => error.into(),
+            FetchError::Log(ReadError::Log(loglog_client::Error::Trimmed { .. })) => {
+                Self::new(StatusCode::GONE, "an operator has given up this part of the stream")
+            }
             FetchError::Log(error) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error),
         }
     }

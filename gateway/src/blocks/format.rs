@@ -65,6 +65,11 @@ impl Block {
         self.summary.oldest_pointer.unwrap_or(self.entry_at)..self.place().end
     }
 
+    /// About its size once all its bodies are copied into it.
+    pub const fn weight(&self) -> usize {
+        self.summary.length as usize + self.summary.pointed_bytes as usize
+    }
+
     /// The bytes of the log that it needs.
     pub const fn live_bytes(&self) -> u64 {
         self.summary.length as u64 + self.summary.pointed_bytes as u64
@@ -124,7 +129,7 @@ impl Draft {
         self.rewrites.iter().map(|it| it.id)
     }
 
-    /// Adds `rewrite`, with `rows` cut into blocks of up to `block_bytes` of bodies. It must be the
+    /// Adds `rewrite`, with `rows` cut into blocks that weigh up to `block_bytes`. It must be the
     /// only one of its sequence.
     pub fn add(&mut self, mut rewrite: Rewrite, mut rows: &[Row], block_bytes: usize) {
         while let Some(block) = rows.split_off(..Self::cut(rows, block_bytes))
@@ -139,7 +144,7 @@ impl Draft {
     pub fn cut<'a>(rows: impl IntoIterator<Item = &'a Row>, block_bytes: usize) -> usize {
         let mut bytes = 0;
         let fits = |(count, row): &(usize, &Row)| {
-            bytes += row.body.len();
+            bytes += row.weight();
             *count == 0 || bytes <= block_bytes
         };
         rows.into_iter().enumerate().take_while(fits).count()

@@ -69,6 +69,11 @@ impl Row {
         size_of::<Self>() + if let Body::Inline(bytes) = &self.body { bytes.len() } else { 0 }
     }
 
+    /// About what it adds to a block with its body. The numbers of a tiny row outweigh that.
+    pub const fn weight(&self) -> usize {
+        self.body.len() + 24
+    }
+
     /// The part of the log that it points at, from its entry's begin to its body's end.
     pub const fn pointer(&self) -> Option<std::ops::Range<u64>> {
         match self.body {

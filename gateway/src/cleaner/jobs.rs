@@ -1,6 +1,7 @@
 //! The jobs that write blocks for every service: gathering, copying and merging.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use futures_util::future::try_join_all;
 
@@ -13,7 +14,10 @@ use crate::blocks::{Draft, Sequence, SequenceId};
 /// Whether large bodies are copied into the blocks, or stay where they are.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Bodies {
-    Copied,
+    /// Apart from those of archivable blocks that all lie before this offset.
+    Copied {
+        from: u64,
+    },
     Left,
 }
 
@@ -26,16 +30,17 @@ pub(super) async fn gather(
     rewrite(service, loose.iter().copied().collect(), run, Bodies::Left, sizes).await
 }
 
-/// Copies the oldest of the pieces that begin before `offset`, as far as one round goes.
+/// Copies the oldest of the pieces that begin in the log's `range` or before, as far as one round
+/// goes. What the archive alone has before that range stays there.
 pub(super) async fn copy(
     service: &impl Service,
     pieces: &[Piece],
-    offset: u64,
+    Range { start: from, end: offset }: Range<u64>,
     sizes: Sizes,
 ) -> Result<(), Trouble> {
     let old = pieces.iter().take_while(|it| it.extent.start < offset).filter_map(|it| it.place);
     let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, offset), sizes);
-    rewrite(service, old.collect(), run, Bodies::Copied, sizes).await
+    rewrite(service, old.collect(), run, Bodies::Copied { from }, sizes).await
 }
 
 pub(super) async fn merge(
@@ -44,7 +49,7 @@ pub(super) async fn merge(
     sizes: Sizes,
 ) -> Result<(), Trouble> {
     let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
-    rewrite(service, small.iter().copied().collect(), run, Bodies::Copied, sizes).await
+    rewrite(service, small.iter().copied().collect(), run, Bodies::Copied { from: 0 }, sizes).await
 }
 
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
@@ -55,14 +60,17 @@ async fn rewrite<P: Copy>(
     bodies: Bodies,
     sizes: Sizes,
 ) -> Result<(), Trouble> {
-    let (cleaner, mut written) = (service.cleaner(), 0);
+    let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
     while written < sizes.round() {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
         if runs.is_empty() {
             break;
         }
         let reading = runs.iter().map(async |run| match bodies {
-            Bodies::Copied => cleaner.read(run).await,
+            Bodies::Copied { from } if archivable.contains(&run.id().topic) => {
+                cleaner.read_from(run, from).await
+            }
+            Bodies::Copied { .. } => cleaner.read(run).await,
             Bodies::Left => Ok(run.loose.clone()),
         });
         let mut draft = Draft::default();

@@ -31,7 +31,9 @@ use self::sightings::Sightings;
 pub use self::sightings::{KAFKA, STREAMS};
 pub use self::sizes::Sizes;
 pub use self::worker::run;
-use crate::blocks::{Draft, IsSound, ReadError, Row, Sequences, load_bodies, read_block};
+use crate::blocks::{
+    Draft, IsSound, ReadError, Row, SequenceId, Sequences, load_bodies, read_block,
+};
 use crate::{Behind, Progress};
 
 /// Reads of the cleaner that are in flight at once.
@@ -98,7 +100,9 @@ impl Trouble {
 
 impl From<Error> for Trouble {
     fn from(error: Error) -> Self {
-        Self { is_passing: error.is_retryable(), why: error.to_string() }
+        // Another cleaner, or an operator, may trim what this one reads.
+        let is_passing = error.is_retryable() || matches!(error, Error::Trimmed { .. });
+        Self { is_passing, why: error.to_string() }
     }
 }
 
@@ -140,6 +144,10 @@ pub struct Report {
     pub dead_bytes: u64,
     /// While the nodes' retention waits for a hold: where it would have the log begin.
     pub overdue_before: Option<Offset>,
+    /// A sequence that needs bytes before the log's start, since its hold was released.
+    pub lost: Option<SequenceId>,
+    /// Whether data from before the switch still depends on the gateways' folders.
+    is_inheriting: bool,
     /// Once the log ends here, the disks have no more room for clients' data.
     full_at: Option<Offset>,
     /// Whether dead space grows faster than it is freed.
@@ -251,7 +259,9 @@ impl Cleaner {
 
     /// Why an operator must look, if so.
     pub fn trouble(&self) -> Option<String> {
-        let trouble = self.report.lock().trouble.clone();
+        let Report { trouble, is_inheriting, .. } = self.report();
+        let inheriting = "the gateways still copy their data into the log: keep their folders";
+        let trouble = trouble.or_else(|| is_inheriting.then(|| inheriting.to_owned()));
         match (self.room(0) == Room::None, trouble) {
             (true, Some(why)) => Some(format!("{FULL}. Also, {why}")),
             (true, None) => Some(FULL.to_owned()),
@@ -293,6 +303,13 @@ impl Cleaner {
 
     /// The rows of `run` that are not deleted, with all bodies inline and checked.
     pub async fn read(&self, run: &Run) -> Result<Vec<Row>, Trouble> {
+        self.read_from(run, 0).await
+    }
+
+    /// The same, but a block whose rows are all older than offset `from` goes on pointing at them.
+    async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Trouble> {
+        let left = run.blocks.iter().take_while(|it| it.summary.last_at < from).last();
+        let is_wanted = |row: &&mut Row| left.is_none_or(|it| it.summary.last < row.last);
         let reading = run.blocks.iter().map(|block| async {
             let _permit = self.reads.take(Owner::SERVER, 1).await;
             read_block(&self.log, block).await
@@ -301,7 +318,8 @@ impl Cleaner {
         rows.extend(run.loose.iter().cloned());
         rows.retain(|row| row.last >= start);
         let reads = (&self.reads, Owner::SERVER);
-        load_bodies(&self.log, reads, rows.iter_mut().collect(), self.is_sound).await?;
+        load_bodies(&self.log, reads, rows.iter_mut().filter(is_wanted).collect(), self.is_sound)
+            .await?;
         Ok(rows)
     }
 

@@ -6,7 +6,7 @@ use super::sizes::Sizes;
 use crate::blocks::SequenceId;
 
 /// Something live in the log: a block, or the large bodies of a sequence's loose rows.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Piece {
     /// It needs no byte of the log outside this.
     pub(super) extent: Range<u64>,
@@ -15,6 +15,23 @@ pub(super) struct Piece {
     pub(super) place: Option<(SequenceId, i64)>,
     /// Whether the archive's copy is enough, once the nodes' retention waits for it.
     pub(super) is_archivable: bool,
+    /// Of a block whose bodies lie outside it, and may be far older.
+    pub(super) pointing: Option<Pointing>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Pointing {
+    pub(super) bodies_end: u64,
+    /// The piece's extent and bytes without those bodies.
+    pub(super) extent: Range<u64>,
+    pub(super) bytes: u64,
+}
+
+impl Piece {
+    /// No entry with one of its bodies begins from here on.
+    fn bodies_end(&self) -> u64 {
+        self.pointing.as_ref().map_or(self.extent.end, |it| it.bodies_end)
+    }
 }
 
 /// All offsets and sizes are the log's.
@@ -50,6 +67,8 @@ pub(super) struct Plan {
     pub(super) copy_limit: u64,
     /// If retention waits for pieces that only a copy can free: the offset before which they begin.
     pub(super) overdue_before: u64,
+    /// A sequence with a piece that begins before the log, and that no archive stands for.
+    pub(super) lost: Option<SequenceId>,
 }
 
 impl Plan {
@@ -63,13 +82,20 @@ impl Plan {
 /// needs (rule 2).
 pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     let Facts { sizes, log, retention_start, archived, .. } = facts;
-    let is_overdue =
-        |piece: &Piece| *retention_start > log.start && piece.extent.end <= *retention_start;
-    let is_archived =
-        |it: &Piece| archived.start <= it.extent.start && it.extent.end <= archived.end;
-    pieces.retain(|it| {
-        it.extent.end > facts.hold && !(it.is_archivable && is_overdue(it) && is_archived(it))
-    });
+    let is_overdue = |end: u64| *retention_start > log.start && end <= *retention_start;
+    let needs_no_node = |it: &Piece| {
+        let end = it.bodies_end();
+        let is_archived = archived.start <= it.extent.start && end <= archived.end;
+        it.is_archivable && (end <= facts.hold || (is_overdue(end) && is_archived))
+    };
+    for piece in pieces.iter_mut().filter(|it| needs_no_node(it)) {
+        if let Some(own) = piece.pointing.take() {
+            (piece.bytes, piece.extent) = (own.bytes, own.extent);
+        }
+    }
+    let mut gone = pieces.iter().filter(|it| it.extent.start < log.start && !it.is_archivable);
+    let lost = gone.find_map(|it| it.place).map(|(id, _)| id);
+    pieces.retain(|it| it.extent.end > facts.hold && !needs_no_node(it));
     pieces.sort_by_key(|it| it.extent.start);
     let oldest = pieces.first().map_or(facts.applied, |it| it.extent.start.min(facts.applied));
     let live = pieces.iter().map(|it| it.bytes).sum::<u64>() + facts.loose_bytes;
@@ -77,6 +103,7 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     let ahead = log.start.saturating_add(sizes.ahead());
     let mut plan = Plan {
         pieces,
+        lost,
         hold: oldest.max(facts.hold),
         live,
         all_live,
@@ -87,7 +114,7 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     plan.copy_before = worth_for_space(facts, &plan).min(plan.copy_limit);
 
     let overdue_before = ahead.min(*retention_start);
-    let waits_for_archive = |it: &Piece| it.is_archivable && is_overdue(it);
+    let waits_for_archive = |it: &Piece| it.is_archivable && is_overdue(it.bodies_end());
     let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < overdue_before);
     if *retention_start > log.start
         && overdue.clone().next().is_some()
@@ -115,10 +142,14 @@ fn worth_for_space(Facts { sizes, log, others, least_free, .. }: &Facts, plan: &
     let ends = plan.pieces.iter().skip(1).map(|it| it.extent.start).chain([log.end]);
     for (piece, end) in plan.pieces.iter().zip(ends) {
         live += piece.bytes;
-        let of_others = others.iter().filter(|(hold, _)| *hold < end);
-        let live = of_others.fold(live, |sum, (_, live)| sum.saturating_add(*live));
-        if live <= end.saturating_sub(plan.hold) / 10 {
-            found = end;
+        // The piece may be all that keeps the log before another service's hold.
+        let holds = others.iter().map(|(hold, _)| *hold);
+        for end in holds.filter(|hold| (piece.extent.start + 1..end).contains(hold)).chain([end]) {
+            let of_others = others.iter().filter(|(hold, _)| *hold < end);
+            let live = of_others.fold(live, |sum, (_, live)| sum.saturating_add(*live));
+            if live <= end.saturating_sub(plan.hold) / 10 {
+                found = end.max(found);
+            }
         }
     }
     found

@@ -17,7 +17,7 @@ pub struct Run {
 }
 
 fn is_small(block: &Block, sizes: Sizes) -> bool {
-    (block.summary.body_bytes as usize) < sizes.small_block()
+    block.weight() < sizes.small_block()
 }
 
 impl Run {
@@ -26,7 +26,7 @@ impl Run {
         Self { id, changed_at, start, blocks: Vec::new(), loose: Vec::new(), bytes: 0 }
     }
 
-    /// Whether so many bytes of bodies still fit into its entry. The first ones always do.
+    /// Whether so many bytes still fit into its entry. The first ones always do.
     fn takes(&mut self, bytes: usize, sizes: Sizes) -> bool {
         let fits = self.bytes == 0 || self.bytes + bytes <= sizes.entry();
         self.bytes += if fits { bytes.max(1) } else { 0 };
@@ -40,7 +40,7 @@ impl Run {
         sizes: Sizes,
     ) -> bool {
         for block in blocks {
-            if !self.takes(block.summary.body_bytes as usize, sizes) {
+            if !self.takes(block.weight(), sizes) {
                 return false;
             }
             self.blocks.push(block.clone());
@@ -50,7 +50,7 @@ impl Run {
 
     fn add_loose<'a>(&mut self, rows: impl IntoIterator<Item = &'a Row>, sizes: Sizes) {
         for row in rows {
-            if !self.takes(row.body.len(), sizes) {
+            if !self.takes(row.weight(), sizes) {
                 return;
             }
             self.loose.push(row.clone());
@@ -65,7 +65,7 @@ impl Run {
             .map(|it| it.summary.last)
             .or(self.loose.first().map(|it| it.last))?;
         let before = sequence.blocks_before(first).next_back().filter(|it| is_small(it, sizes));
-        if let Some(block) = before.filter(|it| self.takes(it.summary.body_bytes as usize, sizes)) {
+        if let Some(block) = before.filter(|it| self.takes(it.weight(), sizes)) {
             self.blocks.insert(0, block.clone());
         }
         Some(self)
@@ -158,6 +158,11 @@ impl Run {
         let mut all = blocks.chain(self.loose.iter().map(|row| (row.base, row.last)));
         let first = all.clone().next().map_or(self.start, |(base, _)| base.max(self.start));
         first..all.next_back().map_or(first, |(_, last)| last + 1)
+    }
+
+    /// The last positions of its loose rows, if it has any.
+    pub fn loose_range(&self) -> Option<Range<i64>> {
+        Some(self.loose.first()?.last..self.loose.last()?.last + 1)
     }
 
     /// Leaves out what needs no rewrite if only the rows change that end in `changed`.

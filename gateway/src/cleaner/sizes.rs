@@ -5,7 +5,7 @@ use loglog_client::Holds;
 /// The unit on large disks: what nodes remember of their writers (S27).
 const UNIT_MAX: u64 = 256 << 20;
 const UNIT_MIN: u64 = 1 << 20;
-/// The unit is at most this part of the smallest disk. Dead bytes and the reserve take six units.
+/// The unit is at most this part of a majority's disks. Dead bytes and the reserve take six units.
 const UNITS_PER_DISK: u64 = 16;
 /// What Kafka's consumers fetch of a partition at once.
 const BLOCK_BYTES_MAX: u64 = 1 << 20;
@@ -36,7 +36,7 @@ impl Sizes {
 
     /// For the disks of this log, unless a test sets the `unit`.
     pub(super) fn of(holds: &Holds, unit: Option<u64>) -> Self {
-        let disk = holds.least_free_bytes.saturating_add((holds.end - holds.start).get());
+        let disk = holds.free_bytes.saturating_add((holds.end - holds.start).get());
         let unit = unit.unwrap_or((disk / UNITS_PER_DISK).max(UNIT_MIN));
         Self::new(unit.clamp(64, UNIT_MAX), holds.segment_bytes_max)
     }
@@ -46,7 +46,7 @@ impl Sizes {
         time.mul_f64(self.unit as f64 / UNIT_MAX as f64)
     }
 
-    /// Of the bodies in a full block.
+    /// The weight of a full block.
     pub fn block(self) -> usize {
         in_memory((self.unit / 64).min(BLOCK_BYTES_MAX))
     }

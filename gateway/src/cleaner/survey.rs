@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::plan::Piece;
+use super::plan::{Piece, Pointing};
 use super::sizes::Sizes;
 use crate::blocks::{Row, Sequence, SequenceId, Sequences};
 
@@ -51,8 +51,14 @@ impl Survey {
         let (mut small_from, mut small_count) = (0, 0);
         for block in sequence.blocks(0) {
             let (extent, place) = (block.extent(), Some((id, block.summary.last)));
-            self.pieces.push(Piece { extent, bytes: block.live_bytes(), place, is_archivable });
-            let is_small = (block.summary.body_bytes as usize) < sizes.small_block();
+            let pointing = block.summary.oldest_pointer.map(|_| Pointing {
+                bodies_end: block.summary.last_at.saturating_add(1),
+                extent: block.entry_at..extent.end,
+                bytes: block.summary.length.into(),
+            });
+            let bytes = block.live_bytes();
+            self.pieces.push(Piece { extent, bytes, place, is_archivable, pointing });
+            let is_small = block.weight() < sizes.small_block();
             small_count = if is_small { small_count + 1 } else { 0 };
             match small_count {
                 1 => small_from = block.summary.last,
@@ -66,7 +72,7 @@ impl Survey {
         let place = pointers.clone().next().map(|first| (id, first.last));
         let extents = pointers.filter_map(Row::pointer);
         if let Some(extent) = extents.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) {
-            self.pieces.push(Piece { extent, bytes, place, is_archivable });
+            self.pieces.push(Piece { extent, bytes, place, is_archivable, pointing: None });
         }
         if sequence.loose_bytes() >= sizes.block() as u64 {
             self.loose.push((id, false));

@@ -19,6 +19,8 @@ pub(super) struct Trimmer {
     foreign: Option<(Offset, Option<String>)>,
     /// A trim to this base has freed nothing.
     tried: Offset,
+    /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
+    is_cautious: bool,
     /// Why the last step has trimmed less than the holds allow.
     pub(super) obstacle: Option<String>,
 }
@@ -52,10 +54,15 @@ impl Trimmer {
         if base <= holds.start.max(self.tried) {
             return Ok(self.checked_end > checked_before.max(holds.start));
         }
+        let first = cleaner.log.segment_at(holds.start.max(self.tried)).await?.segment;
+        let first_end = first.map_or(base, |it| it.end.min(base));
+        self.is_cautious &= first_end < base;
+        let base = if self.is_cautious { first_end } else { base };
         match cleaner.log.trim(base).await {
             Ok(trimmed) if trimmed.start > holds.start.get() => return Ok(true),
             Ok(_) => self.tried = base,
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
+                self.is_cautious = true;
                 self.obstacle =
                     Some(format!("the nodes refuse this gateway's trims: {}", refusal.message));
             }
@@ -129,8 +136,9 @@ impl Trimmer {
         }
         if let Some((at, _)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
             self.obstacle = Some(format!(
-                "the entry at offset {at} is another program's, and only you may remove it: set \
-                 limits in the nodes' [keep], or run `loglog trim`"
+                "the entry at offset {at} is another program's, and only you may remove it. \
+                 `loglog trim --before {end}` removes all such entries before that offset. Limits \
+                 in the nodes' [keep] do so regularly, and also apply to topics without a retention"
             ));
         }
         Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::checkpoint::{self, Checkpoint};
+use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader};
 use loglog_client::{HeldCursor, Holds, Length, Offset};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -14,7 +14,7 @@ use super::plan::{Facts, Piece, Plan, plan};
 use super::sizes::Sizes;
 use super::survey::Survey;
 use super::trimmer::{self, Trimmer};
-use super::{Report, Service, Trouble, Wish, jobs};
+use super::{Cleaner, Report, Service, Trouble, Wish, jobs};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
@@ -40,16 +40,22 @@ struct Worker<S: Service> {
     takeover: Option<(Instant, [Offset; 3])>,
     /// With the end of the log when each came.
     wishes: Vec<(Wish, u64)>,
-    /// On full disks: all before this offset is copied, or so much was dead after that.
     sweep: Sweep,
     /// What lies before this offset may be copied for the nodes' retention, since then.
     overdue_pass: Option<(u64, Instant)>,
 }
 
+/// On full disks any dead space is worth a copy of all that lies before it.
 #[derive(Clone, Copy)]
 enum Sweep {
+    Idle,
+    /// All before this offset is being copied.
     Until(u64),
-    Done { dead: u64 },
+    /// The least that was dead behind the lowest hold since, and the most that was live.
+    Done {
+        dead: u64,
+        live: u64,
+    },
 }
 
 /// What a round has seen.
@@ -75,7 +81,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
         archived: (0..0, None),
         takeover: None,
         wishes: Vec::new(),
-        sweep: Sweep::Done { dead: 0 },
+        sweep: Sweep::Idle,
         overdue_pass: None,
     };
     let (cleaner, mut told) = (service.cleaner(), None);
@@ -116,6 +122,19 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
     }
 }
 
+/// `None` unless the checkpoint is whole.
+async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u64>, Trouble> {
+    let (mut reader, mut bytes) = (Reader::new(&cleaner.log, cleaner.name, checkpoint), 0);
+    loop {
+        match reader.next().await {
+            Ok(Some(piece)) => bytes += piece.len() as u64,
+            Ok(None) => return Ok(Some(bytes)),
+            Err(ReadError::Log(error)) if error.is_retryable() => return Err(error.into()),
+            Err(_) => return Ok(None),
+        }
+    }
+}
+
 impl<S: Service> Worker<S> {
     /// Returns whether it has done something, so that more may be due.
     async fn round(&mut self) -> Result<bool, Trouble> {
@@ -140,24 +159,26 @@ impl<S: Service> Worker<S> {
         let saves = self.is_hold_due(&look);
         let trims =
             trimmer::target(holds, *sizes) > holds.start + Length::new(holds.segment_bytes_max);
+        let is_stuck = holds.free_bytes < sizes.round();
+        if is_stuck {
+            // What follows may wait for the disks.
+            self.tell_obstacle(&look);
+        }
         if !self.may_work(writes || saves || trims, &look) {
-            cleaner.report.lock().trouble.take_if(|_| !trims && !writes);
+            cleaner.report.lock().trouble.take_if(|_| !trims && !writes && !is_stuck);
             return Ok(false);
         }
 
-        jobs::gather(&*service, &survey.loose, *sizes).await?;
-        if saves {
-            let cursor = self.checkpoint.map_or(look.held.cursor, |(it, _)| it.first);
-            let hold = Offset::new(plan.hold);
-            cleaner.set_hold(HeldCursor::new(cleaner.name, hold, cursor, plan.live)).await?;
-            self.hold_saved = Instant::now();
-        }
-        let has_trimmed = self.trimmer.step(cleaner, holds, *sizes).await?;
+        // None may keep the others from their turn: on full disks the nodes take only some.
+        let saved = if saves { self.save_hold(&look).await } else { Ok(()) };
+        let trimmed = self.trimmer.step(cleaner, holds, *sizes).await;
+        let gathered = jobs::gather(&*service, &survey.loose, *sizes).await;
+        let has_trimmed = saved.and(gathered).and(trimmed)?;
         if checkpoints {
             self.write_checkpoint().await?;
         }
         if copies {
-            jobs::copy(&*service, &plan.pieces, copy_before, *sizes).await?;
+            jobs::copy(&*service, &plan.pieces, look.held.hold.get()..copy_before, *sizes).await?;
         }
         if works {
             service.work(&mut self.jobs, &report).await?;
@@ -165,8 +186,7 @@ impl<S: Service> Worker<S> {
         if merges {
             jobs::merge(&*service, &survey.small, *sizes).await?;
         }
-        let obstacle = self.obstacle(&look).map(|why| format!("space cannot be freed: {why}"));
-        cleaner.report.lock().trouble = obstacle;
+        self.tell_obstacle(&look);
         Ok(copies
             || merges
             || checkpoints
@@ -201,7 +221,7 @@ impl<S: Service> Worker<S> {
             }
             None => (held.hold.get(), 0),
         };
-        pieces.push(Piece { extent: from..u64::MAX, bytes, place: None, is_archivable: false });
+        pieces.push(Piece { extent: from..u64::MAX, bytes, ..Piece::default() });
         let others = holds.holds.iter().filter(|it| it.name != cleaner.name);
         let facts = Facts {
             sizes,
@@ -233,7 +253,18 @@ impl<S: Service> Worker<S> {
         {
             *bytes = size;
         }
+        // This gateway has started behind it.
+        if let Some((known, 0)) = self.checkpoint {
+            self.checkpoint = bytes_of(cleaner, known).await?.map(|bytes| (known, bytes.max(1)));
+        }
         Ok(())
+    }
+
+    async fn save_hold(&mut self, Look { held, plan, .. }: &Look) -> Result<(), Trouble> {
+        let cleaner = self.service.cleaner();
+        let (hold, cursor) = (Offset::new(plan.hold), self.checkpoint.map(|(it, _)| it.first));
+        let held = HeldCursor::new(cleaner.name, hold, cursor.unwrap_or(held.cursor), plan.live);
+        cleaner.set_hold(held).await.inspect(|()| self.hold_saved = Instant::now())
     }
 
     async fn write_checkpoint(&mut self) -> Result<(), Trouble> {
@@ -257,9 +288,10 @@ impl<S: Service> Worker<S> {
         is_due && first <= look.held.cursor && !look.survey.has_inherited
     }
 
-    fn is_hold_due(&self, Look { held, plan, sizes, .. }: &Look) -> bool {
+    fn is_hold_due(&self, Look { held, plan, sizes, is_full, .. }: &Look) -> bool {
         let moved = plan.hold - held.hold.get();
-        let is_live_stale = plan.live.abs_diff(held.live_bytes) > (plan.live / 8).max(sizes.step());
+        let tolerated = if *is_full { 0 } else { plan.live / 8 }.max(sizes.step());
+        let is_live_stale = plan.live.abs_diff(held.live_bytes) > tolerated;
         let may_save = self.hold_saved.elapsed() >= HOLD_INTERVAL || !self.wishes.is_empty();
         self.checkpoint.is_some_and(|(it, _)| it.first > held.cursor)
             || moved > sizes.step()
@@ -274,19 +306,23 @@ impl<S: Service> Worker<S> {
             return 0;
         }
         let (end, mut before) = (holds.end.get(), plan.copy_before);
+        let lowest = holds.holds.first().map_or(holds.start, |it| it.hold);
+        let (dead, live) =
+            (end.saturating_sub(lowest.get()).saturating_sub(plan.all_live), plan.all_live);
         self.sweep = match self.sweep {
-            _ if !is_full => Sweep::Done { dead: 0 },
-            Sweep::Done { dead } if plan.dead >= dead + sizes.round() / 2 => Sweep::Until(end),
-            Sweep::Done { dead } => Sweep::Done { dead: dead.min(plan.dead) },
+            _ if !is_full => Sweep::Idle,
+            Sweep::Idle if dead < sizes.round() / 2 => Sweep::Idle,
             Sweep::Until(until) if plan.hold >= until.min(end.saturating_sub(sizes.margin())) => {
-                // What is about to be trimmed will not stay dead.
-                let trimmed =
-                    trimmer::target(holds, *sizes).get().saturating_sub(holds.start.get());
-                Sweep::Done {
-                    dead: plan.dead.saturating_sub(trimmed.saturating_sub(holds.segment_bytes_max)),
-                }
+                Sweep::Done { dead, live }
             }
             until @ Sweep::Until(_) => until,
+            // A round of another service's copies looks like dead space until its hold has moved.
+            Sweep::Done { dead: least, live: most }
+                if dead < least + 2 * sizes.round() && most < live + sizes.round() / 2 =>
+            {
+                Sweep::Done { dead: least.min(dead), live: most.max(live) }
+            }
+            Sweep::Idle | Sweep::Done { .. } => Sweep::Until(end),
         };
         if let Sweep::Until(until) = self.sweep {
             before = before.max(until.min(plan.copy_limit));
@@ -335,7 +371,8 @@ impl<S: Service> Worker<S> {
         Ok(())
     }
 
-    fn publish(&self, Look { holds, held, plan, sizes, .. }: &Look, copy_before: u64) -> Report {
+    fn publish(&self, look: &Look, copy_before: u64) -> Report {
+        let Look { holds, held, plan, sizes, survey, .. } = look;
         let reserve = sizes.reserve(self.checkpoint.map_or(0, |(_, bytes)| bytes));
         let full_at = holds.end.get().saturating_add(holds.free_bytes).saturating_sub(reserve);
         let report = &mut *self.service.cleaner().report.lock();
@@ -348,6 +385,9 @@ impl<S: Service> Worker<S> {
             live_bytes: plan.live,
             dead_bytes: plan.dead,
             overdue_before: Some(holds.retention_start).filter(|at| *at > holds.start),
+            lost: plan.lost,
+            is_inheriting: survey.has_inherited
+                || (report.is_inheriting && self.checkpoint.is_none()),
             full_at: Some(Offset::new(full_at)),
             is_behind: plan.hold < copy_before
                 && plan.dead > sizes.overdue_dead(plan.all_live)
@@ -377,14 +417,26 @@ impl<S: Service> Worker<S> {
         takes_over
     }
 
+    fn tell_obstacle(&self, look: &Look) {
+        let obstacle = self.obstacle(look).map(|why| format!("space cannot be freed: {why}"));
+        self.service.cleaner().report.lock().trouble = obstacle;
+    }
+
     /// What keeps dead space in the log, if that is much.
     fn obstacle(&self, Look { holds, plan, sizes, is_full, .. }: &Look) -> Option<String> {
+        if holds.free_bytes < sizes.round() {
+            let needed = sizes.round().div_ceil(1 << 20);
+            return Some(format!(
+                "moving live data needs {needed} MiB beyond data.free_min on the nodes: add space"
+            ));
+        }
         let name = self.service.cleaner().name;
         let is_blocked = plan.hold >= holds.start.get().saturating_add(sizes.ahead());
         let other = holds.holds.first().filter(|it| it.name != name && is_blocked);
         let other = other.filter(|_| plan.dead > sizes.overdue_dead(plan.all_live)).map(|it| {
             format!(
-                "{:?} holds the log from offset {} on: start that service, so that it moves its data",
+                "{:?} holds the log from offset {} on, and has not moved its data: start that \
+                 service, or see its health",
                 it.name, it.hold
             )
         });

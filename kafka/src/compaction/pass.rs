@@ -139,6 +139,10 @@ impl Running {
             (self, filtered)
         })
         .await?;
+        // Only the first loose rows can be rewritten, so these must make way for the next run.
+        let in_the_way = run.loose_range().filter(|it| it.end < end);
+        let changed = changed.into_iter().chain(in_the_way);
+        let changed = changed.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
         let Some(changed) = changed else { return Ok(Some(this)) };
         run.narrow(&changed);
         let (mut draft, range) = (Draft::default(), run.range());

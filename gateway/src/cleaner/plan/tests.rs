@@ -8,7 +8,7 @@ fn facts(end: u64) -> Facts {
 
 fn piece(extent: Range<u64>) -> Piece {
     let (bytes, place) = (extent.end - extent.start, Some((SequenceId::default(), 0)));
-    Piece { extent, bytes, place, is_archivable: false }
+    Piece { extent, bytes, place, ..Piece::default() }
 }
 
 /// Pieces of 10 bytes, of which the given part is live, from `range.start` on.
@@ -86,4 +86,22 @@ fn the_hold_passes_an_archivable_piece_once_it_is_overdue_and_archived() {
     assert_eq!(hold(150, 11..200, true), (10, 0));
     assert_eq!(hold(0, 0..200, true), (10, 0));
     assert_eq!(hold(150, 0..200, false), (10, 150));
+}
+
+#[test]
+fn a_small_service_pins_no_log_before_the_hold_of_a_large_one() {
+    let facts = Facts { others: vec![(300, 2700)], ..facts(3000) };
+    assert_eq!(plan(&facts, vec![piece(0..5)]).copy_before, 300);
+}
+
+#[test]
+fn a_new_block_does_not_bring_its_archived_bodies_back() {
+    let inherited = |bodies: Range<u64>| {
+        let own = Pointing { bodies_end: bodies.end, extent: 900..910, bytes: 10 };
+        Piece { is_archivable: true, pointing: Some(own), ..piece(bodies.start..910) }
+    };
+    let facts =
+        Facts { log: 500..1000, hold: 500, retention_start: 700, archived: 0..800, ..facts(1000) };
+    let plan = plan(&facts, vec![inherited(0..400), inherited(400..600)]);
+    assert_eq!((plan.hold, plan.live, plan.overdue_before), (900, 20, 0));
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use loglog_client::{Client, Offset, block_on};
+use loglog_client::{Client, Offset, block_on, checkpoint};
 use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::{Daemon, DaemonOptions, http, until};
 use rand::rngs::SmallRng;
@@ -40,6 +40,11 @@ impl Site {
 
     fn end(&self) -> Offset {
         block_on(self.log.end()).unwrap()
+    }
+
+    fn has_checkpoint(&self) -> bool {
+        let cursor = block_on(self.log.holds()).unwrap().get(HOLD).map(|it| it.cursor);
+        cursor.is_some_and(|it| block_on(checkpoint::at(&self.log, HOLD, it)).unwrap().is_some())
     }
 
     /// Makes dead bytes until the cleaner has trimmed all that came before.
@@ -195,7 +200,7 @@ fn streams_that_only_a_store_has_move_into_the_log_once_it_may_be_held() {
             gateway = site.start("a");
             assert_has(&gateway, &model);
         }
-        holds.get(HOLD).is_some_and(|it| it.cursor > it.hold)
+        site.has_checkpoint()
     });
     let store = site.dir.path().join("a/streams-1.redb");
     let has_data =
@@ -204,6 +209,55 @@ fn streams_that_only_a_store_has_move_into_the_log_once_it_may_be_held() {
     assert_has(&gateway, &model);
     drop(gateway);
     assert_has(&site.start("b"), &model);
+}
+
+#[test]
+fn a_store_with_streams_that_the_switch_has_passed_over_is_kept() {
+    let site = Site::new();
+    withhold(site.node.address());
+    let mut first = site.start("full");
+    first.ask("PUT", "ledger", TEXT, &"x".repeat(200_000));
+    first.ask("PUT", "last", TEXT, "");
+    signal(first.process.0.id(), "TERM");
+    first.process.0.wait().unwrap();
+    assert!(block_on(site.log.trim(site.end())).unwrap().start > 0);
+    block_on(site.log.release(HOLD)).unwrap();
+    let mistaken = site.start_with("--data empty --no-streams-trimmed");
+    let held = || block_on(site.log.holds()).unwrap().get(HOLD).cloned();
+    until("its checkpoint", DEADLINE, || site.has_checkpoint());
+    drop((site.start("full"), mistaken));
+
+    let file = |name| site.dir.path().join("full").join(name);
+    fs::rename(file("streams-before-switch.redb"), file("streams-1.redb")).unwrap();
+    block_on(site.log.release_hold_accepting_loss(HOLD)).unwrap();
+    let (end, again) = (site.end(), site.start("full"));
+    until("a new checkpoint", DEADLINE, || held().is_some_and(|it| it.cursor > end));
+    for gateway in [again, site.start("new")] {
+        assert_eq!(gateway.ask("GET", "ledger", "", "").body.len(), 200_000);
+    }
+}
+
+#[test]
+fn rule_6_what_a_released_hold_has_lost_is_gone_and_health_names_the_stream() {
+    let site = Site::new();
+    let mut gateway = site.start_with("");
+    gateway.ask("PUT", "ledger", TEXT, &"x".repeat(200_000));
+    let end = site.end();
+    gateway.ask("PUT", "sound", TEXT, "small");
+    until("a trim before the hold is back", DEADLINE, || {
+        block_on(site.log.release_hold_accepting_loss(HOLD)).unwrap();
+        block_on(site.log.trim(end)).unwrap().start > 0
+    });
+    // In order, so that its store has all entries. Its cache goes with it.
+    signal(gateway.process.0.id(), "TERM");
+    gateway.process.0.wait().unwrap();
+    let gateway = site.start_with("");
+    assert_eq!(gateway.ask("GET", "ledger", "", "").status, 410);
+    let health = || http::get(gateway.address(), "/health/ready").body;
+    until("health names it", DEADLINE, || health().contains("/v1/stream/ledger has lost data"));
+    assert_eq!(gateway.ask("DELETE", "ledger", "", "").status, 204);
+    until("health is well", DEADLINE, || health().trim() == "ready");
+    assert_eq!(gateway.ask("GET", "sound", "", "").body, "small");
 }
 
 #[test]
