@@ -392,6 +392,45 @@ fn rule_6_what_a_released_hold_has_lost_is_out_of_range_and_never_skipped() {
 }
 
 #[test]
+fn rule_6_a_block_that_no_node_can_repair_stops_consumers_and_the_cleaner() {
+    let log = MemoryLog::new();
+    let (served, mut author) = (start(&log, 1), Author::new(&log));
+    author.append(&create("t", 1, "retention.ms=-1"), &[]);
+    (0..9).for_each(|number| author.produce("t", sized(number, 400)));
+    let gateway = served.gateway();
+    let first = || {
+        let sequences = &gateway.replica().state.sequences;
+        sequences.iter().find_map(|(_, it)| it.blocks(0).next().cloned())
+    };
+    until("a block", || first().is_some());
+    let block = first().unwrap();
+    log.damage(Offset::new(block.offset + 100));
+    let mut answer = served.connect("all").ask(11, &Scene::named("t").fetch(0, 0));
+    let answer = answer.responses.remove(0).partitions.remove(0);
+    assert_eq!(answer.error_code, Code::KafkaStorageError.code());
+    assert!(block_on(gateway.cleaner.wish(true)).is_err());
+    assert_eq!(first(), Some(block));
+}
+
+#[test]
+fn rule_2_the_hold_stays_behind_what_a_new_gateway_must_apply() {
+    let log = MemoryLog::new();
+    let (served, mut author) = (start(&log, 1), Author::new(&log));
+    block_on(served.gateway().cleaner.wish(false)).unwrap();
+    author.append(&create("t", 1, ""), &[]);
+    author.produce("t", sized(0, 10));
+    // Far more than moves a hold, and less than causes a checkpoint.
+    block_on(author.log.append(vec![0; 16 << 10])).unwrap();
+    author.append(&create("large", 1, ""), &[]);
+    author.produce("large", sized(0, 5000));
+    let held = || block_on(log.client().holds()).unwrap().get(KAFKA).unwrap().clone();
+    until("the hold to be saved", || held().live_bytes >= 5000);
+    block_on(log.client().trim(held().hold)).unwrap();
+    drop(served);
+    assert_eq!(consume(&start(&log, 2), "t"), author.written["t"]);
+}
+
+#[test]
 fn the_switch_moves_kept_topics_and_aborts_from_a_trimmed_log_into_blocks() {
     let (log, runtime) = (MemoryLog::new(), tokio::runtime::Runtime::new().unwrap());
     let mut author = Author::new(&log);
