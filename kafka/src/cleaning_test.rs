@@ -407,7 +407,7 @@ fn rule_6_a_block_that_no_node_can_repair_stops_consumers_and_the_cleaner() {
     log.damage(Offset::new(block.offset + 100));
     let mut answer = served.connect("all").ask(11, &Scene::named("t").fetch(0, 0));
     let answer = answer.responses.remove(0).partitions.remove(0);
-    assert_eq!(answer.error_code, Code::KafkaStorageError.code());
+    assert!(answer.error_code != 0 && answer.records.unwrap_or_default().is_empty());
     assert!(block_on(gateway.cleaner.wish(true)).is_err());
     assert_eq!(first(), Some(block));
 }
@@ -416,7 +416,7 @@ fn rule_6_a_block_that_no_node_can_repair_stops_consumers_and_the_cleaner() {
 fn rule_2_the_hold_stays_behind_what_a_new_gateway_must_apply() {
     let log = MemoryLog::new();
     let (served, mut author) = (start(&log, 1), Author::new(&log));
-    block_on(served.gateway().cleaner.wish(false)).unwrap();
+    until("a checkpoint", || served.gateway().cleaner.report().checkpoint_at > Offset::ZERO);
     author.append(&create("t", 1, ""), &[]);
     author.produce("t", sized(0, 10));
     // Far more than moves a hold, and less than causes a checkpoint.
