@@ -23,7 +23,7 @@ class Trims(Case):
 
     def trim(self, before):
         self.cluster.loglog("trim", "--before", before)
-        read = self.cluster.loglog("read", "--from=0", "--service-entries", check=False)
+        read = self.cluster.loglog("read", "--from=0", "--service-entries", "--hex", check=False)
         self.assertIn("trimmed", read.stderr)
 
     def write_and_trim(self, gateway):

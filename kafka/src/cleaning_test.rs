@@ -416,7 +416,9 @@ fn rule_6_a_block_that_no_node_can_repair_stops_consumers_and_the_cleaner() {
 fn rule_2_the_hold_stays_behind_what_a_new_gateway_must_apply() {
     let log = MemoryLog::new();
     let (served, mut author) = (start(&log, 1), Author::new(&log));
-    until("a checkpoint", || served.gateway().cleaner.report().checkpoint_at > Offset::ZERO);
+    let checkpoint_at = || served.gateway().cleaner.report().checkpoint_at;
+    until("a checkpoint", || checkpoint_at() > Offset::ZERO);
+    let first = checkpoint_at();
     author.append(&create("t", 1, ""), &[]);
     author.produce("t", sized(0, 10));
     // Far more than moves a hold, and less than causes a checkpoint.
@@ -425,6 +427,7 @@ fn rule_2_the_hold_stays_behind_what_a_new_gateway_must_apply() {
     author.produce("large", sized(0, 5000));
     let held = || block_on(log.client().holds()).unwrap().get(KAFKA).unwrap().clone();
     until("the hold to be saved", || held().live_bytes >= 5000);
+    assert!(held().hold <= first, "{:?}", held());
     block_on(log.client().trim(held().hold)).unwrap();
     drop(served);
     assert_eq!(consume(&start(&log, 2), "t"), author.written["t"]);
