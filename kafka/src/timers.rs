@@ -17,7 +17,7 @@ use crate::state::State;
 use crate::state::group::{Group, Phase};
 
 /// A timer can be this late. Each look passes all groups and open transactions.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// If this gateway or the log has stood still for so long, others could not be heard meanwhile.
 const STALL: Duration = Duration::from_secs(2);
 

@@ -6,11 +6,13 @@ use kafka_protocol::messages::describe_groups_response::{DescribedGroup, Describ
 use kafka_protocol::messages::list_groups_response::ListedGroup;
 use kafka_protocol::messages::*;
 use loglog_ingress::rights::Right;
+use tokio::time::sleep;
 
 use super::{Call, distinct, text};
 use crate::command::Command;
 use crate::error::require;
 use crate::state::group::{Group, Phase};
+use crate::timers::LOOK_INTERVAL;
 
 pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGroupsResponse {
     let (gateway, prepared) = (&call.session.gateway, call.prepare(Right::Read).await);
@@ -76,6 +78,13 @@ fn describe_group(group: &Group) -> DescribedGroup {
 pub(super) async fn delete(call: &Call<'_>, request: DeleteGroupsRequest) -> DeleteGroupsResponse {
     let (gateway, prepared, mut results) =
         (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    let has_members = |name: &GroupId| {
+        gateway.replica().state.groups.get(name).is_some_and(|it| it.phase() != Phase::Empty)
+    };
+    if prepared.is_ok() && request.groups_names.iter().any(has_members) {
+        // Kafka would have removed a member whose session has just ended.
+        sleep(3 * LOOK_INTERVAL).await;
+    }
     for name in distinct(request.groups_names, GroupId::clone) {
         let deleting = async {
             prepared.clone()?;
