@@ -15,7 +15,7 @@ use crate::error::Code;
 use crate::records::Batch;
 use crate::testing::commands::{self, create};
 use crate::testing::scene::Scene;
-use crate::testing::served::{Served, until};
+use crate::testing::served::{Served, assert_closed, until};
 use crate::testing::wire::{batch, record, records};
 use crate::testing::{HOUR_MS, Rig, UNIT};
 use crate::{Options, legacy};
@@ -196,6 +196,26 @@ fn an_endless_topic_outlives_a_busy_one_whose_space_comes_back() {
     until("the limit", || new.gateway().replica().find("busy", 0).unwrap().1.start >= 396);
     let busy = consume(&new, "busy");
     assert!(busy.len() >= 2 && author.written["busy"].ends_with(&busy), "{}", busy.len());
+}
+
+#[test]
+fn no_batch_overtakes_one_that_has_waited_for_the_cleaner_in_vain() {
+    let log = MemoryLog::new();
+    let (served, mut author) = (start(&log, 1), Author::new(&log));
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    author.append(&create("t", 1, ""), &[]);
+    // The cleaner cannot append, and the gateway has too many loose rows.
+    let gateway = served.gateway();
+    let stopped = block_on(gateway.stop_applying());
+    (0..20).for_each(|number| author.produce("t", sized(number, 4000)));
+    log.pause();
+    drop(stopped);
+    let is_crowded = || gateway.replica().state.sequences.loose_memory() > 32 << 10;
+    until("the rows to be applied", is_crowded);
+    let answer = client.ask(9, &scene.produce(0, batch(sized(0, 1))).with_timeout_ms(1));
+    assert_ne!(answer.responses[0].partition_responses[0].error_code, 0);
+    assert_closed(client);
+    log.resume();
 }
 
 #[test]

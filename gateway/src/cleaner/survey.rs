@@ -19,12 +19,15 @@ pub(super) struct Survey {
     /// Where runs of small blocks begin.
     pub(super) small: Vec<(SequenceId, i64)>,
     pub(super) has_inherited: bool,
+    /// Whether loose rows are about to hold producers up.
+    pub(super) is_crowded: bool,
 }
 
 impl Survey {
     /// `archivable` has the topics whose overdue rows may stay in the archive alone.
     pub(super) fn of(sequences: &Sequences, sizes: Sizes, archivable: &BTreeSet<u64>) -> Self {
-        let mut survey = Self::default();
+        let is_crowded = sequences.loose_memory() >= sizes.loose() / 2 * 3;
+        let mut survey = Self { is_crowded, ..Self::default() };
         for (id, sequence) in sequences.iter() {
             survey.add(id, sequence, sizes, archivable.contains(&id.topic));
         }

@@ -36,7 +36,8 @@ struct Worker<S: Service> {
     checkpoint: Option<(Checkpoint, u64)>,
     hold_saved: Instant,
     archived: (Range<u64>, Option<Instant>),
-    /// When this gateway takes over, and the signs of another's work since which it waits.
+    patience: Duration,
+    /// Since when this gateway waits for another's work, and the last signs of that.
     takeover: Option<(Instant, [Offset; 3])>,
     /// With the end of the log when each came.
     wishes: Vec<(Wish, u64)>,
@@ -79,6 +80,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
         checkpoint: None,
         hold_saved: Instant::now(),
         archived: (0..0, None),
+        patience: Duration::from_millis(rand::random_range(PATIENCE_MS)),
         takeover: None,
         wishes: Vec::new(),
         sweep: Sweep::Idle,
@@ -408,9 +410,12 @@ impl<S: Service> Worker<S> {
         }
         let signs = [work_at, look.held.hold, look.holds.start];
         self.takeover.take_if(|(_, before)| !is_due || *before != signs);
-        let patience = look.sizes.scaled(Duration::from_millis(rand::random_range(PATIENCE_MS)));
-        let (at, _) = self.takeover.get_or_insert((Instant::now() + patience.max(2 * REST), signs));
-        let takes_over = is_due && Instant::now() >= *at;
+        let (since, _) = self.takeover.get_or_insert((Instant::now(), signs));
+        let patience = match look.survey.is_crowded {
+            true => REST,
+            false => look.sizes.scaled(self.patience).max(2 * REST),
+        };
+        let takes_over = is_due && since.elapsed() >= patience;
         if takes_over {
             *cleaner.own_work_end.lock() = work_at;
         }

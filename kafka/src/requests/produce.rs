@@ -66,10 +66,14 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         }
         parts.push((topic.name.to_string(), partitions));
     }
-    let drafts = draft(&call, acks, until, &mut parts).await;
+    let room = wait_for_room(&call.session.gateway, until).await;
+    // The next batch might find room, and get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka would then
+    // change its epoch, in which it repeats batches that are stored but not answered yet.
+    let has_waited_in_vain = room.is_err() && Instant::now() >= until;
+    let drafts = draft(&call, acks, (room, until), &mut parts).await;
     let sent = submit(&call, acks, until, drafts).await;
     // Otherwise later batches of this connection could overtake those that it has to repeat.
-    let runs_alone = sent.iter().any(|(submitted, _)| submitted.is_err());
+    let runs_alone = has_waited_in_vain || sent.iter().any(|(submitted, _)| submitted.is_err());
     let answer = async move {
         let _permit = permit;
         let mut offsets = Vec::new();
@@ -85,7 +89,8 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         let response = respond(&call, parts, offsets);
         if acks != 0 {
             let answer = call.answer(&response)?;
-            return Ok(Answer { is_last: answer.is_last || is_in_doubt, ..answer });
+            let is_last = answer.is_last || is_in_doubt || has_waited_in_vain;
+            return Ok(Answer { is_last, ..answer });
         }
         let mut partitions = response.responses.iter().flat_map(|it| &it.partition_responses);
         match partitions.find_map(|it| Code::try_from_code(it.error_code)) {
@@ -160,11 +165,10 @@ async fn wait_for_room(gateway: &Gateway, until: Instant) -> Verdict {
 async fn draft(
     call: &Call<'_>,
     acks: i16,
-    until: Instant,
+    (room, until): (Verdict, Instant),
     parts: &mut ByTopic<Part>,
 ) -> Vec<Draft> {
     let (session, gateway) = (call.session, &call.session.gateway);
-    let room = wait_for_room(gateway, until).await;
     let serves = if acks == 0 { room } else { check_served(session, parts).and(room) };
     let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
     for (topic, partitions) in parts {
