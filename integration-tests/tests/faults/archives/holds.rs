@@ -15,7 +15,7 @@ fn s47_a_restore_does_not_pass_a_hold() {
         dir.path().join(name).display().to_string()
     });
     let fill =
-        |count| (0..count).map(|_| block_on(log.append(vec![1; 4 << 20])).unwrap().end).last();
+        |count| (0..count).map(|_| block_on(log.append(vec![1; 4 << 20])).unwrap().end).max();
     let held = fill(2).unwrap();
     block_on(log.set_hold(HeldCursor::new("shop", held, held, 0))).unwrap();
     let end = fill(67).unwrap().to_string();
