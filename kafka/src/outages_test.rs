@@ -255,6 +255,22 @@ fn missing_offsets_close_their_connection_only_once_their_dead_coordinator_is_re
 }
 
 #[test]
+fn a_transactional_producer_is_woken_after_the_death_of_a_gateway() {
+    let served = Served::start();
+    let asking = |key_type| {
+        let mut client = served.connect("all");
+        let request = FindCoordinatorRequest::default().with_key(text("t")).with_key_type(key_type);
+        assert_eq!(client.ask(3, &request).error_code, 0);
+        client
+    };
+    let (mut consumer, producer) = (asking(0), asking(1));
+    served.append(&alive(2, None));
+    assert_closed(producer);
+    assert!(served.commands().iter().any(|it| matches!(it, Command::Gone { id: 2, .. })));
+    assert_eq!(consumer.ask(12, &MetadataRequest::default()).brokers.len(), 1);
+}
+
+#[test]
 fn commits_renew_the_session_of_their_member() {
     let served = Served::start();
     let (mut client, scene) = (served.connect("all"), Scene::named("t"));

@@ -42,6 +42,8 @@ pub(crate) struct Session {
     pub(crate) host: String,
     /// How far the gateway had applied the log when the connection began.
     pub(crate) began_at: u64,
+    /// How many gateways it had seen go by then.
+    departures: u64,
     current: Current,
     slot: Slot,
     certificate: Option<Certificate>,
@@ -57,6 +59,8 @@ struct Memory {
     added_at: Option<(ProducerEpoch, u64)>,
     /// The producer that has announced offsets here, and their group, until its transaction ends.
     announced_offsets: Option<(i64, String)>,
+    /// Whether the client has asked here for the coordinator of its transactions.
+    is_transactional: bool,
     is_closed: bool,
 }
 
@@ -93,7 +97,18 @@ impl Session {
     ) -> Option<Self> {
         let gateway = current.borrow().clone().filter(|_| is_unchanged(&current))?;
         let (began_at, memory) = (gateway.progress.applied().get(), Mutex::default());
-        Some(Self { service, gateway, host, began_at, current, slot, certificate, memory })
+        let departures = gateway.replica().state.brokers.departures();
+        Some(Self {
+            service,
+            gateway,
+            host,
+            began_at,
+            departures,
+            current,
+            slot,
+            certificate,
+            memory,
+        })
     }
 
     /// The tenure for a command of this connection. Once the gateway was declared gone or has stood
@@ -119,6 +134,7 @@ impl Session {
             () = sleep(UNUSED_MAX) => {}
             () = in_drain => {}
             true = self.misses_offsets() => {}
+            true = self.may_miss_offsets() => {}
         }
     }
 
@@ -142,6 +158,22 @@ impl Session {
         };
         self.expect_offsets(None);
         is_missing
+    }
+
+    /// The same, if the gateway that knew of the offsets has died. The client has then asked
+    /// elsewhere for that gateway's successor.
+    async fn may_miss_offsets(&self) -> bool {
+        while self.memory.lock().is_transactional {
+            sleep(OFFSETS_WAIT).await;
+            if self.gateway.replica().state.brokers.departures() > self.departures {
+                return true;
+            }
+        }
+        false
+    }
+
+    pub(crate) fn note_transactional(&self) {
+        self.memory.lock().is_transactional = true;
     }
 
     pub(crate) fn expect_offsets(&self, announced: Option<(i64, String)>) {

@@ -22,8 +22,9 @@ use crate::state::topics::{Topic, check_name};
 const WAIT: Duration = Duration::from_secs(1);
 /// The upper half of a topic's UUID. Kafka reserves some in which it is 0.
 const UUID_PREFIX: u64 = u64::from_be_bytes(*b"LogLog\0\0");
-/// The highest `key_type` of FindCoordinator: 0 is a group, and 1 a transactional producer.
-const KEY_TYPE_MAX: i8 = 1;
+// The `key_type` of FindCoordinator.
+const GROUP: i8 = 0;
+const TRANSACTIONAL: i8 = 1;
 /// The `endpoint_type` of DescribeCluster that asks for brokers.
 const BROKERS: i8 = 1;
 
@@ -142,7 +143,9 @@ pub(super) async fn find_coordinator(
     call: &Call<'_>,
     request: FindCoordinatorRequest,
 ) -> FindCoordinatorResponse {
-    if !(0..=KEY_TYPE_MAX).contains(&request.key_type) {
+    if request.key_type == TRANSACTIONAL {
+        call.session.note_transactional();
+    } else if request.key_type != GROUP {
         let verdict: Verdict = Err(Refusal::new(
             Code::InvalidRequest,
             "only groups and transactions have coordinators",

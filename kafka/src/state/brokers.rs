@@ -15,6 +15,8 @@ pub(crate) struct Brokers {
     /// The version that each has announced since this process began. It is not stored, so apply
     /// must not read it.
     versions: BTreeMap<i32, u8>,
+    /// How many have gone since this process began. It is not stored either.
+    departures: u64,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -26,7 +28,7 @@ pub(crate) struct Broker {
 
 impl Default for Brokers {
     fn default() -> Self {
-        Self { living: Table::new(b'B'), versions: BTreeMap::new() }
+        Self { living: Table::new(b'B'), versions: BTreeMap::new(), departures: 0 }
     }
 }
 
@@ -75,6 +77,10 @@ impl Brokers {
         new.any(|(it, _)| choose(self.living.keys().copied(), topic, index) == Some(*it))
     }
 
+    pub(crate) const fn departures(&self) -> u64 {
+        self.departures
+    }
+
     pub(crate) fn all_know(&self, version: u8) -> bool {
         self.living.keys().all(|id| self.versions.get(id).is_some_and(|it| *it >= version))
     }
@@ -100,6 +106,7 @@ impl Brokers {
     pub(super) fn gone(&mut self, id: i32, alive_at: Option<u64>) -> Option<Address> {
         self.living.get(&id).filter(|it| alive_at.is_none_or(|at| at == it.alive_at))?;
         self.versions.remove(&id);
+        self.departures += 1;
         self.living.remove(&id).map(|it| it.address)
     }
 }
