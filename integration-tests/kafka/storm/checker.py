@@ -46,11 +46,13 @@ def copies_max(history: History, stored: list[Sent], sent: Sent) -> int:
 
     When a record times out, librdkafka sends all unanswered records again in a new epoch, and no
     broker can know these as repeats. So each further copy needs such a timeout, and a request that
-    was stored but not answered. There are two occasions for that:
+    was stored but not answered. There are three occasions for that:
 
     - The record was in flight when an outage began.
     - A request has only the time that is left to its first record, which after a long outage is
       nearly none. That record then fails, although it is stored.
+    - Records from an earlier outage time out in the first seconds of this one, while the gateways
+      still take batches.
     """
     if sent.transaction:
         return 1
@@ -71,7 +73,13 @@ def copies_max(history: History, stored: list[Sent], sent: Sent) -> int:
         and timeouts(history.failed, max(it.began_at, sent.sent_at))
         for it in history.outages
     )
-    return 1 + was_in_flight + sum(not total_outage(at) for at in timeouts(stored, sent.sent_at))
+    early = {
+        round(at, 1)
+        for at in timeouts(history.failed, sent.sent_at)
+        if (outage := total_outage(at)) and at < outage.began_at + NOTICE_SECONDS
+    }
+    late = sum(not total_outage(at) for at in timeouts(stored, sent.sent_at))
+    return 1 + was_in_flight + late + len(early)
 
 
 def check_reading(history: History, reading: Reading, allowed: dict[str, int]) -> Violations:

@@ -199,6 +199,13 @@ class AfterAnOutage(unittest.TestCase):
         self.keys, self.b.offset, self.c.offset = "abcbbc", 4, 5
         self.finds("doubled")
 
+    def test_a_timeout_while_gateways_still_take_batches_allows_one_more_copy(self) -> None:
+        self.keys, self.b.offset, self.c.offset = "abcbbc", 4, 5
+        self.outage.began_at = self.a.reported_at - 1
+        self.finds()
+        self.keys, self.b.offset, self.c.offset = "abcbbbc", 5, 6
+        self.finds("doubled")
+
     def test_no_copy_of_a_record_that_a_gateway_had_to_refuse(self) -> None:
         self.c.sent_at = self.BEGAN + NOTICE_SECONDS
         self.finds("doubled", "offsets")
