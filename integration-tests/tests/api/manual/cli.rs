@@ -42,7 +42,8 @@ fn items(list: &str) -> Vec<Item> {
 }
 
 /// Adds a command and its subcommands, without the flags that a command above it has explained.
-fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
+/// `of_bench` collects the flags of the benchmarks, which share many and explain each once.
+fn describe(page: &mut Reference, command: &str, inherited: &[Item], of_bench: &mut Vec<Item>) {
     let words: Vec<&str> = command.split(' ').collect();
     let output = Command::new(program(words[0]))
         .args(&words[1..])
@@ -65,6 +66,11 @@ fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
             Some((kind @ ("Argument" | "Option" | "Exit code"), list)) => {
                 let mut own = items(list);
                 own.retain(|item| !inherited.contains(item));
+                let mut repeated: Vec<Item> = Vec::new();
+                if command.starts_with("loglog bench ") {
+                    repeated.extend(own.extract_if(.., |item| of_bench.contains(&*item)));
+                    of_bench.extend(own.iter().cloned());
+                }
                 if kind == "Exit code" {
                     page.heading(3, &format!("Exit codes of {command}"));
                 }
@@ -73,6 +79,10 @@ fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
                 }
                 for (name, text) in &own {
                     page.row(&[&format!("`{name}`"), text]);
+                }
+                if !repeated.is_empty() {
+                    let names: Vec<_> = repeated.iter().map(|it| format!("`{}`", it.0)).collect();
+                    page.paragraph(&format!("As above: {}.", names.join(", ").replace(" <", "=<")));
                 }
                 explained.extend(own);
             }
@@ -83,7 +93,7 @@ fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
         }
     }
     for subcommand in subcommands {
-        describe(page, &subcommand, &explained);
+        describe(page, &subcommand, &explained, of_bench);
     }
 }
 
@@ -91,7 +101,7 @@ fn describe(page: &mut Reference, command: &str, inherited: &[Item]) {
 fn the_page_is_current() {
     let mut page = Reference::default();
     for program in ["loglog", "loglogd", "loglog-streams", "loglog-kafka"] {
-        describe(&mut page, program, &[]);
+        describe(&mut page, program, &[], &mut Vec::new());
     }
     page.check("docs/reference/cli.md");
 }
