@@ -162,6 +162,8 @@ impl Browser {
         let log = self.ask("POST", "/se/log", &json!({ "type": "browser" }));
         let records = log.as_array().into_iter().flatten();
         let new = records.filter_map(|it| it["message"].as_str().map(str::to_owned));
+        // The browser's own start page complains on a machine without a network.
+        let new = new.filter(|it| !it.starts_with("chrome://"));
         self.unread.take().into_iter().chain(new).collect()
     }
 

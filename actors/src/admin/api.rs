@@ -14,20 +14,24 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
+use loglog_ingress::console::{self, Question};
 use loglog_ingress::limits::admin::{BODY_BYTES_MAX, TIMEOUT};
 use loglog_ingress::rights::names_an_address;
 use loglog_ingress::{Owner, Permit, Quota};
+use loglog_proto::Offset;
 use loglog_proto::certificates::Token;
 use loglog_runtime::faults::How;
+use loglog_storage::LogReader;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
+use super::entry_page::{self, Position};
 use super::metrics::{self, Metrics};
 use super::newest::NewestLock;
 use super::reply::{Refused, Reply, json, text};
-use super::{answers, guard, health, legacy, page};
+use super::{answers, guard, health, legacy, page, parts};
 use crate::access::{Caller, Right, Rights, Who};
 use crate::state::NodeState;
 
@@ -45,6 +49,8 @@ pub(super) struct Api {
     state: Arc<NodeState>,
     metrics: Metrics,
     turn: NewestLock,
+    /// Separate from `turn`, so that a long search by time does not delay the live page.
+    page_turn: NewestLock,
     /// Held while all actors or cursors are listed: 60 ms beside 10,000 connections. Other
     /// requests, such as a probe of health, wait for one such list at most.
     listing: Quota,
@@ -53,7 +59,8 @@ pub(super) struct Api {
 impl Api {
     pub(super) fn new(address: SocketAddr, state: Arc<NodeState>) -> Self {
         let metrics = Metrics::new(Arc::clone(&state));
-        Self { address, state, metrics, turn: NewestLock::new(), listing: Quota::new(1) }
+        let (turn, page_turn) = (NewestLock::new(), NewestLock::new());
+        Self { address, state, metrics, turn, page_turn, listing: Quota::new(1) }
     }
 
     /// `who` sends the request, as far as the connection tells.
@@ -89,7 +96,7 @@ impl Api {
         let who = who.map_err(|refusal| Refused::new(StatusCode::UNAUTHORIZED, refusal.message))?;
         let caller = Caller { who, ..caller };
         let needed = match (path, &head.method) {
-            ("/api/entries", _) => Right::Read,
+            ("/api/entries" | "/api/entries/page", _) => Right::Read,
             (_, &Method::GET | &Method::HEAD) => return Ok(caller),
             _ => Right::Manage,
         };
@@ -115,11 +122,11 @@ impl Api {
         match head.uri.path() {
             "/api/entries" => {
                 takes(LOOK)?;
-                let entries = self.entries(from, head).await?;
-                if self.state.access.name(&caller.who).is_some() {
-                    self.state.access.audit.showed_entries(caller);
-                }
-                Ok(entries)
+                self.entries(from, caller, head).await
+            }
+            "/api/entries/page" => {
+                takes(LOOK)?;
+                self.entry_page(from, caller, head).await
             }
             "/api/log-level" => {
                 takes("GET, HEAD, PUT")?;
@@ -130,8 +137,25 @@ impl Api {
                 takes("POST")?;
                 inject(&self.state, caller, body).await
             }
+            "/metrics" => {
+                takes(LOOK)?;
+                let of_parts = self.state.parts.metrics().await;
+                let _listing = self.wait_to_list(from).await;
+                Ok(text(metrics::CONTENT_TYPE, self.metrics.text(&of_parts)))
+            }
+            "/api/kafka/topics"
+            | "/api/kafka/topic"
+            | "/api/kafka/records"
+            | "/api/kafka/groups"
+            | "/api/kafka/group"
+            | "/api/streams/streams"
+            | "/api/streams/stream"
+            | "/api/streams/messages" => {
+                takes(LOOK)?;
+                self.ask_gateway(from, caller, head).await
+            }
             path => {
-                let is_list = matches!(path, "/api/actors" | "/api/retention" | "/metrics");
+                let is_list = matches!(path, "/api/actors" | "/api/retention");
                 let _listing = if is_list { Some(self.wait_to_list(from).await) } else { None };
                 let shown = self.show(path, head.uri.query()).ok_or_else(|| {
                     Refused::not_found("nothing is here; /api/openapi.json tells what there is")
@@ -158,6 +182,7 @@ impl Api {
             }),
             "/api/log" => answers::log(state).as_ref().map(ok).ok_or_else(no_log_yet),
             "/api/retention" => answers::retention(state).as_ref().map(ok).ok_or_else(no_log_yet),
+            "/api/parts" => Ok(ok(&parts::parts(state))),
             "/api/config" => Ok(ok(&answers::config(state))),
             "/api/history" => Ok(ok(&answers::history(state))),
             "/api/openapi.json" => Ok(text("application/json", include_str!("openapi.json"))),
@@ -170,7 +195,6 @@ impl Api {
                 };
                 Ok(json(status, &ready))
             }
-            "/metrics" => Ok(text(metrics::CONTENT_TYPE, self.metrics.text())),
             _ => match path.strip_prefix("/api/actors/") {
                 Some(name) if !name.is_empty() && !name.contains('/') => actor(state, name),
                 _ => Ok(page::file(path)?),
@@ -180,22 +204,84 @@ impl Api {
 
     /// Answers only requests by IP address. Otherwise a web page whose name is made to point here
     /// could read the log through a browser that reaches this port.
-    async fn entries(&self, from: SocketAddr, head: &Parts) -> Answer {
+    fn check_may_see_data(&self, from: SocketAddr, head: &Parts) -> Result<(), Refused> {
         if !names_an_address(head.headers.get(HOST)) {
             let message = "entries are shown only if you open this endpoint by its IP address";
             return Err(Refused::forbidden(message));
         }
-        let state = &self.state;
-        if !guard::may_read(from, state.clients) {
+        if !guard::may_read(from, self.state.clients) {
             let message = "entries are shown only on the node's own machine, as clients elsewhere \
                 may not connect either";
             return Err(Refused::forbidden(message));
         }
-        if let Some(refusal) = state.view.contradiction() {
+        Ok(())
+    }
+
+    /// The gateway decides what the caller's permissions allow.
+    async fn ask_gateway(&self, from: SocketAddr, caller: &Caller, head: &Parts) -> Answer {
+        let route = head.uri.path().trim_start_matches("/api/");
+        let (part, path) = route.split_at(route.find('/').unwrap_or_default());
+        let has_data = matches!(path, "/records" | "/messages");
+        if has_data {
+            self.check_may_see_data(from, head)?;
+        }
+        let answer = self.state.parts.ask(part, self.question(from, caller, head, path)).await?;
+        if has_data {
+            self.audit_look(caller);
+        }
+        Ok(text("application/json", answer))
+    }
+
+    fn question(&self, from: SocketAddr, caller: &Caller, head: &Parts, path: &str) -> Question {
+        let access = &self.state.access;
+        let asker = console::Caller {
+            name: access.name(&caller.who).unwrap_or_default(),
+            rights: access.rights_of(&caller.who).unwrap_or(Rights::NONE),
+            owner: Owner::address(from.ip()),
+            from: caller.from.clone(),
+        };
+        Question::new(asker, false, path, head.uri.query())
+    }
+
+    fn audit_look(&self, caller: &Caller) {
+        if self.state.access.name(&caller.who).is_some() {
+            self.state.access.audit.showed_entries(caller);
+        }
+    }
+
+    /// The log and its committed end, if this request may be shown entries.
+    fn log_to_show(&self, from: SocketAddr, head: &Parts) -> Result<(LogReader, Offset), Refused> {
+        self.check_may_see_data(from, head)?;
+        let view = &self.state.view;
+        if let Some(refusal) = view.contradiction() {
             return Err(Refused::not_yet(refusal.message));
         }
-        let reader = state.view.reader().ok_or_else(no_log_yet)?;
-        Ok(ok(&self.turn.look(reader, state.view.committed()).await?))
+        Ok((view.reader().ok_or_else(no_log_yet)?, view.committed()))
+    }
+
+    async fn entries(&self, from: SocketAddr, caller: &Caller, head: &Parts) -> Answer {
+        let (reader, committed) = self.log_to_show(from, head)?;
+        let newest = self.turn.look(reader, committed).await?;
+        self.audit_look(caller);
+        Ok(ok(&newest))
+    }
+
+    async fn entry_page(&self, from: SocketAddr, caller: &Caller, head: &Parts) -> Answer {
+        let (reader, committed) = self.log_to_show(from, head)?;
+        let position = Position::of(&self.question(from, caller, head, head.uri.path()))?;
+        let read = move || entry_page::read(&reader, committed, position);
+        let page = self.page_turn.run(entry_page::TIMEOUT, read).await??;
+        // The wait for a turn may have been long.
+        self.log_to_show(from, head)?;
+        self.audit_look(caller);
+        Ok(ok(&page))
+    }
+}
+
+impl From<console::Refused> for Refused {
+    fn from(refused: console::Refused) -> Self {
+        let status = StatusCode::from_u16(refused.status).unwrap_or(StatusCode::BAD_GATEWAY);
+        Self::new(status, refused.why)
     }
 }
 

@@ -13,6 +13,7 @@
 mod answers;
 mod api;
 mod described;
+mod entry_page;
 pub(crate) mod guard;
 pub(crate) mod health;
 mod http;
@@ -20,6 +21,7 @@ mod legacy;
 mod metrics;
 mod newest;
 mod page;
+mod parts;
 mod process;
 mod reply;
 pub(crate) mod watch;

@@ -53,11 +53,18 @@ impl NewestLock {
         reader: LogReader,
         committed: Offset,
     ) -> Result<Newest, Refused> {
+        self.run(LOOK_TIMEOUT, move || Newest { entries: newest(&reader, committed) }).await
+    }
+
+    /// Does `work` on a thread that may block. It keeps its turn also after `patience` is over.
+    pub(super) async fn run<T: Send + 'static>(
+        &self,
+        patience: Duration,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Refused> {
         let turn = Arc::clone(&self.0).acquire_owned();
-        let looking =
-            async { workers::run_in_turn(turn.await, move || newest(&reader, committed)).await };
-        match timeout(LOOK_TIMEOUT, looking).await {
-            Ok(Ok(entries)) => Ok(Newest { entries }),
+        match timeout(patience, async { workers::run_in_turn(turn.await, work).await }).await {
+            Ok(Ok(done)) => Ok(done),
             _ => Err(Refused::not_yet("the disk does not answer: try again later")),
         }
     }

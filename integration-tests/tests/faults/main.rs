@@ -40,6 +40,7 @@ mod members;
 mod named;
 mod names;
 mod page;
+mod page_data;
 mod panics;
 mod partitions;
 mod peers;

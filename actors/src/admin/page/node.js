@@ -15,6 +15,7 @@ const PATHS = {
   retention: "api/retention",
   entries: "api/entries",
   history: "api/history",
+  parts: "api/parts",
   ready: "health/ready",
 };
 
@@ -24,12 +25,12 @@ let token = null;
 const forbidden = new Map();
 
 /** GET. What the node refuses comes as {error}; no answer at all is an exception. */
-export async function get(path) {
+export async function get(path, patienceMs = PATIENCE_MS) {
   if (forbidden.has(path)) return forbidden.get(path);
   const response = await fetch(path, {
     headers: token ? { Authorization: `Bearer ${token}` } : {},
     cache: "no-store",
-    signal: AbortSignal.timeout(PATIENCE_MS),
+    signal: AbortSignal.timeout(patienceMs),
   });
   const answer = await response.json();
   // Not being ready is an answer, too.

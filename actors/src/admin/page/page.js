@@ -6,6 +6,7 @@
 
 import { actors, onChoose } from "./actors.js";
 import { cluster } from "./cluster.js";
+import { data } from "./data.js";
 import { mark, say, tell } from "./dom.js";
 import * as drawer from "./drawer.js";
 import { entries } from "./entries.js";
@@ -14,6 +15,7 @@ import { moment, span } from "./format.js";
 import { log } from "./log.js";
 import { watch } from "./node.js";
 import { retention } from "./retention.js";
+import { roster } from "./roster.js";
 
 /** A verdict of more letters is set smaller. */
 const LONG = 60;
@@ -48,6 +50,7 @@ function heard(answers) {
   mark(document.body, "class", null);
   head(answers);
   for (const part of [figures, cluster, log, retention, entries, actors]) part(answers);
+  for (const part of [roster, data]) part(answers);
   tellRestarts(answers.actors.actors ?? []);
   drawer.refresh();
 }

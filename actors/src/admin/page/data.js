@@ -1,0 +1,199 @@
+// The lists of topics, groups and streams, and the panel that opens below one of them.
+//
+// The URL's fragment says what is open, such as `#topic=orders&partition=2&from=1000`. So it can
+// be shared, and the browser's Back button works.
+
+import { ask, encode } from "./ask.js";
+import { make, say } from "./dom.js";
+import { bytes, count, moment, span } from "./format.js";
+import { Listing } from "./listing.js";
+import * as sources from "./sources.js";
+import { fillTable, table } from "./table.js";
+import { counted, name, remark } from "./text.js";
+import { Viewer } from "./viewer.js";
+
+/**
+ * @typedef {import("./table.js").Column} Column
+ * @typedef {{element: Element, refresh: () => unknown}} Content
+ * @typedef {{section: string, heading: (string | Element)[], content: Content}} Panel
+ */
+
+/** A group may read thousands of partitions. Its panel shows those that lag most. */
+const POSITIONS_MAX = 100;
+/** A group's row names so many of its topics. */
+const TOPICS_NAMED_MAX = 3;
+
+const byId = (id) => document.getElementById(id);
+const sum = (byTopic) => Object.values(byTopic).reduce((all, it) => all + it, 0);
+
+/** @type {(target: import("./ask.js").Query, content: string | Element) => Element} */
+const link = (target, content) => make("a", { href: `#${encode(target)}` }, content);
+
+/** @type {(title: string, kind: string, cell: Column["cell"]) => Column} */
+const column = (title, kind, cell) => ({ title, kind, cell });
+
+/** @type {(title: string, cell: Column["cell"]) => Column} */
+const figure = (title, cell) => column(title, `figure ${title.toLowerCase()}`, cell);
+
+/** @type {(lost: number) => string | Element} */
+const loss = (lost) => (lost ? make("span", { class: "state bad" }, count(lost)) : remark("0"));
+
+const TOPICS = [
+  column("Topic", "name", (it) => link({ topic: it.name }, name(it.name))),
+  column("Retention", "words", retention),
+  figure("Partitions", (it) => count(it.partitions)),
+  figure("Offsets", (it) => count(it.offsets)),
+  figure("Size", (it) => bytes(it.bytes)),
+];
+const GROUPS = [
+  column("Group", "name", (it) => link({ group: it.name }, name(it.name))),
+  column("Reads", "words", (it) => topicsOf(Object.keys(it.lag))),
+  column("State", "words", (it) => `${it.state}, ${counted(it.members, "member")}`),
+  figure("Lost", (it) => loss(sum(it.lost))),
+  figure("Lag", (it) => count(sum(it.lag))),
+];
+const STREAMS = [
+  column("Stream", "name", (it) => link({ stream: it.name }, name(it.name))),
+  column("Retention", "words", ({ expires_unix_ms: at }) => (at ? `until ${moment(at)}` : "kept")),
+  column("Type", "words", (it) => name(it.content_type)),
+  column("State", "figure", (it) => (it.is_closed ? "closed" : "open")),
+  figure("Size", (it) => bytes(it.bytes)),
+];
+const POSITIONS = [
+  column("Topic", "name", ({ topic, partition, committed }) =>
+    link({ topic, partition, from: Math.max(0, committed ?? 0) }, name(topic)),
+  ),
+  figure("Partition", (it) => count(it.partition)),
+  figure("Committed", (it) => count(it.committed)),
+  figure("End", (it) => count(it.end)),
+  figure("Lost", (it) => loss(it.lost)),
+  figure("Lag", (it) => count(it.lag)),
+];
+
+/** Each with the part that serves it. */
+const listings = [
+  ["kafka", new Listing(byId("topics"), "api/kafka/topics", TOPICS)],
+  ["kafka", new Listing(byId("groups"), "api/kafka/groups", GROUPS)],
+  ["streams", new Listing(byId("streams"), "api/streams/streams", STREAMS)],
+];
+/** @type {Content | null} */
+let content = null;
+let hasBegun = false;
+
+/**
+ * Called once a second, with the node's answers.
+ * @param {{parts: {own?: {name: string}[]}}} answers
+ */
+export async function data({ parts: { own = [] } }) {
+  const loads = listings.map(([part, list]) => list.refresh(own.some((it) => it.name === part)));
+  content?.refresh();
+  // Not earlier: the node may first want a token.
+  if (hasBegun) return;
+  hasBegun = true;
+  window.addEventListener("hashchange", () => open()?.focus());
+  const panel = open();
+  // Lists that fill later would push the panel out of view.
+  await Promise.all(loads);
+  panel?.previousElementSibling?.scrollIntoView();
+}
+
+/**
+ * Shows what the URL names, and returns the panel if there is one.
+ * @type {() => HTMLElement | undefined}
+ */
+function open() {
+  byId("panel")?.remove();
+  const panel = panelOf(new URLSearchParams(location.hash.slice(1)));
+  content = panel?.content;
+  if (!panel) return undefined;
+  // An empty fragment would scroll to the top.
+  const close = make("a", { href: "#closed", class: "close" }, "Close");
+  const head = make("div", { class: "head" }, make("h3", {}, ...panel.heading), close);
+  const element = make("div", { id: "panel", tabindex: "-1" }, head, content.element);
+  byId(panel.section).after(element);
+  return element;
+}
+
+/** @type {(target: URLSearchParams) => Panel | null} */
+function panelOf(target) {
+  const number = (key) => (/^\d+$/.test(target.get(key)) ? Number(target.get(key)) : undefined);
+  const [topic, group, stream] = ["topic", "group", "stream"].map((key) => target.get(key));
+  const view = (section, source, ...of) => {
+    const position = { from: number("from"), time: source.hasTimes ? number("time") : undefined };
+    const heading = [source.title, " of ", ...of];
+    return { section, heading, content: new Viewer(source, position) };
+  };
+  if (topic != null) {
+    const partition = number("partition") ?? 0;
+    const source = sources.records(topic, partition);
+    return view("topics", source, name(topic), partitionChooser(topic, partition));
+  }
+  if (stream != null) return view("streams", sources.messages(stream), name(stream));
+  if (target.has("entries")) return view("newest", sources.entries(), "the log");
+  if (group == null) return null;
+  return { section: "groups", heading: ["Offsets of ", name(group)], content: positions(group) };
+}
+
+/**
+ * Stays hidden for a topic with one partition.
+ * @type {(topic: string, partition: number) => Element}
+ */
+function partitionChooser(topic, partition) {
+  const input = make("input", { type: "number", min: "0", required: "", value: String(partition) });
+  const chooser = make("label", { class: "tools", hidden: "" }, "partition", input);
+  input.onchange = () => {
+    if (input.reportValidity()) location.hash = encode({ topic, partition: input.value });
+  };
+  const show = ({ partitions }) => {
+    input.max = String(partitions - 1);
+    chooser.append(`of 0 to ${count(partitions - 1)}`);
+    chooser.hidden = partitions === 1 && partition === 0;
+  };
+  // The viewer gets the same refusal, and shows it.
+  ask("api/kafka/topic", { name: topic }).then(show, () => {});
+  return chooser;
+}
+
+/** @type {(group: string) => Content} */
+function positions(group) {
+  const [rows, note] = [table(POSITIONS), make("p", { class: "note", role: "status" })];
+  let isAsking = false;
+  async function refresh() {
+    if (isAsking) return;
+    isAsking = true;
+    const answer = await ask("api/kafka/group", { name: group }).catch((error) => ({ error }));
+    isAsking = false;
+    const all = answer.positions ?? [];
+    const isCut = all.length > POSITIONS_MAX;
+    const shown = isCut ? all.sort((a, b) => b.lag - a.lag).slice(0, POSITIONS_MAX) : all;
+    const cut = `The ${POSITIONS_MAX} of its ${count(all.length)} partitions that lag most.`;
+    say(note, answer.error?.message ?? (isCut ? cut : all.length ? "" : "It has no offsets."));
+    fillTable(rows, POSITIONS, shown, (it) => `${it.topic} ${it.partition}`);
+  }
+  refresh();
+  return { element: make("div", {}, note, make("div", { class: "wide rows" }, rows)), refresh };
+}
+
+/** @type {(topics: string[]) => Element} */
+function topicsOf(topics) {
+  const named = topics.slice(0, TOPICS_NAMED_MAX).flatMap((it) => [", ", name(it)]);
+  const more = topics.length - TOPICS_NAMED_MAX;
+  return make("span", {}, ...named.slice(1), more > 0 ? ` and ${count(more)} more` : "");
+}
+
+/** @type {(topic: {kept: boolean, settings: Record<string, string>}) => string} */
+function retention({ kept, settings }) {
+  const policy = settings["cleanup.policy"] ?? "delete";
+  // Both -1 and the largest 64-bit number mean no limit.
+  const limit = (key) => {
+    const most = Number(settings[key]);
+    return policy.includes("delete") && most >= 0 && Number.isSafeInteger(most) ? most : null;
+  };
+  const [ms, size] = [limit("retention.ms"), limit("retention.bytes")];
+  const words = [
+    policy.includes("compact") && "compacted",
+    ms != null && span(ms).replace(/ 0 \w+$/, ""),
+    size != null && `${bytes(size)} per partition`,
+  ];
+  return words.filter(Boolean).join(", ") || (kept ? "endless" : "until the log is trimmed");
+}

@@ -1,0 +1,88 @@
+// The gateways and archivers of the log, and how far each archive lags.
+
+import { make, say } from "./dom.js";
+import { bytes } from "./format.js";
+import { fillTable, table } from "./table.js";
+import { name } from "./text.js";
+
+/**
+ * @typedef {object} Reported
+ * @property {{cursor: string, instance: string, summary: string, trouble: string | null}} report
+ * @property {string} host
+ * @property {boolean} is_silent
+ * @property {number} lag_bytes
+ *
+ * @typedef {object} Parts
+ * @property {{name: string, trouble: string | null}[]} [own]
+ * @property {Reported[] | null} [reported]
+ * @property {Record<string, number>} [archive_lag_bytes]
+ *
+ * @typedef {object} Line
+ * @property {string} key
+ * @property {string} title
+ * @property {string} [summary]
+ * @property {string} words
+ * @property {string} kind The colour of `words`.
+ * @property {number} [lag]
+ */
+
+const TITLES = new Map([
+  ["kafka", "Kafka gateway"],
+  ["streams", "HTTP gateway"],
+  ["archive", "Archiver"],
+]);
+
+/** @type {import("./table.js").Column[]} */
+const COLUMNS = [
+  { title: "Part", kind: "name", cell: (it) => name(it.title) },
+  { title: "Serves", kind: "words", cell: (it) => (it.summary ? name(it.summary) : "") },
+  {
+    title: "State",
+    kind: "words",
+    cell: (it) => make("span", { class: `state ${it.kind}` }, name(it.words)),
+  },
+  { title: "Lag", kind: "figure lag", cell: (it) => bytes(it.lag) },
+];
+
+const section = document.getElementById("parts");
+const rows = table(COLUMNS);
+section.append(make("div", { class: "wide" }, rows));
+
+/** @param {{parts: Parts}} answers */
+export function roster({ parts: { own = [], reported, archive_lag_bytes: lags = {} } }) {
+  // A part that has failed cannot report, so only its node knows why.
+  const local = own.filter((it) => !reported || it.trouble).map(ownLine);
+  const isReported = (cursor) => reported?.some((it) => it.report.cursor === cursor);
+  const unattended = Object.entries(lags).filter(([cursor]) => !isReported(cursor));
+  const lines = [
+    ...local,
+    ...(reported ?? []).map((it) => reportedLine(it, lags)),
+    ...unattended.map(([key, lag]) => {
+      return { key, title: "Archive", summary: key, words: "no archiver", kind: "quiet", lag };
+    }),
+  ];
+  section.hidden = !lines.length;
+  const note = "of this node; the leader's page has all, and the archive's lag";
+  say(section.querySelector(".aside"), reported ? "" : note);
+  fillTable(rows, COLUMNS, lines, (it) => it.key);
+}
+
+/** @type {(part: {name: string, trouble: string | null}) => Line} */
+function ownLine({ name: key, trouble }) {
+  const title = `${TITLES.get(key) ?? key} of this node`;
+  return { key, title, words: trouble ?? "running", kind: trouble ? "bad" : "good" };
+}
+
+/** @type {(part: Reported, lags: Record<string, number>) => Line} */
+function reportedLine({ report, host, is_silent: isSilent, lag_bytes: lag }, lags) {
+  const { cursor, instance, summary, trouble } = report;
+  const title = TITLES.get(cursor.split("/")[0]) ?? cursor;
+  return {
+    key: JSON.stringify([cursor, instance, host]),
+    title: `${title} ${instance}${host && ` on ${host}`}`,
+    summary,
+    words: isSilent ? "silent" : (trouble ?? "running"),
+    kind: isSilent ? "bad" : trouble ? "fair" : "good",
+    lag: Object.hasOwn(lags, cursor) ? lags[cursor] : lag,
+  };
+}
