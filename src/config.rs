@@ -11,6 +11,7 @@
 mod args;
 mod error;
 mod layers;
+mod parts;
 
 use loglog_actors::settings::{AsText, NodeSettings, Written as _};
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,10 @@ pub use crate::legacy::sections::*;
 pub use args::DaemonArgs;
 pub use error::{ConfigError, Layer};
 pub use layers::{Effective, Sources};
+pub use parts::{
+    ArchiveConfig, KafkaConfig, KafkaListener, PartsConfig, PartsDebugConfig, StreamsConfig,
+    host_of,
+};
 
 /// All settings of a node and of the program around it.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]

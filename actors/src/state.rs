@@ -16,6 +16,8 @@ use loglog_runtime::registry::Registry;
 
 use crate::access::SharedAccess;
 use crate::measures::Measures;
+use crate::parts::Parts;
+use crate::parts::roster::SharedRoster;
 use crate::peer::SharedIdentity;
 use crate::peer::traffic::PeerTraffic;
 use crate::settings::KeepSettings;
@@ -69,6 +71,10 @@ pub struct NodeState {
     pub are_faults_allowed: bool,
     /// Who may do what here.
     pub(crate) access: SharedAccess,
+    /// What the program runs beside this node.
+    pub(crate) parts: Parts,
+    /// The gateways and archivers of the whole log, while this node leads.
+    pub(crate) roster: SharedRoster,
     /// Where clients connect over TCP.
     pub clients: Option<SocketAddr>,
     /// The limits by which this node trims while it leads.

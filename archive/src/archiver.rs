@@ -75,6 +75,18 @@ impl Archiver {
         })
     }
 
+    /// The name of its cursor.
+    #[must_use]
+    pub fn cursor(&self) -> &str {
+        &self.cursor
+    }
+
+    /// The default name of the cursor, for the URL of an object store or the whole path of a folder.
+    #[must_use]
+    pub fn cursor_for(url: &str) -> String {
+        cursor_name(url)
+    }
+
     /// Archives what is committed now, and returns the end of the archive. If the log has not
     /// grown, it asks the store nothing.
     ///

@@ -11,13 +11,17 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
 use loglog_cli_common::table::{counted, facts};
+use loglog_client::{Client, PartReport};
 use loglog_proto::{Length, Offset};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep_until};
 
+pub(crate) use self::reporter::Reporter;
 use crate::notices::{Notices, RETRY_WAIT};
 use crate::progress::progress;
+
+mod reporter;
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);
@@ -82,6 +86,42 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     }
 }
 
+/// The same text for each way to write an archive's URL. That of a folder is its whole path.
+pub(crate) fn normal_url(url: &str) -> Result<String, ArchiveError> {
+    let folder = url.strip_prefix("file://").or(Some(url).filter(|it| !it.contains("://")));
+    let Some(folder) = folder else { return Ok(url.trim_end_matches('/').to_owned()) };
+    let unusable = |why| ArchiveError::Unusable { url: url.to_owned(), why };
+    let path = std::path::absolute(folder).map_err(|error| unusable(error.to_string()))?;
+    Ok(path.components().collect::<std::path::PathBuf>().display().to_string())
+}
+
+/// From the start of one round to that of the next. A quarter of the time is left for the upload.
+pub(crate) fn round_interval(every: Duration) -> Duration {
+    ROUND_INTERVAL_MIN.max(every * 3 / 4)
+}
+
+/// How long to wait before the next round. `None` if waiting does not cure the error.
+pub(crate) fn pause_after(error: &ArchiveError) -> Option<Duration> {
+    match error {
+        ArchiveError::Cold { .. } => Some(COLD_PAUSE),
+        _ => error.is_retryable().then_some(RETRY_WAIT),
+    }
+}
+
+/// What an operator must be told of an event, if anything.
+pub(crate) fn warning(event: &ArchiverEvent) -> Option<String> {
+    Some(match event {
+        ArchiverEvent::Left(_) => return None,
+        ArchiverEvent::Hole(Range { start, end }) => {
+            format!("offsets {start} to {end} were trimmed before they were archived")
+        }
+        ArchiverEvent::NoCursor(error) => {
+            format!("retention may not wait, since --cursor is not saved: {error}")
+        }
+        ArchiverEvent::NotDeleted(error) => error.to_string(),
+    })
+}
+
 fn unfinished() -> Stop {
     let message = "stopped before the last entries were archived: the next run takes them";
     Stop::new(Exit::Unavailable, message)
@@ -92,63 +132,76 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
     let bar = progress(Some(1), false);
     let (outages, others) = (Notices::new(&bar), Notices::new(&bar));
     let limit = args.every.map_or(ONCE_RETRY_MAX, |_| Duration::MAX);
-    let open = async || -> Outcome<Archiver> {
-        Ok(Archiver::new(at.nodes().connect().await?, &url, args.cursor.clone()).await?)
+    let open = async || -> Outcome<(Client, Archiver)> {
+        let log = at.nodes().connect().await?;
+        Ok((log.clone(), Archiver::new(log, &url, args.cursor.clone()).await?))
     };
     let until_signal = async || match open().await {
         Err(Stop::Failure(Exit::Unavailable, _)) if signals::is_asked() => Ok(None),
         opened => opened.map(Some),
     };
-    let mut archiver = outages.retry(limit, until_signal).await?.ok_or_else(unfinished)?;
+    let (log, mut archiver) = outages.retry(limit, until_signal).await?.ok_or_else(unfinished)?;
+    let own = PartReport::new(archiver.cursor(), format!("with process id {}", std::process::id()));
+    let reporter = Reporter::new(own, args.every.unwrap_or_default());
     let (first, has_hole) = (Cell::new(None), Cell::new(false));
-    let tell = |event| match event {
-        ArchiverEvent::Left(Range { start, end }) => {
-            let began = first.get().unwrap_or(start.get());
-            first.set(Some(began));
-            bar.set_length(end.get().saturating_sub(began));
-            bar.set_position(start.get().saturating_sub(began));
-        }
-        ArchiverEvent::Hole(Range { start, end }) => {
-            has_hole.set(true);
-            others.always(format_args!(
-                "offsets {start} to {end} were trimmed before they were archived"
-            ));
-        }
-        ArchiverEvent::NoCursor(error) => others
-            .trouble(format_args!("retention may not wait, since --cursor is not saved: {error}")),
-        ArchiverEvent::NotDeleted(error) => others.trouble(error),
-    };
-    let mut failing_since = None;
-    let end = loop {
-        // The last round begins after the signal, so that it takes all that came before it.
-        let (began, is_last) = (Instant::now(), args.every.is_none() || signals::is_asked());
-        let next = match archiver.round(tell).await {
-            Ok(end) if is_last => break end,
-            Ok(end) => {
-                failing_since = None;
-                tell(ArchiverEvent::Left(end..end));
-                outages.recovered(format_args!("the archive has caught up, to offset {end}"));
-                // A quarter of the time is left for the upload.
-                began + ROUND_INTERVAL_MIN.max(args.every.unwrap_or_default() * 3 / 4)
+    let tell = |event| {
+        reporter.note(&event);
+        match (&event, warning(&event)) {
+            (ArchiverEvent::Left(Range { start, end }), _) => {
+                let began = first.get().unwrap_or(start.get());
+                first.set(Some(began));
+                bar.set_length(end.get().saturating_sub(began));
+                bar.set_position(start.get().saturating_sub(began));
             }
-            Err(error) => {
-                let failed_for = failing_since.get_or_insert_with(Instant::now).elapsed();
-                let pause = match &error {
-                    ArchiveError::Cold { .. } if !is_last => COLD_PAUSE,
+            (ArchiverEvent::Hole(_), Some(warning)) => {
+                has_hole.set(true);
+                others.always(warning);
+            }
+            (_, warning) => warning.into_iter().for_each(|it| others.trouble(it)),
+        }
+    };
+    let rounds = async {
+        let mut failing_since = None;
+        loop {
+            // The last round begins after the signal, so that it takes all that came before it.
+            let (began, is_last) = (Instant::now(), args.every.is_none() || signals::is_asked());
+            let next = match reporter.watch(archiver.round(tell)).await {
+                Ok(end) if is_last => return Ok(end),
+                Ok(end) => {
+                    failing_since = None;
+                    tell(ArchiverEvent::Left(end..end));
+                    outages.recovered(format_args!("the archive has caught up, to offset {end}"));
+                    began + round_interval(args.every.unwrap_or_default())
+                }
+                Err(error) => {
+                    let failed_for = failing_since.get_or_insert_with(Instant::now).elapsed();
                     // The store has outlasted short outages itself, and spaces its next requests.
-                    ArchiveError::Store { .. } if is_last => return Err(error.into()),
-                    _ if error.is_retryable() && failed_for < limit => RETRY_WAIT,
-                    _ => return Err(error.into()),
-                };
-                outages.trouble(format_args!("{error}; trying again"));
-                Instant::now() + pause
+                    let is_final = failed_for >= limit
+                        || (is_last
+                            && matches!(
+                                error,
+                                ArchiveError::Store { .. } | ArchiveError::Cold { .. }
+                            ));
+                    let Some(pause) = pause_after(&error).filter(|_| !is_final) else {
+                        return Err(error);
+                    };
+                    outages.trouble(format_args!("{error}; trying again"));
+                    Instant::now() + pause
+                }
+            };
+            tokio::select! {
+                () = sleep_until(next) => {}
+                () = signals::asked(), if !is_last => {}
             }
-        };
-        tokio::select! {
-            () = sleep_until(next) => {}
-            () = signals::asked(), if !is_last => {}
         }
     };
+    let end = tokio::select! {
+        end = rounds => end?,
+        never = reporter.run(&log), if args.every.is_some() => match never {},
+    };
+    if args.every.is_some() {
+        reporter.stop(&log).await;
+    }
     bar.finish_and_clear();
     let mut output = Output::new();
     after_change(output.line(end).and_then(|()| output.flush()))?;

@@ -300,7 +300,7 @@ fn params(names: &[String], days: u32) -> Outcome<CertificateParams> {
     Ok(params)
 }
 
-fn check_hosts(hosts: &[String]) -> Outcome {
+pub(crate) fn check_hosts(hosts: &[String]) -> Outcome {
     let Some(host) = hosts.iter().find(|host| !is_host(host)) else { return Ok(()) };
     let advice = if host.contains("://") {
         "leave out the scheme, the port and the path"

@@ -8,12 +8,11 @@ use loglog::config::{Effective, Sources};
 use loglog::logging::{LevelSpec, LogFormat, Logging};
 use loglog_actors::Node;
 use loglog_bench_kit::cluster::{Addresses, Layout};
-use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::signals;
 use loglog_cli_common::tell;
-use loglog_client::Client;
 use loglog_proto::NodeId;
+#[cfg(feature = "gateways")]
 use loglog_streams::{Options, Server};
 use tokio::sync::watch;
 
@@ -74,6 +73,7 @@ impl Args {
         self.tls.as_ref().map(|_| self.data.join("certs"))
     }
 
+    #[cfg(feature = "gateways")]
     fn streams_options(&self) -> Options {
         let certs = |name| self.certs().map(|dir| dir.join(name));
         Options {
@@ -107,10 +107,9 @@ fn secure(dir: &Path, nodes: u16) -> Outcome {
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {
-    if args.kafka && !cfg!(feature = "kafka") {
+    if (args.kafka || args.streams) && !cfg!(feature = "gateways") {
         return Err(Stop::failed(
-            "this build has no gateway for Kafka's clients: add `--features kafka` to your \
-             `cargo build` or `cargo install`",
+            "this build has no gateways: build without --no-default-features",
         ));
     }
     if let Some(dir) = args.certs() {
@@ -132,8 +131,11 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
     for node in futures_util::future::join_all(starts).await {
         started.push(node.map_err(|error| Stop::failed(error.to_string()))?);
     }
+    #[cfg(not(feature = "gateways"))]
+    let streams = None::<String>;
+    #[cfg(feature = "gateways")]
     let streams = if args.streams { Some(start_streams(args).await?) } else { None };
-    #[cfg(feature = "kafka")]
+    #[cfg(feature = "gateways")]
     if args.kafka {
         start_kafka(args, logging).await?;
     }
@@ -159,14 +161,17 @@ async fn serve(args: &Args, logging: &Logging) -> Outcome {
         .map_or(Ok(()), |error| Err(Stop::failed(error.to_string())))
 }
 
-async fn connect(args: &Args) -> Outcome<Client> {
-    let builder = Client::builder().endpoints(address(0, 0).to_string());
+#[cfg(feature = "gateways")]
+async fn connect(args: &Args) -> Outcome<loglog_client::Client> {
+    let builder = loglog_client::Client::builder().endpoints(address(0, 0).to_string());
     let builder = args.certs().iter().try_fold(builder, |it, dir| it.tls(dir.join("admin")));
-    async { builder?.connect().await }.await.map_err(|error| stop(&error))
+    async { builder?.connect().await }
+        .await
+        .map_err(|error| loglog_cli_common::connect::stop(&error))
 }
 
 /// Returns once the gateway serves.
-#[cfg(feature = "kafka")]
+#[cfg(feature = "gateways")]
 async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
     use loglog_kafka::{GatewayError, Options, Server};
 
@@ -196,6 +201,7 @@ async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
 }
 
 /// Returns the gateway's URL once it serves.
+#[cfg(feature = "gateways")]
 async fn start_streams(args: &Args) -> Outcome<String> {
     let failed = |error: loglog_streams::GatewayError| Stop::failed(error.to_string());
     let server = Server::new(connect(args).await?, args.streams_options()).map_err(failed)?;
@@ -250,7 +256,7 @@ fn tell(nodes: &[Node], streams: Option<&str>, args: &Args) {
             tell!("  echo hello | kcat -b 127.0.0.1 -t greetings -P");
             tell!("  kcat -b 127.0.0.1 -t greetings -C");
         }
-        tell!("  loglog-kafka topics");
+        tell!("  loglog topics list");
     } else {
         tell!("  echo hello | loglog append");
         tell!("  loglog tail -f");

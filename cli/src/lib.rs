@@ -15,6 +15,7 @@ mod backup;
 mod certs;
 mod checkpoint;
 mod copy;
+pub mod data;
 mod dev;
 mod each;
 mod end;
@@ -27,10 +28,12 @@ mod members;
 mod moment;
 mod names;
 mod notices;
+pub mod parts;
 mod progress;
 mod read;
 mod recover;
 mod restore;
+mod setup;
 mod status;
 mod tail;
 mod top;
@@ -70,6 +73,12 @@ enum Command {
     End(end::Args),
     /// Show the state of a node or cluster
     Status(status::Args),
+    /// List, create, change and delete Kafka's topics
+    Topics(data::topics::Args),
+    /// List, reset and delete Kafka's consumer groups
+    Groups(data::groups::Args),
+    /// List and delete streams
+    Streams(data::streams::Args),
     /// Show what each actor of a node is doing
     Actors(actors::Args),
     /// Watch a cluster and its actors live
@@ -105,6 +114,8 @@ enum Command {
     /// Copy the entries of logs into another log, each exactly once
     #[command(name = "copy")]
     CopyLogs(copy::Args),
+    /// Write the configuration and certificates for each host of a new cluster
+    Setup(setup::Args),
     /// Make certificates for nodes and clients
     #[command(subcommand)]
     Certs(certs::Certs),
@@ -157,6 +168,9 @@ fn run(cli: Cli) -> Outcome {
         Command::Tail(args) => online(tail::run(args, at)),
         Command::End(args) => online(end::run(args, at)),
         Command::Status(args) => online(status::run(args, at)),
+        Command::Topics(args) => online(data::topics::run(args, at)),
+        Command::Groups(args) => online(data::groups::run(args, at)),
+        Command::Streams(args) => online(data::streams::run(args, at)),
         Command::Actors(args) => online(actors::run(args, at)),
         Command::Top(args) => online(top::run(args, at)),
         Command::Trim(args) => online(trim::run(args, at)),
@@ -171,6 +185,7 @@ fn run(cli: Cli) -> Outcome {
         Command::Archive(args) => online(archive::run(args, at)),
         Command::Restore(args) => online(restore::run(args)),
         Command::CopyLogs(args) => online(copy::run(args)),
+        Command::Setup(args) => online(setup::run(args)),
         Command::Certs(what) => certs::run(&what),
         Command::Dev(args) => dev::run(&args),
         Command::Bench(bench) => loglog_cli_bench::run(bench, at),

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use loglog_cli_common::connect::{Endpoints, stop, stop_change};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
-use loglog_cli_common::table::table;
+use loglog_cli_common::table::{quoted, table};
 use loglog_cli_common::tell;
 use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
 
@@ -134,13 +134,6 @@ async fn check_entry_begins(client: &Client, offset: Offset) -> Outcome {
     Ok(())
 }
 
-/// In quotes and with escapes, if it has blanks or characters that cannot be seen.
-fn shown(name: &str) -> String {
-    let quoted = format!("{name:?}");
-    let is_plain = quoted.len() == name.len() + 2 && !name.contains(' ') && !name.is_empty();
-    if is_plain { name.to_owned() } else { quoted }
-}
-
 fn for_people(names: &[Listed], start: u64) -> String {
     let heading = ["name", "kind", "position", "writer"];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
@@ -153,7 +146,7 @@ fn for_people(names: &[Listed], start: u64) -> String {
         };
         let position = it.offset.or(it.last).map_or("none".to_owned(), |it| it.to_string());
         let writer = it.writer.map_or("-".to_owned(), |writer| writer.to_string());
-        rows.push(vec![shown(&it.name), kind.to_owned(), position, writer]);
+        rows.push(vec![quoted(&it.name), kind.to_owned(), position, writer]);
     }
     table(&rows)
 }

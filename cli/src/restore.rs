@@ -19,16 +19,19 @@ use loglog_proto::entry::{Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::walk::last_entry;
-use loglog_proto::{ClusterId, Incarnation, Length, NodeId, Offset, RaftId};
+use loglog_proto::{ClusterId, Length, Offset, RaftId};
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
 use serde_json::json;
 use tokio::runtime::Handle;
 
+use self::target::Target;
 use crate::moment;
+use crate::parts::restored;
 use crate::progress::progress;
 use crate::recover::{draw_identity, warn_of_missing_names};
 
 mod controls;
+mod target;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
 const PARALLEL: usize = 4;
@@ -40,7 +43,13 @@ pub(crate) struct Args {
     url: String,
 
     /// Where to make the new data directory: a directory without a log, made if it does not exist
-    dir: PathBuf,
+    #[arg(required_unless_present = "config")]
+    dir: Option<PathBuf>,
+
+    /// Make the directory of the node with this configuration. Once it runs, it takes in the other
+    /// nodes of its cluster.nodes
+    #[arg(long, value_name = "FILE", conflicts_with = "dir")]
+    config: Option<PathBuf>,
 
     /// Leave out the entry at this offset, and all after it
     #[arg(long, value_name = "OFFSET")]
@@ -93,35 +102,49 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let archive = Archive::open(&args.url).await?;
     let segments = choose(&archive, &args).await?;
     let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
-    let (cluster, incarnation) = draw_identity(archive.description().cluster);
-    let dir = Restore::begin(Arc::new(OsVfs::new(true)), &args.dir).map_err(failed)?;
+    let target = match &args.config {
+        Some(file) => Target::configured(file, &args.url, archive.description().cluster)?,
+        None => Target::at(args.dir.clone().unwrap_or_default()),
+    };
+    let (drawn, incarnation) = draw_identity(archive.description().cluster);
+    let (cluster, (peer_address, client_address)) =
+        (target.cluster.unwrap_or(drawn), target.addresses);
+    let member = Member { id: RaftId::new(target.node, incarnation), peer_address, client_address };
+    let dir = Restore::begin(Arc::new(OsVfs::new(true)), &target.dir).map_err(failed)?;
     let bar = progress(Some((end - start).get()), false);
     let (has_failed, level) = (AtomicBool::new(false), AtomicU32::new(0));
     let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, level });
-    let restored = job.restore(segments, incarnation).await;
+    let done = job.restore(segments, member).await;
     job.bar.finish_and_clear();
     // The first error says more than one of cleaning up.
-    let entries = restored.inspect_err(|_| drop(job.dir.abandon())).map_err(|stop| match stop {
+    let entries = done.inspect_err(|_| drop(job.dir.abandon())).map_err(|stop| match stop {
         Stop::Failure(Exit::Damaged, why) => {
             let advice = "Move that object away to restore what lies before or after it";
             Stop::new(Exit::Damaged, format!("{why}. {advice}"))
         }
         stop => stop,
     })?;
-    let (mut output, dir) = (Output::new(), args.dir.display());
+    if args.config.is_some() {
+        crate::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
+    }
+    let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
     warn_of_missing_names(start, end);
     let shown = if args.json {
         output.json(&json!({
-            "directory": dir.to_string(), "cluster": cluster.to_string(), "node": 1,
+            "directory": dir.to_string(), "cluster": cluster.to_string(), "node": node,
             "start": start, "end": end, "entries": entries,
         }))
     } else {
+        let next = match args.config {
+            Some(_) => "start all nodes: this one passes the log to the others".to_owned(),
+            None => format!(
+                "start it with data.dir = \"{dir}\", without cluster.nodes and cluster.id, and with \
+                 a new archive.url: see docs/operations/archives.md"
+            ),
+        };
         output.line(format!(
             "{dir} holds the log from offset {start} to {end}, whole and checked: {} entries\n\
-             it is a new cluster, {cluster}, whose only member is node 1\n\
-             start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id\n\
-             set no limits in [keep] until it is archived to a new URL: see \
-             docs/operations/archives.md",
+             it is a new cluster, {cluster}, whose only member is node {node}\n{next}",
             grouped(entries)
         ))
     };
@@ -203,7 +226,7 @@ impl Job {
     async fn restore(
         self: &Arc<Self>,
         segments: Vec<Range<Offset>>,
-        incarnation: Incarnation,
+        member: Member,
     ) -> Outcome<u64> {
         let spawn = |range| {
             let (job, runtime) = (Arc::clone(self), Handle::current());
@@ -224,8 +247,7 @@ impl Job {
 
         let (first, last) = (scanned[0], scanned[scanned.len() - 1]);
         let mark = Mark { index: last.next_index.previous(), offset: last.end };
-        let node = NodeId::new(1).expect("one is not zero");
-        let id = RaftId::new(node, incarnation);
+        let (node, incarnation) = (member.id.node(), member.id.incarnation());
         let description = self.archive.description();
         let state = MetaState {
             cluster: self.cluster,
@@ -237,11 +259,7 @@ impl Job {
             membership: Membership {
                 index: mark.index,
                 level: description.level.max(self.level.load(Relaxed)),
-                voters: vec![Member {
-                    id,
-                    peer_address: String::new(),
-                    client_address: String::new(),
-                }],
+                voters: vec![member],
                 learners: Vec::new(),
             },
             start: LogStart::of(&first.header),

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use loglog::units::about_bytes;
 
@@ -11,7 +12,12 @@ use loglog_cli_common::output::Output;
 use loglog_cli_common::statuses::ask;
 use loglog_cli_common::table::{counted, facts, grouped, table};
 use loglog_cli_common::tell;
+use loglog_client::{Client, PartStatus};
 use loglog_proto::response::{ActorStatus, MemberAddress, Severity, Status};
+use tokio::time::timeout;
+
+/// Without a leader, the status of the nodes matters more, and must not wait.
+const PARTS_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -50,9 +56,12 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
             return check(troubles(&members, &statuses), statuses.iter().flatten());
         }
         if args.json {
-            output.json(&statuses)?;
+            let parts = parts(&client).await;
+            let each = statuses.iter().map(|it| it.as_ref().map(|it| WithParts::of(it, &parts)));
+            output.json(&each.collect::<Vec<_>>())?;
         } else {
             output.bytes(cluster(&members, &statuses).as_bytes())?;
+            output.bytes(table_of(parts(&client).await).as_bytes())?;
         }
         return output.flush();
     }
@@ -61,11 +70,51 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         return check(sentences([&status].into_iter()).collect(), [&status].into_iter());
     }
     if args.json {
-        output.json(&status)?;
+        output.json(&WithParts::of(&status, &parts(&client).await))?;
     } else {
         output.bytes(for_people(&status).as_bytes())?;
+        output.bytes(table_of(parts(&client).await).as_bytes())?;
     }
     output.flush()
+}
+
+/// A node's status as JSON. That of the leader has the gateways and archivers, if there are any.
+#[derive(serde::Serialize)]
+struct WithParts<'a> {
+    #[serde(flatten)]
+    status: &'a Status,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    parts: &'a [PartStatus],
+}
+
+impl<'a> WithParts<'a> {
+    fn of(status: &'a Status, parts: &'a [PartStatus]) -> Self {
+        Self { status, parts: if status.role == "leader" { parts } else { &[] } }
+    }
+}
+
+/// The gateways and archivers. None if no leader tells.
+async fn parts(client: &Client) -> Vec<PartStatus> {
+    timeout(PARTS_WAIT, client.parts()).await.ok().and_then(Result::ok).unwrap_or_default()
+}
+
+fn table_of(parts: Vec<PartStatus>) -> String {
+    if parts.is_empty() {
+        return String::new();
+    }
+    let mut rows = vec![["part", "address", "lag", "state"].map(str::to_owned).to_vec()];
+    for part in parts {
+        let (name, lag, report) = (part.to_string(), about_bytes(part.lag_bytes), part.report);
+        let address =
+            report.url.as_deref().and_then(|it| it.split_once("://")).map_or("-", |it| it.1);
+        let state = if part.is_silent {
+            "silent"
+        } else {
+            report.trouble.as_ref().unwrap_or(&report.summary)
+        };
+        rows.push(vec![name, address.to_owned(), lag, state.to_owned()]);
+    }
+    format!("\n{}", table(&rows))
 }
 
 /// What is wrong if the nodes at these addresses have different logs.

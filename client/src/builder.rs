@@ -128,7 +128,7 @@ impl ClientBuilder {
 
     /// For programs that send one append or request after the other: how long a connection polls
     /// for the answer without sleeping, at most 1 s. This saves the time to wake a thread, and
-    /// takes a core meanwhile (docs/performance.md). It works best in a runtime with one thread,
+    /// takes a core meanwhile (docs/guide.md). It works best in a runtime with one thread,
     /// and if the node also polls (`connection.busy_poll`). By default zero.
     pub fn busy_poll(mut self, span: Duration) -> Self {
         self.hub.busy_poll = span.min(BUSY_POLL_MAX);

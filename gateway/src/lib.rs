@@ -13,6 +13,7 @@ mod follow;
 pub mod metrics;
 mod port;
 mod progress;
+pub mod reporting;
 pub mod rows;
 pub mod runner;
 mod waiters;

@@ -25,6 +25,7 @@ use crate::Gate;
 pub struct Port {
     pub table: ConnectionTable,
     pub scheduler: Arc<Scheduler>,
+    /// Of several, the one with TLS.
     pub gate: Arc<Gate>,
     /// How often clients have met each limit. The gateway says where its warnings go.
     pub limits: LimitCounters,
@@ -52,18 +53,17 @@ impl Port {
     }
 
     /// Also returns the address, with the port that the system has chosen for 0.
-    pub fn listen(&self, address: SocketAddr) -> io::Result<(Incoming, SocketAddr)> {
+    pub fn listen(address: SocketAddr, gate: &Gate) -> io::Result<(Incoming, SocketAddr)> {
         let listener = Listener::bind(address, BACKLOG)?;
-        let per_turn =
-            if self.gate.tls().is_some() { SLOW_ACCEPTS_PER_TURN } else { ACCEPTS_PER_TURN };
+        let per_turn = if gate.tls().is_some() { SLOW_ACCEPTS_PER_TURN } else { ACCEPTS_PER_TURN };
         Ok((Incoming::new(&listener, per_turn)?, listener.local_addr().unwrap_or(address)))
     }
 
-    /// Sets the limits of a new connection, and runs the handshake if the port has TLS.
-    pub async fn prepare(&self, socket: Socket, slot: &Slot) -> io::Result<Socket> {
+    /// Sets the limits of a new connection, and runs the handshake if its `gate` has TLS.
+    pub async fn prepare(&self, socket: Socket, slot: &Slot, gate: &Gate) -> io::Result<Socket> {
         socket.give_up_after(IDLE_MAX)?;
         socket.limit_unsent(unsent_bytes_max(self.table.count() as u64))?;
-        let Some(tls) = self.gate.tls() else { return Ok(socket) };
+        let Some(tls) = gate.tls() else { return Ok(socket) };
         // This also admits clients that name no protocol, as Kafka's do.
         let terms = (HTTP_PROTOCOL, ClientAuth::Optional);
         let accepting = Box::pin(shake_hands(&tls, (socket, slot), terms, &self.scheduler));

@@ -4,6 +4,7 @@
 
 mod accept;
 mod connections;
+pub mod console;
 pub mod counted;
 mod counters;
 mod handshake;
@@ -20,3 +21,6 @@ pub use handshake::shake_hands;
 pub use owner::Owner;
 pub use quota::{Permit, Quota, Recall};
 pub use scheduler::{Scheduler, Turns};
+
+/// The `slog` tag of audit records that a flood of other records must not push out of a queue.
+pub const AUDIT_TAG: &str = "audit";

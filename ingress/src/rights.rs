@@ -9,6 +9,7 @@ use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
+use loglog_proto::parts::{PartKind, PartsRequest};
 use loglog_proto::request::RequestBody;
 use sha2::{Digest as _, Sha256};
 use toml::Spanned;
@@ -92,6 +93,12 @@ fn needs(body: &RequestBody) -> Option<Right> {
             HoldRequest::List => None,
             HoldRequest::Set(_) => Some(Right::Append),
             HoldRequest::Release(_) => Some(Right::Manage),
+        },
+        RequestBody::Parts(request) => match &**request {
+            PartsRequest::List => None,
+            // A report shows in health, so a reader's own name does not do.
+            PartsRequest::Report(it) if PartKind::of(&it.cursor).is_none() => Some(Right::Manage),
+            PartsRequest::Report(_) => Some(Right::Read),
         },
     }
 }

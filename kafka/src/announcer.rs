@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::command::{Command, Tenure, VERSION_NEWEST};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
+use crate::options::Address;
 use crate::presence::{ALIVE_INTERVAL, GONE_AFTER};
 use crate::state::Outcome;
 
@@ -26,6 +27,8 @@ pub(crate) struct Announcer<'a> {
     gateway: &'a Gateway,
     /// Closes all connections, since they may hold requests that their clients have given up.
     end_connections: &'a (dyn Fn() + Sync),
+    /// What follows each `Alive`.
+    data: Bytes,
     /// The offset of its last `Alive`, unless an append has failed since.
     alive_at: Option<u64>,
     trial: Option<Trial>,
@@ -41,7 +44,17 @@ struct Trial {
 
 impl<'a> Announcer<'a> {
     pub(crate) const fn new(gateway: &'a Gateway, end_connections: &'a (dyn Fn() + Sync)) -> Self {
-        Self { gateway, end_connections, alive_at: None, trial: None }
+        let data = Bytes::from_static(&[VERSION_NEWEST]);
+        Self { gateway, end_connections, data, alive_at: None, trial: None }
+    }
+
+    /// Also announces the addresses of the listeners behind the first.
+    pub(crate) fn with_further(mut self, addresses: &[Address]) -> Self {
+        if !addresses.is_empty() {
+            let encoded = rmp_serde::to_vec(addresses).expect("a vector takes all");
+            self.data = [&self.data, &encoded[..]].concat().into();
+        }
+        self
     }
 
     /// Announces until an error comes that waiting does not cure.
@@ -92,8 +105,8 @@ impl<'a> Announcer<'a> {
         loop {
             let alive =
                 Command::Alive { id, address: presence.address.clone(), time: presence.time() };
-            let (before, known) = (self.alive_at.take(), [Bytes::from_static(&[VERSION_NEWEST])]);
-            if let Ok(outcome) = gateway.submit_apart(alive, &known).await? {
+            let before = self.alive_at.take();
+            if let Ok(outcome) = gateway.submit_apart(alive, &[self.data.clone()]).await? {
                 self.alive_at = Some(outcome.at);
                 self.check_twin(before, outcome.alive_before)?;
                 let Some(tenure) = gateway.replica().state.brokers.tenure(id) else { continue };

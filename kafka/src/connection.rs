@@ -21,6 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::http;
+use crate::listeners::Entrance;
 use crate::requests::{self, Begun};
 use crate::service::{Current, Service};
 use crate::session::{Close, Session};
@@ -47,11 +48,11 @@ struct Queued<'a> {
 pub(crate) async fn serve(
     service: Arc<Service>,
     socket: Socket,
-    slot: Slot,
+    place: (Slot, Entrance),
     current: Option<Current>,
 ) {
     let host = socket.peer_addr().map(|it| it.ip().to_canonical().to_string()).unwrap_or_default();
-    if let Err(Close::Because(why)) = choose_protocol(&service, socket, slot, current, &host).await
+    if let Err(Close::Because(why)) = choose_protocol(&service, socket, place, current, &host).await
     {
         service.tell("closed a connection", &host, why);
     }
@@ -60,17 +61,19 @@ pub(crate) async fn serve(
 async fn choose_protocol(
     service: &Arc<Service>,
     socket: Socket,
-    slot: Slot,
+    (slot, entrance): (Slot, Entrance),
     current: Option<Current>,
     host: &str,
 ) -> Result<(), Close> {
     let owner = slot.owner();
-    let socket = service.port.prepare(socket, &slot).await.map_err(|error| match error.kind() {
-        io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
-        _ => Close::because(format!(
-            "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.3. It must \
+    let socket = service.port.prepare(socket, &slot, &entrance.gate).await.map_err(|error| {
+        match error.kind() {
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
+            _ => Close::because(format!(
+                "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.3. It must \
              trust the gateway's certificate, and connect to a host that this names"
-        )),
+            )),
+        }
     })?;
     let certificate = socket.certificate().cloned();
     let (reader, writer) = socket.into_split();
@@ -79,7 +82,8 @@ async fn choose_protocol(
     let first = timeout(IDLE_MAX, reader.fill_buf()).await??.first().copied();
     match first.ok_or(Close::Quietly)? {
         b'G' | b'H' | b'P' => {
-            let serving = http::serve(service, tokio::io::join(reader, writer), &slot, certificate);
+            let client = http::Client { slot: &slot, gate: &entrance.gate, certificate, host };
+            let serving = http::serve(service, tokio::io::join(reader, writer), client);
             service.port.scheduler.in_turns(owner, Box::pin(serving)).await;
             Ok(())
         }
@@ -87,8 +91,9 @@ async fn choose_protocol(
         _ => {
             let mut current = current.unwrap_or_else(|| service.gateway.subscribe());
             let (shared, host) = (Arc::clone(service), host.to_owned());
-            let session = Session::new(shared, current.clone(), slot, certificate, host)
-                .ok_or(Close::Quietly)?;
+            let session =
+                Session::new(shared, current.clone(), (slot, entrance), certificate, host)
+                    .ok_or(Close::Quietly)?;
             let stop = async { drop(current.changed().await) };
             service
                 .port

@@ -20,6 +20,16 @@ impl Directory {
         Self { serving: serving.keys().copied().collect(), all: resting.chain(serving).collect() }
     }
 
+    /// Gives gateways another address, where `other` knows one for their id.
+    pub(crate) fn with_addresses<'a>(mut self, other: impl Fn(i32) -> Option<&'a Address>) -> Self {
+        for (id, address) in &mut self.all {
+            if let Some(other) = other(*id) {
+                address.clone_from(other);
+            }
+        }
+        self
+    }
+
     pub(crate) const fn all(&self) -> &BTreeMap<i32, Address> {
         &self.all
     }

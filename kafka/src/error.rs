@@ -13,6 +13,8 @@ use loglog_gateway::runner::{Fault, Remedy};
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages explain the variants")]
 pub enum GatewayError {
+    #[error("{0}")]
+    Options(String),
     #[error("cannot listen at {address} ({source}): choose another address with --listen")]
     Listen { address: SocketAddr, source: io::Error },
     #[error(

@@ -2,7 +2,6 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 use hyper::header::{CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS};
 use hyper::http::request::Parts;
@@ -10,8 +9,9 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_gateway::{bearer_token, metrics};
+use loglog_gateway::{Gate, bearer_token, metrics};
 use loglog_ingress::Slot;
+use loglog_ingress::console::{Caller, Console, Question, Refused};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::gateway::BUFFER_BYTES_MAX;
@@ -19,25 +19,36 @@ use loglog_ingress::limits::kafka::OWN_BYTES;
 use loglog_ingress::rights::{Right, names_an_address};
 use loglog_platform::tls::Certificate;
 use loglog_proto::crc32c_append;
-use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::timeout;
 
 use crate::error::{Refusal, Verdict};
 use crate::gateway::Gateway;
 use crate::replica::is_shared;
 use crate::service::Service;
-use crate::{legacy, reports};
+use crate::{console, health, legacy};
 
-/// How long a health check waits for the log.
-const READY_WAIT: Duration = Duration::from_secs(2);
+const JSON: &str = "application/json";
 const TEXT: &str = "text/plain; charset=utf-8";
 
 /// A content type and a body.
 type Content = (&'static str, String);
 struct Failure(StatusCode, String);
+
+/// The other end of a connection.
+pub(crate) struct Client<'a> {
+    pub(crate) slot: &'a Slot,
+    pub(crate) gate: &'a Gate,
+    pub(crate) certificate: Option<Certificate>,
+    pub(crate) host: &'a str,
+}
+
+impl From<Refused> for Failure {
+    fn from(Refused { status, why }: Refused) -> Self {
+        Self(StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST), why)
+    }
+}
 
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
@@ -53,12 +64,11 @@ fn unavailable(why: &str) -> Failure {
 pub(crate) async fn serve(
     service: &Service,
     socket: impl AsyncRead + AsyncWrite + Unpin,
-    slot: &Slot,
-    certificate: Option<Certificate>,
+    client: Client<'_>,
 ) {
-    let permit = Mutex::new(None);
+    let (permit, slot) = (Mutex::new(None), client.slot);
     let answer = service_fn(|request: Request<_>| async {
-        let routed = route(service, &request.into_parts().0, certificate.as_ref()).await;
+        let routed = route(service, &request.into_parts().0, &client).await;
         Ok::<_, Infallible>(respond(routed.and_then(|content| {
             let taken = service
                 .quotas
@@ -95,40 +105,23 @@ fn respond(routed: Result<Content, Failure>) -> Response<String> {
     response
 }
 
-async fn route(
-    service: &Service,
-    head: &Parts,
-    certificate: Option<&Certificate>,
-) -> Result<Content, Failure> {
-    let permit = |needs| permit(service, head, certificate, needs);
-    let json = |value: Value| Ok(("application/json", format!("{value}\n")));
+async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<Content, Failure> {
+    let permit = |needs| permit(service, head, client, needs);
+    let json = |value: Value| Ok((JSON, format!("{value}\n")));
+    let ready = async || health::ready(service).await.map_err(unavailable);
     match (head.method.as_str(), head.uri.path()) {
         ("GET" | "HEAD", "/health/live") => Ok((TEXT, "live\n".to_owned())),
         ("GET" | "HEAD", "/health/ready") => {
-            let gateway = ready(service).await?;
-            let trouble = gateway.trouble().or_else(|| service.port.gate.trouble());
-            let may_know = permit(Some(Right::Read)).is_ok();
-            let trouble =
-                trouble.or(clock_ahead(&gateway).await).or_else(|| loss(&gateway, may_know));
-            let but = trouble.map(|why| format!(", but {why}"));
-            Ok((TEXT, format!("ready{}\n", but.unwrap_or_default())))
+            let health = health::check(service, permit(Some(Right::Read)).is_ok()).await;
+            Ok((TEXT, health.map_err(|why| unavailable(&why))?.text() + "\n"))
         }
         ("GET" | "HEAD", "/metrics") => {
             permit(None)?;
-            let gateway = service.gateway.borrow().clone();
-            Ok((metrics::CONTENT_TYPE, service.metrics.text(&service.port, gateway.as_deref())))
-        }
-        ("GET", "/topics") => {
-            permit(None)?;
-            json(json!(reports::topics(&ready(service).await?.replica())))
-        }
-        ("GET", "/groups") => {
-            permit(Some(Right::Read))?;
-            json(json!(reports::groups(&ready(service).await?.replica())))
+            Ok((metrics::CONTENT_TYPE, Console::metrics(service)))
         }
         ("GET", "/state") => {
             permit(Some(Right::Manage))?;
-            let gateway = ready(service).await?;
+            let gateway = ready().await?;
             // In a task of its own: apply waits for it, and must not wait for this client's turn.
             let digesting = tokio::spawn(async move { digest(&gateway).await });
             let (offset, digest) = digesting.await.map_err(|it| unavailable(&it.to_string()))??;
@@ -136,7 +129,7 @@ async fn route(
         }
         ("POST", path @ ("/checkpoint" | "/clean")) => {
             permit(Some(Right::Manage))?;
-            let (gateway, copies) = (ready(service).await?, path == "/clean");
+            let (gateway, copies) = (ready().await?, path == "/clean");
             let has_switched = gateway.replica().state.version() > 1;
             let offset = match (has_switched, copies) {
                 (true, _) => gateway
@@ -152,10 +145,9 @@ async fn route(
             };
             json(json!({ "offset": offset }))
         }
-        _ => {
-            let routes = "this port serves Kafka's clients, GET /health/live, /health/ready, \
-                          /metrics, /topics, /groups and /state, and POST /checkpoint and /clean";
-            Err(Failure(StatusCode::NOT_FOUND, routes.to_owned()))
+        (method, path) => {
+            let question = Question::new(permit(None)?, method == "POST", path, head.uri.query());
+            Ok((JSON, console::answer(service, &question).await?))
         }
     }
 }
@@ -163,11 +155,11 @@ async fn route(
 fn permit(
     service: &Service,
     head: &Parts,
-    certificate: Option<&Certificate>,
+    client: &Client<'_>,
     needs: Option<Right>,
-) -> Result<(), Failure> {
+) -> Result<Caller, Failure> {
     let (gate, forbidden) =
-        (&service.port.gate, |why: &str| Failure(StatusCode::FORBIDDEN, why.to_owned()));
+        (client.gate, |why: &str| Failure(StatusCode::FORBIDDEN, why.to_owned()));
     if head.headers.contains_key("origin") {
         return Err(forbidden("web pages may not use this port"));
     }
@@ -182,48 +174,10 @@ fn permit(
             "send a token or certificate that --access knows".to_owned(),
         )
     };
-    let (name, rights) = gate.identify(certificate, token).ok_or_else(unknown)?;
-    needs
-        .map_or(Ok(()), |right| rights.check_right(&name, right))
-        .map_err(|it| forbidden(&it.message))
-}
-
-async fn ready(service: &Service) -> Result<Arc<Gateway>, Failure> {
-    let gateway = service.gateway.borrow().clone().filter(|it| !it.presence.is_leaving());
-    let why = "the gateway waits for the log, reads it, or stops: its standard error says which";
-    let gateway = gateway.ok_or_else(|| unavailable(why))?;
-    match timeout(READY_WAIT, gateway.catch_up()).await {
-        Ok(Ok(())) => Ok(gateway),
-        _ => Err(unavailable("the gateway lags behind the log, or reaches no leader")),
-    }
-}
-
-/// Times in the log never fall, so after a clock that was ahead nothing gets older for a while.
-async fn clock_ahead(gateway: &Gateway) -> Option<String> {
-    /// Clocks that NTP sets differ by far less.
-    const AHEAD_MS_MAX: u64 = 3_600_000;
-    let log_ms = gateway.replica().state.clock.now_ms();
-    let own_ms = millis(UNIX_EPOCH.elapsed().ok()?);
-    (log_ms > own_ms + AHEAD_MS_MAX).then_some(())?;
-    // This machine's own clock may be the wrong one.
-    timeout(READY_WAIT, gateway.log.members()).await.ok()?.ok()?.log_ahead_ms?;
-    let hours = (log_ms - own_ms) / 3_600_000;
-    Some(format!(
-        "the log's time is {hours} h ahead, since a node's clock once was: until then no record \
-         expires by retention.ms. Limit topics by retention.bytes meanwhile"
-    ))
-}
-
-/// The first group that has lost records. It is named only to a caller who `may_know` it.
-fn loss(gateway: &Gateway, may_know: bool) -> Option<String> {
-    let groups = reports::groups(&gateway.replica());
-    let (group, (topic, count)) =
-        groups.iter().find_map(|it| Some((it, it.lost.first_key_value()?)))?;
-    let what = match may_know {
-        true => format!("group {:?} has lost {count} offsets of '{topic}'", group.name),
-        false => "a group has lost records".to_owned(),
-    };
-    Some(format!("{what}, which were deleted before it had read them: see `loglog-kafka groups`"))
+    let (name, rights) = gate.identify(client.certificate.as_ref(), token).ok_or_else(unknown)?;
+    let caller = Caller { name, rights, owner: client.slot.owner(), from: client.host.to_owned() };
+    needs.map_or(Ok(()), |right| caller.may(right))?;
+    Ok(caller)
 }
 
 /// The last entry that was applied, and a checksum that all gateways have at that entry.

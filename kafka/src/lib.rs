@@ -13,19 +13,23 @@
 #![warn(missing_docs)]
 
 mod announcer;
+mod audit;
 mod checkpoint;
 mod cleaning;
 mod command;
 mod compaction;
 mod connection;
+mod console;
 mod directory;
 mod error;
 mod folder;
 mod forgetting;
 mod gateway;
+mod health;
 mod http;
 mod legacy;
 mod limits;
+mod listeners;
 mod log_reads;
 mod metrics;
 mod options;
@@ -46,8 +50,7 @@ mod timers;
 mod upgrade;
 
 pub use error::GatewayError;
-pub use options::{Address, Options};
-pub use reports::{GroupReport, TopicReport};
+pub use options::{Address, Listener, Options};
 pub use server::Server;
 
 #[cfg(test)]
@@ -56,6 +59,8 @@ mod checkpoint_test;
 mod cleaning_test;
 #[cfg(test)]
 mod compaction_test;
+#[cfg(test)]
+mod console_test;
 #[cfg(test)]
 mod forgetting_test;
 #[cfg(test)]

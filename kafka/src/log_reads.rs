@@ -1,34 +1,60 @@
 //! Reads from the nodes the blocks and batches that a request needs.
 
+use std::sync::Arc;
+
 use loglog_client::Error;
 use loglog_gateway::blocks::{Block, ReadError, Row, load_bodies};
+use loglog_ingress::Owner;
 use tokio::time::timeout;
 
 use crate::cleaning::is_sound;
 use crate::error::{Code, Refusal, Verdict};
-use crate::gateway::{LOG_WAIT, timed_out};
-use crate::session::Session;
+use crate::gateway::{Gateway, LOG_WAIT, timed_out};
+use crate::service::Service;
 
-/// Makes the bodies of `rows` inline. After an error some are still in the log.
-pub(crate) async fn load(session: &Session, rows: Vec<&mut Row>) -> Verdict {
-    let reads = (&session.service.quotas.reads, session.owner());
-    within_time(session, load_bodies(&session.gateway.log, reads, rows, is_sound)).await
+/// Whose quotas a read counts against: a client's, or those of an operator's question.
+#[derive(Clone, Copy)]
+pub(crate) struct Asker<'a> {
+    pub(crate) gateway: &'a Arc<Gateway>,
+    pub(crate) service: &'a Service,
+    pub(crate) owner: Owner,
 }
 
-pub(crate) async fn rows_of(session: &Session, block: &Block) -> Verdict<Vec<Row>> {
-    let (gateway, reads) = (&session.gateway, (&session.service.quotas.reads, session.owner()));
-    Ok(within_time(session, gateway.blocks.rows_of(&gateway.log, reads, block)).await?.to_vec())
+impl Asker<'_> {
+    /// Runs `work`, which may unpack one batch, off the network's thread.
+    pub(crate) async fn unpacking<T: Send + 'static>(
+        self,
+        work: impl FnOnce() -> Verdict<T> + Send + 'static,
+    ) -> Verdict<T> {
+        let permit = self.service.quotas.unpacking.take(self.owner, 1).await;
+        let done = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            work()
+        });
+        done.await.map_err(|error| Refusal::new(Code::InvalidRecord, error))?
+    }
+}
+
+/// Makes the bodies of `rows` inline. After an error some are still in the log.
+pub(crate) async fn load(asker: Asker<'_>, rows: Vec<&mut Row>) -> Verdict {
+    let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
+    within_time(gateway, load_bodies(&gateway.log, reads, rows, is_sound)).await
+}
+
+pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Vec<Row>> {
+    let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
+    Ok(within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await?.to_vec())
 }
 
 /// Rule 6: the client gets an error, and asks again. By then the gateway knows where trimmed rows
 /// were copied.
 async fn within_time<T>(
-    session: &Session,
+    gateway: &Gateway,
     reading: impl Future<Output = Result<T, ReadError>>,
 ) -> Verdict<T> {
     timeout(LOG_WAIT, reading).await.map_err(|_| timed_out())?.map_err(|error| {
         if matches!(error, ReadError::Log(Error::Trimmed { .. })) {
-            session.gateway.note_missed_log();
+            gateway.note_missed_log();
         }
         Refusal::new(Code::KafkaStorageError, error)
     })

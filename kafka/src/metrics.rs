@@ -98,5 +98,5 @@ fn add_state(all: &mut Registry, gateway: &Gateway) {
         losses,
     );
     all.register("group_members", "Members of each group", members);
-    all.register("group_lag", "Offsets of a topic behind those that a group has committed", lags);
+    all.register("group_lag", "Offsets of a topic after those that a group has committed", lags);
 }

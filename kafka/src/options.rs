@@ -8,17 +8,28 @@ use std::str::FromStr;
 use clap::{Parser, value_parser};
 use serde::{Deserialize, Serialize};
 
+use crate::error::GatewayError;
+use crate::service::NewTopics;
+
 /// The settings of a gateway.
 #[derive(Clone, Debug, Parser)]
 pub struct Options {
     /// Where to answer Kafka's clients, and HTTP for health and metrics. With port 0 the system
-    /// chooses one
-    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:9092")]
-    pub listen: SocketAddr,
+    /// chooses one. Give one for each network of clients, in the same order on all gateways
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:9092", value_delimiter = ',')]
+    pub listen: Vec<SocketAddr>,
 
-    /// Where clients reach this gateway, if that is not the address of --listen
-    #[arg(long, value_name = "HOST:PORT")]
-    pub advertise: Option<Address>,
+    /// Where clients reach this gateway, if that is not the address of --listen. Give one for each
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
+    pub advertise: Vec<Address>,
+
+    /// An address of --listen that speaks no TLS, in spite of --serve-tls. May be repeated
+    #[arg(long, value_name = "IP:PORT", requires = "serve_tls")]
+    pub no_tls_at: Vec<SocketAddr>,
+
+    /// If there are any, they take the place of these three flags.
+    #[arg(skip)]
+    pub listeners: Vec<Listener>,
 
     /// The broker id that clients see. Each gateway needs its own
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]
@@ -34,6 +45,15 @@ pub struct Options {
     #[arg(value_parser = value_parser!(i32).range(1..=crate::limits::PARTITIONS_MAX as i64))]
     pub partitions: i32,
 
+    /// A setting that new topics get unless the client gives it, such as retention.ms=604800000. May
+    /// be repeated
+    #[arg(long, value_name = "NAME=VALUE")]
+    pub topic_default: Vec<String>,
+
+    /// Create no topic just because a client uses its name
+    #[arg(long)]
+    pub no_auto_create: bool,
+
     /// Speak TLS, with tls.crt and tls.key of this folder. Callers then need a token (--access), or
     /// a certificate of an authority in its ca.crt
     #[arg(long, value_name = "DIR")]
@@ -45,7 +65,7 @@ pub struct Options {
     pub access: Option<PathBuf>,
 
     /// Allow other machines without TLS, in a network of your own
-    #[arg(long, conflicts_with = "serve_tls")]
+    #[arg(long)]
     pub open: bool,
 
     /// Confirm that the trimmed part of the log had no topics, so that the first gateway can start
@@ -56,6 +76,27 @@ pub struct Options {
     /// For tests: the cleaner's sizes are those of a disk with 16 times this many bytes
     #[arg(long, value_name = "BYTES", hide = true)]
     pub cleaner_unit: Option<u64>,
+}
+
+/// A port for the clients of one network.
+#[derive(Clone, Debug)]
+pub struct Listener {
+    /// Where it listens.
+    pub listen: SocketAddr,
+    /// Where clients reach it, if that is another address.
+    pub advertise: Option<Address>,
+    /// Whether it speaks no TLS even if the gateway has certificates.
+    pub is_plain: bool,
+}
+
+impl Options {
+    /// Checks what can be checked without files and ports.
+    ///
+    /// # Errors
+    /// [`GatewayError::Options`] says what to change.
+    pub fn check(&self) -> Result<(), GatewayError> {
+        NewTopics::of(self).map(drop)
+    }
 }
 
 impl Default for Options {

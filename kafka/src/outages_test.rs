@@ -133,7 +133,7 @@ fn requests_that_waited_out_a_standstill_are_dropped_also_by_a_lone_gateway() {
 #[test]
 fn the_second_process_with_an_id_and_its_address_stops() {
     let first = Served::start();
-    let advertise = Some(first.address.parse().unwrap());
+    let advertise = vec![first.address.parse().unwrap()];
     let mut second =
         Served::start_on(first.log.clone(), Options { advertise, ..Options::default() });
     assert!(matches!(second.result(), Err(GatewayError::IdInUse { id: 1, .. })));
@@ -149,7 +149,7 @@ fn a_restarted_gateway_outlives_a_late_alive_of_its_predecessor() {
         block_on(log.client().as_service().append(alive)).unwrap();
     };
     predecessor();
-    let advertise = Some(address());
+    let advertise = vec![address()];
     let served = Served::start_on(log.clone(), Options { advertise, ..Options::default() });
     predecessor();
     let (gateway, mut seen) = (served.service.gateway.borrow().clone().unwrap(), Vec::new());
@@ -264,8 +264,12 @@ fn a_transactional_producer_is_woken_after_the_death_of_a_gateway() {
         client
     };
     let (mut consumer, producer) = (asking(0), asking(1));
+    let unused = served.connect("all");
     served.append(&alive(2, None));
     assert_closed(producer);
+    let later = served.connect("all");
+    assert_closed(unused);
+    assert_closed(later);
     assert!(served.commands().iter().any(|it| matches!(it, Command::Gone { id: 2, .. })));
     assert_eq!(consumer.ask(12, &MetadataRequest::default()).brokers.len(), 1);
 }

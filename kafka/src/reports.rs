@@ -1,85 +1,135 @@
 //! Topics and groups as an operator sees them. The field names are those of the JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use loglog_gateway::blocks::{Block, Row, Sequence};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-use crate::replica::Replica;
+use crate::replica::{Bounds, Replica};
+use crate::state::group::Group;
+use crate::state::topics::{PartitionId, Topic};
 
 /// A topic.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct TopicReport {
+#[derive(Debug, Serialize)]
+pub(crate) struct TopicReport {
     /// Its name.
-    pub name: String,
+    pub(crate) name: String,
     /// The number of its partitions.
-    pub partitions: i32,
+    pub(crate) partitions: i32,
     /// The offsets from start to end in all of them. Markers and compacted records count, too.
-    pub offsets: u64,
+    pub(crate) offsets: u64,
     /// Whether it is compacted or endless.
-    pub kept: bool,
+    pub(crate) kept: bool,
     /// The bytes of its batches. Those from before the switch count once they lie in blocks.
-    #[serde(default)]
-    pub bytes: u64,
+    pub(crate) bytes: u64,
     /// The oldest offset of the log that it needs. An archive may be shortened up to there.
-    #[serde(default)]
-    pub oldest_log_offset: Option<u64>,
+    pub(crate) oldest_log_offset: Option<u64>,
     /// What was set for it.
-    pub settings: BTreeMap<String, String>,
+    pub(crate) settings: BTreeMap<String, String>,
 }
 
 /// A consumer group.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GroupReport {
+#[derive(Debug, Serialize)]
+pub(crate) struct GroupReport {
     /// Its `group.id`.
-    pub name: String,
+    pub(crate) name: String,
     /// Kafka's name for its state, such as `Stable`.
-    pub state: String,
+    pub(crate) state: String,
     /// The number of its members.
-    pub members: usize,
-    /// By topic: the offsets behind the committed ones, in the partitions that have one.
-    pub lag: BTreeMap<String, u64>,
+    pub(crate) members: usize,
+    /// By topic: the offsets after the committed ones. A partition without a commit counts whole.
+    pub(crate) lag: BTreeMap<String, u64>,
     /// By topic: the offsets that were deleted before the group had committed them.
-    #[serde(default)]
-    pub lost: BTreeMap<String, u64>,
+    pub(crate) lost: BTreeMap<String, u64>,
 }
 
-pub(crate) fn topics(replica: &Replica) -> Vec<TopicReport> {
-    let reports = replica.state.topics.all().iter().map(|(name, topic)| {
-        let bounds = topic.partition_ids().filter_map(|id| replica.bounds_of(id));
-        let set = topic.settings.all().filter(|(.., is_set)| *is_set);
-        let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
-        let blocks = || sequences().flat_map(|it| it.blocks(0));
-        let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
-        let loose_bytes: u64 = sequences().map(Sequence::loose_bytes).sum();
-        TopicReport {
-            bytes: loose_bytes + blocks().map(|it| u64::from(it.summary.body_bytes)).sum::<u64>(),
-            oldest_log_offset: blocks().map(Block::extent).chain(pointers).map(|it| it.start).min(),
-            name: name.clone(),
-            partitions: topic.partitions,
-            offsets: bounds.map(|it| it.end.abs_diff(it.start)).sum(),
-            kept: topic.settings.is_kept(),
-            settings: set.map(|(name, value, _)| (name.to_owned(), value.to_owned())).collect(),
+/// Where a group stands in a partition.
+#[derive(Debug, Serialize)]
+pub(crate) struct Place {
+    #[serde(skip)]
+    pub(crate) id: PartitionId,
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) committed: Option<i64>,
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+    lag: u64,
+    lost: u64,
+}
+
+impl Place {
+    pub(crate) fn new(
+        replica: &Replica,
+        topic: &str,
+        id: PartitionId,
+        committed: Option<i64>,
+    ) -> Option<Self> {
+        let Bounds { start, end, .. } = replica.bounds_of(id)?;
+        let lag = end.abs_diff(committed.unwrap_or(start).max(start).min(end));
+        let lost =
+            committed.filter(|it| (0..start).contains(it)).map_or(0, |it| start.abs_diff(it));
+        let (topic, partition) = (topic.to_owned(), id.index);
+        Some(Self { id, topic, partition, committed, start, end, lag, lost })
+    }
+}
+
+pub(crate) fn topic(replica: &Replica, name: &str, topic: &Topic) -> TopicReport {
+    let bounds = topic.partition_ids().filter_map(|id| replica.bounds_of(id));
+    let set = topic.settings.all().filter(|(.., is_set)| *is_set);
+    let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
+    let blocks = || sequences().flat_map(|it| it.blocks(0));
+    let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
+    let loose_bytes: u64 = sequences().map(Sequence::loose_bytes).sum();
+    TopicReport {
+        bytes: loose_bytes + blocks().map(|it| u64::from(it.summary.body_bytes)).sum::<u64>(),
+        oldest_log_offset: blocks().map(Block::extent).chain(pointers).map(|it| it.start).min(),
+        name: name.to_owned(),
+        partitions: topic.partitions,
+        offsets: bounds.map(|it| it.end.abs_diff(it.start)).sum(),
+        kept: topic.settings.is_kept(),
+        settings: set.map(|(name, value, _)| (name.to_owned(), value.to_owned())).collect(),
+    }
+}
+
+/// All partitions of the topics in which the group has committed, or to which its members
+/// subscribe. `names` are those of the topics, by their ids.
+pub(crate) fn places(
+    replica: &Replica,
+    names: &BTreeMap<u64, &str>,
+    name: &str,
+    group: &Group,
+) -> Vec<Place> {
+    let state = &replica.state;
+    let subscribed = group.subscribed_topics().unwrap_or_default().into_iter();
+    let committed = state.offsets.of(name).filter_map(|(id, _)| names.get(&id.topic).copied());
+    let topics: BTreeSet<&str> = committed.chain(subscribed).collect();
+    let ids = topics.into_iter().flat_map(|it| state.topics.get(it)).flat_map(Topic::partition_ids);
+    let mut offsets: BTreeMap<_, _> = ids.map(|id| (id, None)).collect();
+    offsets.extend(state.offsets.of(name).map(|(id, it)| (id, Some(it.offset))));
+    let place = |(id, committed): (PartitionId, _)| {
+        Place::new(replica, names.get(&id.topic)?, id, committed)
+    };
+    offsets.into_iter().filter_map(place).collect()
+}
+
+pub(crate) fn group(
+    replica: &Replica,
+    names: &BTreeMap<u64, &str>,
+    name: &str,
+    group: &Group,
+) -> GroupReport {
+    let (mut lag, mut lost) = (BTreeMap::new(), BTreeMap::new());
+    for place in places(replica, names, name, group) {
+        if place.lost > 0 {
+            *lost.entry(place.topic.clone()).or_default() += place.lost;
         }
-    });
-    reports.collect()
+        *lag.entry(place.topic).or_default() += place.lag;
+    }
+    let state = group.phase().kafka_name().to_owned();
+    GroupReport { name: name.to_owned(), state, members: group.members().len(), lag, lost }
 }
 
 pub(crate) fn groups(replica: &Replica) -> Vec<GroupReport> {
     let names = replica.state.topics.names_by_id();
-    let reports = replica.state.groups.all().iter().map(|(name, group)| {
-        let (mut lag, mut lost) = (BTreeMap::new(), BTreeMap::new());
-        for (id, position) in replica.state.offsets.of(name) {
-            if let Some((topic, bounds)) = names.get(&id.topic).zip(replica.bounds_of(id)) {
-                let next = position.offset.max(bounds.start).min(bounds.end);
-                *lag.entry((*topic).to_owned()).or_default() += bounds.end.abs_diff(next);
-                if (0..bounds.start).contains(&position.offset) {
-                    *lost.entry((*topic).to_owned()).or_default() += next.abs_diff(position.offset);
-                }
-            }
-        }
-        let state = group.phase().kafka_name().to_owned();
-        GroupReport { name: name.clone(), state, members: group.members().len(), lag, lost }
-    });
-    reports.collect()
+    replica.state.groups.all().iter().map(|(name, it)| group(replica, &names, name, it)).collect()
 }

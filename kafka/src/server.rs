@@ -6,28 +6,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
-use loglog_client::Client;
+use futures_util::future::{BoxFuture, OptionFuture, select_all};
+use loglog_client::{Client, PartReport};
 use loglog_gateway::runner::{self, Life, Remedy};
-use loglog_gateway::{Gate, Port, cleaner};
+use loglog_gateway::{Port, cleaner};
+use loglog_ingress::console::Console;
 use loglog_ingress::limits::BACKLOG;
 use loglog_ingress::{ConnectionTasks, Incoming};
 use redb::Durability;
 use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::announcer::Announcer;
 use crate::command::Command;
 use crate::error::GatewayError;
 use crate::folder::Folder;
 use crate::gateway::Gateway;
+use crate::listeners::{self, Entrance};
 use crate::options::{Address, Options};
-use crate::presence::{DRAIN, Presence};
+use crate::presence::{ALIVE_INTERVAL, DRAIN, GONE_AFTER, Presence};
 use crate::replica::Replica;
 use crate::service::Service;
 use crate::store::Store;
-use crate::{connection, legacy, retention, timers, upgrade};
+use crate::{connection, health, legacy, retention, timers, upgrade};
 
 /// How long a stop waits for the log, and again for connections.
 const GRACE: Duration = Duration::from_secs(2);
@@ -36,8 +38,11 @@ const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 /// A gateway that listens.
 pub struct Server {
-    incoming: Incoming,
-    address: SocketAddr,
+    incoming: Vec<(Incoming, Entrance)>,
+    /// Where each listens.
+    bound: Vec<SocketAddr>,
+    /// Names it to the leader.
+    report: PartReport,
     runner: Runner,
 }
 
@@ -45,7 +50,8 @@ pub struct Server {
 struct Runner {
     log: Client,
     options: Options,
-    advertised: Address,
+    /// One for each listener.
+    advertised: Vec<Address>,
     folder: Folder,
     service: Arc<Service>,
 }
@@ -57,34 +63,41 @@ impl Server {
     /// # Errors
     /// [`GatewayError`] says what to change.
     pub fn new(log: Client, options: Options, logger: Logger) -> Result<Self, GatewayError> {
-        let address = options.listen;
-        if !address.ip().is_loopback() && options.serve_tls.is_none() && !options.open {
-            return Err(GatewayError::Unprotected { address });
+        let planned = listeners::plan(&options)?;
+        let gates = planned.iter().map(|(_, it)| &it.gate);
+        let main = gates.min_by_key(|it| it.tls().is_none()).expect("there is a listener");
+        let port = Port::new(Arc::clone(main));
+        let (mut incoming, mut bound, mut advertised) = (Vec::new(), Vec::new(), Vec::new());
+        for (listener, entrance) in planned {
+            let refused = |source| GatewayError::Listen { address: listener.listen, source };
+            let (own, address) = Port::listen(listener.listen, &entrance.gate).map_err(refused)?;
+            incoming.push((own, entrance));
+            bound.push(address);
+            advertised.push(listener.advertised(address));
         }
-        if address.ip().is_unspecified() && options.advertise.is_none() {
-            return Err(GatewayError::NotAdvertised { address });
-        }
-        let port = Port::new(Arc::new(Gate::open(
-            options.serve_tls.as_deref(),
-            options.access.as_deref(),
-        )?));
-        let (incoming, address) =
-            port.listen(address).map_err(|source| GatewayError::Listen { address, source })?;
-        let own = Address { host: address.ip().to_string(), port: address.port() };
+        let mut report = PartReport::new(cleaner::KAFKA, options.id.to_string());
+        let scheme = if incoming[0].1.gate.tls().is_some() { "https" } else { "http" };
+        report.url = Some(format!("{scheme}://{}", advertised[0]));
         let runner = Runner {
             log,
-            advertised: options.advertise.clone().unwrap_or(own),
+            advertised,
             folder: Folder::lock(&options.data)?,
-            service: Arc::new(Service::new(port, &options, logger)),
+            service: Arc::new(Service::new(port, &options, logger)?),
             options,
         };
-        Ok(Self { incoming, address, runner })
+        Ok(Self { incoming, bound, report, runner })
     }
 
-    /// Where it listens.
+    /// What it shows to operators.
     #[must_use]
-    pub const fn address(&self) -> SocketAddr {
-        self.address
+    pub fn console(&self) -> Arc<dyn Console> {
+        Arc::clone(&self.runner.service) as _
+    }
+
+    /// Where each of its listeners listens.
+    #[must_use]
+    pub fn addresses(&self) -> &[SocketAddr] {
+        &self.bound
     }
 
     #[cfg(test)]
@@ -116,23 +129,28 @@ impl Server {
     }
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let Self { mut incoming, runner, .. } = self;
+        let Self { mut incoming, report, runner, .. } = self;
         let (service, logger) = (&runner.service, runner.service.logger.clone());
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&service.port.scheduler).run());
-        helpers.spawn(Arc::clone(&service.port.gate).watch(move |why| warn!(logger, "{}", why)));
+        let mut gates: Vec<_> = incoming.iter().map(|(_, it)| Arc::clone(&it.gate)).collect();
+        gates.sort_by_key(Arc::as_ptr);
+        gates.dedup_by_key(|it| Arc::as_ptr(it));
+        for (gate, logger) in gates.into_iter().zip(std::iter::repeat(logger)) {
+            helpers.spawn(gate.watch(move |why| warn!(logger, "{}", why)));
+        }
         let mut connections = ConnectionTasks::new(service.port.table.clone());
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
         let serving = async {
             tokio::select! {
                 error = runner::run(Running(&runner, &mut applying)) => return Err(error),
+                never = Box::pin(health::report(service, &runner.log, &report)) => match never {},
                 () = stop => {}
             }
             let gateway = service.gateway.borrow().clone();
-            if let Some(gateway) = &gateway {
-                drain(service, gateway).await;
-            }
+            let draining = OptionFuture::from(gateway.as_ref().map(|it| drain(service, it)));
+            tokio::join!(draining, runner.log.report_stop(report));
             Ok(gateway)
         };
         let gateway = tokio::select! {
@@ -151,24 +169,29 @@ impl Server {
 
 async fn accept(
     service: &Arc<Service>,
-    incoming: &mut Incoming,
+    incoming: &mut [(Incoming, Entrance)],
     connections: &mut ConnectionTasks,
 ) -> Infallible {
     let (mut current, mut is_serving) = (service.gateway.subscribe(), false);
     loop {
+        // So that a flood at one listener keeps no client of another waiting.
+        incoming.rotate_left(1);
+        let each = incoming
+            .iter_mut()
+            .map(|(it, entrance)| Box::pin(async { (it.next().await, entrance.clone()) }));
         let accepted = tokio::select! {
             biased;
             _ = current.changed() => None,
-            accepted = incoming.next() => Some(accepted),
+            (accepted, ..) = select_all(each) => Some(accepted),
         };
         match accepted {
-            Some(Ok(socket)) => connections.spawn(socket, |socket, slot| {
+            Some((Ok(socket), entrance)) => connections.spawn(socket, |socket, slot| {
                 let current = is_serving.then(|| current.clone());
-                connection::serve(Arc::clone(service), socket, slot, current)
+                connection::serve(Arc::clone(service), socket, (slot, entrance), current)
             }),
-            Some(Err(_)) => {}
+            Some((Err(_), _)) => {}
             None if std::mem::replace(&mut is_serving, current.borrow().is_some()) => {
-                close_waiting(incoming);
+                incoming.iter_mut().for_each(|(it, _)| close_waiting(it));
             }
             None => {}
         }
@@ -196,6 +219,14 @@ async fn drain(service: &Service, gateway: &Gateway) {
     if has_others && service.port.table.count() > 0 {
         info!(gateway.logger, "stopping: sending clients to the other gateways");
         sleep(DRAIN).await;
+    }
+}
+
+/// The addresses of further listeners are not stored, and come with each gateway's next `Alive`.
+async fn hear_all(gateway: &Gateway) {
+    let began = Instant::now();
+    while !gateway.replica().state.brokers.all_know(1) && began.elapsed() < GONE_AFTER {
+        sleep(ALIVE_INTERVAL / 10).await;
     }
 }
 
@@ -246,7 +277,7 @@ impl Runner {
     ) -> Result<Infallible, GatewayError> {
         let (log, logger) = (self.log.as_service(), self.service.logger.clone());
         info!(logger, "applying the log"; "from" => replica.end().get());
-        let presence = Presence::new(self.options.id, self.advertised.clone());
+        let presence = Presence::new(self.options.id, self.advertised[0].clone());
         let (gateway, inboxes) =
             Gateway::new(log, logger, presence, store, replica, self.options.cleaner_unit);
         applying.spawn(Arc::clone(&gateway).run(inboxes));
@@ -266,7 +297,8 @@ impl Runner {
     /// Catches up, and then does this gateway's share of the work.
     async fn take_part(&self, gateway: Arc<Gateway>) -> GatewayError {
         let end_connections = || self.service.gateway.send_modify(|_| {});
-        let mut announcer = Announcer::new(&gateway, &end_connections);
+        let mut announcer =
+            Announcer::new(&gateway, &end_connections).with_further(&self.advertised[1..]);
         loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
@@ -304,6 +336,9 @@ impl Runner {
             // tried again while the gateway serves.
             if gateway.replica().state.topics.all().is_empty() {
                 let _ = upgrade::switch_if_due(&gateway).await;
+            }
+            if self.advertised.len() > 1 {
+                hear_all(&gateway).await;
             }
             self.service.gateway.send_replace(Some(own()));
             tokio::select! {

@@ -11,9 +11,11 @@ use parking_lot::Mutex;
 use slog::{Logger, warn};
 use tokio::sync::watch;
 
+use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::metrics::Metrics;
 use crate::options::Options;
+use crate::settings::Settings;
 
 /// Clients repeat a refused request at once, which must not fill a disk.
 const REFUSALS_LOGGED_PER_SECOND: u32 = 20;
@@ -28,10 +30,30 @@ pub(crate) struct Service {
     pub(crate) logger: Logger,
     /// `None` while it catches up, and after the drain. Each change ends Kafka's connections.
     pub(crate) gateway: watch::Sender<Option<Arc<Gateway>>>,
-    pub(crate) default_partitions: i32,
+    pub(crate) new_topics: NewTopics,
     pub(crate) is_open: bool,
     /// When the present second began, and its refusals.
     refusals: Mutex<(Instant, u32)>,
+}
+
+/// What a topic gets that this gateway creates. They become its own settings, so a later change of
+/// the defaults deletes nothing.
+pub(crate) struct NewTopics {
+    pub(crate) partitions: i32,
+    pub(crate) settings: Settings,
+    /// Whether a client creates one by asking for its name.
+    pub(crate) on_first_use: bool,
+}
+
+impl NewTopics {
+    pub(crate) fn of(options: &Options) -> Result<Self, GatewayError> {
+        let mut settings = Settings::default();
+        for default in &options.topic_default {
+            let wrong = |why| GatewayError::Options(format!("--topic-default: {why}"));
+            settings.assign(default).map_err(wrong)?;
+        }
+        Ok(Self { partitions: options.partitions, settings, on_first_use: !options.no_auto_create })
+    }
 }
 
 /// A request takes them in this order, so that none waits for what a waiting one holds.
@@ -45,10 +67,10 @@ pub(crate) struct Quotas {
 }
 
 impl Service {
-    pub(crate) fn new(port: Port, options: &Options, logger: Logger) -> Self {
+    pub(crate) fn new(port: Port, options: &Options, logger: Logger) -> Result<Self, GatewayError> {
         let warnings = logger.clone();
         port.limits.warn_with(move |warning| slog::warn!(warnings, "{}", warning));
-        Self {
+        Ok(Self {
             quotas: Quotas {
                 frames: port.quota(counted::FRAMES, limits::FRAMES_QUOTA),
                 fields: port.quota(counted::FIELDS, limits::FIELDS_QUOTA),
@@ -61,10 +83,10 @@ impl Service {
             metrics: Metrics::new(),
             logger,
             gateway: watch::Sender::new(None),
-            default_partitions: options.partitions,
+            new_topics: NewTopics::of(options)?,
             is_open: options.open,
             refusals: Mutex::new((Instant::now(), 0)),
-        }
+        })
     }
 
     /// Logs what has happened to the client at `host`. The cause may quote that client.

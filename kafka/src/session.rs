@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use loglog_ingress::limits::kafka::UNUSED_MAX;
 use loglog_ingress::rights::Rights;
@@ -13,11 +13,16 @@ use loglog_platform::tls::Certificate;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
+use crate::audit;
 use crate::command::{Command, ProducerEpoch, Tenure};
+use crate::directory::Directory;
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
+use crate::listeners::Entrance;
+use crate::log_reads::Asker;
 use crate::service::{Current, Service};
 use crate::state::Outcome;
+use crate::state::brokers::Brokers;
 
 /// Several consumers may share a connection, and join at the same time.
 const OFFERED_IDS_MAX: usize = 64;
@@ -27,6 +32,8 @@ const UNUSED_IN_DRAIN: Duration = Duration::from_secs(1);
 /// How long a transaction's offsets may follow their announcement. A living gateway appends an
 /// `Alive` within this time, and librdkafka looks for another coordinator at most once a second.
 const OFFSETS_WAIT: Duration = Duration::from_millis(2500);
+/// For how long after a gateway has gone its clients open connections to its successors.
+const UNSETTLED: Duration = Duration::from_secs(15);
 
 /// Why a connection ends.
 #[derive(Debug)]
@@ -42,10 +49,10 @@ pub(crate) struct Session {
     pub(crate) host: String,
     /// How far the gateway had applied the log when the connection began.
     pub(crate) began_at: u64,
-    /// How many gateways it had seen go by then.
-    departures: u64,
+    opened: Instant,
     current: Current,
     slot: Slot,
+    entrance: Entrance,
     certificate: Option<Certificate>,
     memory: Mutex<Memory>,
 }
@@ -61,6 +68,8 @@ struct Memory {
     announced_offsets: Option<(i64, String)>,
     /// Whether the client has asked here for the coordinator of its transactions.
     is_transactional: bool,
+    /// Whether it has done more here than to greet and to log in.
+    is_used: bool,
     is_closed: bool,
 }
 
@@ -91,21 +100,21 @@ impl Session {
     pub(crate) fn new(
         service: Arc<Service>,
         current: Current,
-        slot: Slot,
+        (slot, entrance): (Slot, Entrance),
         certificate: Option<Certificate>,
         host: String,
     ) -> Option<Self> {
         let gateway = current.borrow().clone().filter(|_| is_unchanged(&current))?;
         let (began_at, memory) = (gateway.progress.applied().get(), Mutex::default());
-        let departures = gateway.replica().state.brokers.departures();
         Some(Self {
             service,
             gateway,
             host,
             began_at,
-            departures,
+            opened: Instant::now(),
             current,
             slot,
+            entrance,
             certificate,
             memory,
         })
@@ -121,7 +130,21 @@ impl Session {
     /// Appends a command of this connection, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
         self.admit()?;
-        self.gateway.submit(command).await
+        let Some(what) = audit::describe(&command) else {
+            return self.gateway.submit(command).await;
+        };
+        let who = self.caller().map(|(name, _)| name).unwrap_or_default();
+        audit::submit(&self.gateway, command, what, (&who, &self.host)).await
+    }
+
+    /// The gateways, at the addresses of this connection's network.
+    pub(crate) fn directory(&self, brokers: &Brokers) -> Directory {
+        let directory = self.gateway.presence.directory(brokers);
+        directory.with_addresses(|id| brokers.further_address(id, self.entrance.number))
+    }
+
+    pub(crate) fn asker(&self) -> Asker<'_> {
+        Asker { gateway: &self.gateway, service: &self.service, owner: self.owner() }
     }
 
     /// To be awaited while no request is open. The connection is closed when this is done.
@@ -161,15 +184,29 @@ impl Session {
     }
 
     /// The same, if the gateway that knew of the offsets has died. The client has then asked
-    /// elsewhere for that gateway's successor.
+    /// elsewhere for that gateway's successor, and has an unused connection to it. That one closes
+    /// later: if the first was the client's only other one, it had nobody to ask at that moment.
     async fn may_miss_offsets(&self) -> bool {
-        while self.memory.lock().is_transactional {
+        let Memory { is_transactional, is_used, .. } = *self.memory.lock();
+        if is_used && !is_transactional {
+            return false;
+        }
+        let margin = if is_used { Duration::ZERO } else { UNSETTLED };
+        loop {
             sleep(OFFSETS_WAIT).await;
-            if self.gateway.replica().state.brokers.departures() > self.departures {
-                return true;
+            let departed_at = self.gateway.replica().state.brokers.departed_at();
+            if departed_at.is_some_and(|at| at + margin > self.opened) {
+                break;
             }
         }
-        false
+        if !is_used {
+            sleep(2 * OFFSETS_WAIT).await;
+        }
+        true
+    }
+
+    pub(crate) fn note_use(&self) {
+        self.memory.lock().is_used = true;
     }
 
     pub(crate) fn note_transactional(&self) {
@@ -186,7 +223,7 @@ impl Session {
 
     /// The client's name and permissions by the files as they are now, if it is known.
     pub(crate) fn caller(&self) -> Option<(String, Rights)> {
-        let (gate, memory) = (&self.service.port.gate, self.memory.lock());
+        let (gate, memory) = (&self.entrance.gate, self.memory.lock());
         let (name, rights) = gate.identify(self.certificate.as_ref(), memory.token.as_deref())?;
         self.slot.identify(if name.is_empty() { self.owner() } else { Owner::name(&name) });
         self.slot.note_use(now_us());

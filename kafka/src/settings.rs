@@ -1,8 +1,10 @@
 //! The settings of a topic, under Kafka's names.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::LazyLock;
 
+use loglog_ingress::rights::Right;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Code, Refusal, Verdict, require};
@@ -74,6 +76,13 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settings(BTreeMap<String, String>);
 
+impl fmt::Display for Settings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let each = self.0.iter().map(|(name, value)| format!("{name}={}", value.escape_debug()));
+        f.write_str(&each.collect::<Vec<_>>().join(" "))
+    }
+}
+
 fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim)
 }
@@ -119,6 +128,14 @@ impl Settings {
         }
         self.0.insert(name.to_owned(), value.to_owned());
         Ok(())
+    }
+
+    /// Takes `name=value`. Without a value, it brings the default back.
+    pub(crate) fn assign(&mut self, text: &str) -> Verdict {
+        let wrong = || format!("write a setting as name=value, and not as '{text:.100}'");
+        let (name, value) =
+            text.split_once('=').ok_or_else(|| Refusal::new(Code::InvalidConfig, wrong()))?;
+        self.set(name.trim(), Some(value).filter(|it| !it.trim().is_empty()))
     }
 
     /// Adds the items of `change` to a setting that is a list, or removes them.
@@ -235,6 +252,12 @@ impl Settings {
         };
         (old.is_kept() && !self.is_kept())
             || limits(self).into_iter().zip(limits(old)).any(|(new, old)| new < old)
+    }
+
+    /// The permissions that a change from the `old` settings needs.
+    pub(crate) fn rights_to_replace(&self, old: &Self) -> impl Iterator<Item = Right> + use<> {
+        let trim = self.shortens(old).then_some(Right::Trim);
+        trim.into_iter().chain((!self.only_shortens(old)).then_some(Right::Manage))
     }
 
     /// Whether each setting that differs from the `old` ones lets records go earlier.

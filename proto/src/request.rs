@@ -12,6 +12,7 @@ use crate::ids::{ClusterId, RequestId, Sequence, WriterId};
 use crate::legacy;
 use crate::limits::{PAYLOAD_BYTES_MAX, WRITER_SEQUENCES_MAX};
 use crate::manage::Manage;
+use crate::parts::PartsRequest;
 use crate::position::Offset;
 use crate::versions::{PROTOCOL, Versions};
 
@@ -36,6 +37,7 @@ pub(crate) mod kind {
     pub(crate) const CHECK: u8 = 9;
     pub(crate) const OPEN_CURSOR: u8 = 10;
     pub(crate) const HOLDS: u8 = 11;
+    pub(crate) const PARTS: u8 = 12;
     pub(crate) const REPLY: u8 = 64;
     pub(crate) const REFUSED: u8 = 127;
 }
@@ -86,6 +88,7 @@ pub enum RequestBody {
     },
     OpenCursor(OpenCursor),
     Holds(Box<HoldRequest>),
+    Parts(Box<PartsRequest>),
 }
 
 /// Asks for a cursor's position, and creates the cursor if its name is new. The leader does both in
@@ -337,6 +340,11 @@ impl Request {
                 to.map(&**request);
                 to.finish();
             }
+            RequestBody::Parts(request) => {
+                let mut to = begin(out, kind::PARTS, 1);
+                to.map(&**request);
+                to.finish();
+            }
             RequestBody::Check { offset } => {
                 let mut to = begin(out, kind::CHECK, 1);
                 to.uint(offset.get());
@@ -360,7 +368,12 @@ impl Request {
     pub fn decode(frame: &Bytes) -> Result<Self, FrameError> {
         let (kind, id, mut from) = Reader::begin(frame)?;
         let body = match kind {
-            kind::HELLO | kind::FAULT | kind::MANAGE | kind::OPEN_CURSOR
+            kind::HELLO
+            | kind::FAULT
+            | kind::MANAGE
+            | kind::OPEN_CURSOR
+            | kind::HOLDS
+            | kind::PARTS
                 if frame.len() > SMALL_BYTES_MAX =>
             {
                 let message =
@@ -443,6 +456,9 @@ impl Request {
             }
             kind::HOLDS => {
                 return Ok(Self { id, body: RequestBody::Holds(Box::new(from.map("holds")?)) });
+            }
+            kind::PARTS => {
+                return Ok(Self { id, body: RequestBody::Parts(Box::new(from.map("parts")?)) });
             }
             kind::CHECK => {
                 from.expect(1)?;

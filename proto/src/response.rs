@@ -15,6 +15,7 @@ use crate::limits::{
     FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX, READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX,
 };
 use crate::manage::Managed;
+use crate::parts::PartStatus;
 use crate::position::{Offset, TermTag};
 use crate::request::kind;
 
@@ -50,6 +51,7 @@ pub enum ResponseBody {
     /// The position of the cursor that was opened.
     Cursor(Offset),
     Holds(Box<Holds>),
+    Parts(Vec<PartStatus>),
     Refused(Refusal),
 }
 
@@ -354,6 +356,11 @@ impl Response {
                 to.map(&**holds);
                 to.finish();
             }
+            ResponseBody::Parts(parts) => {
+                let mut to = begin(out, kind::PARTS, 1);
+                to.map(parts);
+                to.finish();
+            }
             ResponseBody::Cursor(offset) => {
                 let mut to = begin(out, kind::OPEN_CURSOR, 1);
                 to.uint(offset.get());
@@ -401,6 +408,7 @@ impl Response {
             kind::HOLDS => {
                 return Ok(Self { id, body: ResponseBody::Holds(Box::new(from.map("holds")?)) });
             }
+            kind::PARTS => return Ok(Self { id, body: ResponseBody::Parts(from.map("parts")?) }),
             kind::CHECK => {
                 return Ok(Self {
                     id,

@@ -8,23 +8,34 @@ use config::{Environment, File, FileFormat, Map, Source};
 use loglog_actors::NodeOptions;
 use loglog_platform::path::{Meant, meant, unquoted};
 use loglog_platform::text;
+use serde::Serialize;
 use toml::de::DeTable;
 use toml::{Table, Value};
 
-use super::NodeConfig;
 use super::error::{ConfigError, Layer};
+use super::{NodeConfig, PartsConfig};
 use crate::logging::Logging;
 
 /// The prefix of environment variables for the daemon. The client's have another one.
 const PREFIX: &str = "LOGLOGD";
 /// Between section and key in a variable's name, since keys contain single underscores.
 const SEPARATOR: &str = "__";
-const LIST: &str = "expected a list such as \
-    [{ id = 1, peer = \"host:19195\", client = \"host:19194\" }]";
+/// The keys whose values are lists, each with an example.
+const LISTS: [(&str, &str); 4] = [
+    ("cluster.nodes", r#"[{ id = 1, peer = "host:19195", client = "host:19194" }]"#),
+    (
+        "kafka.more_listeners",
+        r#"[{ listen = "0.0.0.0:9093", advertise = "host:9093", tls = false }]"#,
+    ),
+    ("kafka.topic_defaults", r#"["retention.ms=604800000"]"#),
+    ("streams.allow_origins", r#"["https://app.example"]"#),
+];
+/// Of these, a flag or a variable may give the texts without brackets, with blanks in between.
+const TEXT_LISTS: [&str; 2] = ["kafka.topic_defaults", "streams.allow_origins"];
 /// The default file has some thousand bytes.
 const FILE_BYTES_MAX: usize = 1 << 20;
 /// The keys whose values are paths.
-const PATHS: [&str; 4] = ["data.dir", "listen.unix", "tls.dir", "access.file"];
+const PATHS: [&str; 5] = ["data.dir", "listen.unix", "tls.dir", "access.file", "archive.url"];
 /// The keys whose values are not decimal, and the prefix of such numbers in TOML.
 const DIGITS: [(&str, &str); 2] = [("cluster.id", "0x"), ("listen.unix_mode", "0o")];
 
@@ -44,6 +55,8 @@ pub struct Sources {
 pub struct Effective {
     /// The configuration.
     pub config: NodeConfig,
+    /// What a daemon runs beside the node.
+    pub parts: PartsConfig,
     /// Of the keys that were set.
     origins: BTreeMap<String, Layer>,
     /// By the key or flag that each is about.
@@ -149,7 +162,7 @@ impl Effective {
 
     /// Every key with its value as it would be written in a file, and its origin.
     pub fn entries(&self) -> impl Iterator<Item = (String, String, &Layer)> {
-        sections(&self.config).into_iter().flat_map(move |(section, keys)| {
+        self.sections().into_iter().flat_map(move |(section, keys)| {
             let Value::Table(keys) = keys else { unreachable!("every key has a section") };
             keys.into_iter().map(move |(key, value)| {
                 let name = format!("{section}.{key}");
@@ -213,8 +226,11 @@ impl Effective {
     /// A text without the blanks, carriage returns and quotes that env files and flags bring along.
     fn cleaned(&mut self, key: &str, value: &Value) -> Result<Value, String> {
         let Value::String(text) = value else { return Ok(value.clone()) };
-        if !PATHS.contains(&key) {
-            return Ok(String::from_utf8_lossy(unquoted(text.as_bytes())).trim().into());
+        if !PATHS.contains(&key) || (key == "archive.url" && text.contains("://")) {
+            let text = String::from_utf8_lossy(unquoted(text.as_bytes()));
+            let is_list = TEXT_LISTS.contains(&key) && !text.trim().starts_with('[');
+            let items = || text.split_whitespace().collect::<Vec<_>>().into();
+            return Ok(if is_list { items() } else { text.trim().into() });
         }
         let path = self.path(key, text.into())?.into_os_string().into_string();
         path.map(Value::String).map_err(|path| format!("{path:?} is not UTF-8"))
@@ -227,7 +243,7 @@ impl Effective {
     ) -> Result<(), ConfigError> {
         for (key, value) in values {
             let layer = layer_of(&key);
-            let mut all = sections(&self.config);
+            let mut all = self.sections();
             let (section, name) = key.split_once('.').unwrap_or((&key, ""));
             let Some(place) = all.get_mut(section).and_then(|keys| keys.get_mut(name)) else {
                 let hint = hint(&key, &layer);
@@ -242,9 +258,10 @@ impl Effective {
             };
             let is_other_kind = !written.same_type(place);
             let before = std::mem::replace(place, written);
-            let problem = match all.try_into() {
-                Ok(config) if value.is_str() || !before.is_str() => {
-                    self.config = config;
+            let problem = match all.clone().try_into().and_then(|node| Ok((node, all.try_into()?)))
+            {
+                Ok(both) if value.is_str() || !before.is_str() => {
+                    (self.config, self.parts) = both;
                     self.origins.insert(key, layer);
                     continue;
                 }
@@ -253,7 +270,9 @@ impl Effective {
                 Err(_) if is_other_kind && before.is_integer() => {
                     "expected a whole number".to_owned()
                 }
-                Err(error) if before.is_array() => format!("{}; {LIST}", error.message()),
+                Err(error) if before.is_array() => {
+                    format!("{}; {}", error.message(), list_hint(&key))
+                }
                 Err(error) => error.message().to_owned(),
             };
             return Err(ConfigError::BadValue { key, value: value.to_string(), layer, problem });
@@ -313,7 +332,40 @@ impl Effective {
                 ));
             }
         }
-        Ok(())
+        self.parts.check(config).map_err(|(key, problem)| self.conflict(key, problem))
+    }
+
+    /// Refuses the keys of what only a daemon runs.
+    pub(crate) fn check_no_parts(&self) -> Result<(), ConfigError> {
+        let of_parts = Self::table(&PartsConfig::default());
+        let is_of_parts = |key: &str| {
+            key.split_once('.')
+                .and_then(|(section, name)| of_parts.get(section)?.get(name))
+                .is_some()
+        };
+        match self.origins.iter().find(|(key, _)| is_of_parts(key)) {
+            Some((key, layer)) => {
+                let hint = "only loglogd runs gateways and an archiver".to_owned();
+                Err(ConfigError::UnknownKey { key: key.clone(), layer: layer.clone(), hint })
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// The configuration as a file has it: sections with keys.
+    fn sections(&self) -> Table {
+        let mut sections = Self::table(&self.config);
+        for (name, keys) in Self::table(&self.parts) {
+            match (sections.get_mut(&name), keys) {
+                (Some(Value::Table(own)), Value::Table(more)) => own.extend(more),
+                (_, keys) => drop(sections.insert(name, keys)),
+            }
+        }
+        sections
+    }
+
+    fn table(settings: &impl Serialize) -> Table {
+        Table::try_from(settings).expect("settings have texts, numbers and lists")
     }
 
     fn conflict(&self, key: &'static str, problem: String) -> ConfigError {
@@ -374,13 +426,13 @@ fn is_service_link(name: &str, value: &Value) -> bool {
     }
 }
 
-/// The configuration as a file has it: sections with keys.
-fn sections(config: &NodeConfig) -> Table {
-    Table::try_from(config).expect("settings have texts, numbers and lists")
+fn list_hint(key: &str) -> String {
+    let example = LISTS.iter().find(|(name, _)| *name == key).map_or("[]", |(_, it)| it);
+    format!("expected a list such as {example}")
 }
 
 fn is_section(name: &str) -> bool {
-    sections(&NodeConfig::default()).contains_key(name)
+    Effective::default().sections().contains_key(name)
 }
 
 /// `value` as the file would have it in place of `current`: environment and flags have only texts,

@@ -359,3 +359,27 @@ fn the_advice_for_a_number_without_its_unit_works_and_removes_nothing_early() {
         load("", &[], &[&format!("{key}=\"{advice}\"")]).unwrap();
     }
 }
+
+#[test]
+fn a_listener_without_tls_needs_an_access_file_or_an_open_node() {
+    let file = "tls.dir = '/tls'\n[kafka]\nlisten = '10.0.0.1:9092'\n\
+        more_listeners = [{ listen = '10.0.0.1:9093', tls = false }]";
+    assert!(message(file, &[], &[]).contains("give it TLS or access.file"));
+    for cure in ["access.file=/access", "access.open=true"] {
+        load(file, &[], &[cure]).unwrap();
+    }
+    assert!(message("kafka.listen = '10.0.0.1:9092'", &[], &[]).contains("set tls.dir"));
+}
+
+#[test]
+fn only_a_single_node_serves_records_from_a_folder() {
+    let file = "archive = { url = '/archive', serve = true }";
+    load(file, &[], &[]).unwrap();
+    let cluster = format!(
+        "{file}\n[cluster]\nnodes = [\
+         {{ id = 1, peer = '127.0.0.1:1', client = '127.0.0.1:2' }},\
+         {{ id = 2, peer = '127.0.0.1:3', client = '127.0.0.1:4' }}]"
+    );
+    assert!(message(&cluster, &[], &[]).contains("object store"));
+    load(&cluster, &[], &["archive.url=s3://a/b"]).unwrap();
+}

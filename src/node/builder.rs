@@ -1,5 +1,5 @@
-//! Options for a node inside a program. All keys of `configs/default.toml` can be set. Unlike a
-//! daemon, it listens nowhere by default.
+//! Options for a node inside a program. All keys of `configs/default.toml` can be set, apart from
+//! those of gateways and the archiver. Unlike a daemon, it listens nowhere by default.
 
 use std::path::PathBuf;
 
@@ -128,6 +128,7 @@ impl NodeBuilder {
             config.listen.peer = config.listen.peer.or(own.peer.parse().ok());
             config.listen.client = config.listen.client.or(own.client.parse().ok());
         }
+        effective.check_no_parts()?;
         effective.check()?;
         let logger = logger.unwrap_or_else(|| Logger::root(Discard, o!()));
         effective.warnings().for_each(|warning| warn!(logger, "{warning}"));

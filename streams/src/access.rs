@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use hyper::{HeaderMap, StatusCode};
 use loglog_gateway::{Gate, bearer_token};
-use loglog_ingress::rights::{Right, names_an_address};
+use loglog_ingress::console::Caller;
+use loglog_ingress::rights::{Right, Rights, names_an_address};
 use loglog_platform::tls::Certificate;
 
 use crate::connections::Connection;
@@ -85,15 +86,22 @@ impl Access {
 
 impl Permit {
     pub(crate) fn check(&self) -> Result<(), Failure> {
-        self.check_rights().inspect(|()| self.connection.note_use())
+        self.check_rights().map(|_| self.connection.note_use())
     }
 
-    fn check_rights(&self) -> Result<(), Failure> {
+    /// Who asks, by the files as they are now.
+    pub(crate) fn caller(&self) -> Result<Caller, Failure> {
+        let (name, rights) = self.check_rights()?;
+        Ok(Caller { name, rights, owner: self.connection.owner(), from: self.connection.host() })
+    }
+
+    fn check_rights(&self) -> Result<(String, Rights), Failure> {
         let unknown =
             || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
         let caller = self.access.gate.identify(self.certificate.as_deref(), self.token.as_deref());
         let (name, rights) = caller.ok_or_else(unknown)?;
         let checked = self.needs.map_or(Ok(()), |right| rights.check_right(&name, right));
-        checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))
+        checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))?;
+        Ok((name, rights))
     }
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use loglog_client::{AppendError, Client};
+use loglog_client::{AppendError, Client, Offset};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -92,11 +92,11 @@ impl Appender {
         &self,
         entry: impl Into<Bytes>,
         is_marked: bool,
-    ) -> Result<(), AppendError> {
+    ) -> Result<Offset, AppendError> {
         self.contact.lock().in_flight += 1;
         let _in_flight = InFlight(self);
-        if is_marked { &self.as_service } else { &self.log }.append(entry).await?;
+        let appended = if is_marked { &self.as_service } else { &self.log }.append(entry).await?;
         self.contact.lock().answered_at = Some(Instant::now());
-        Ok(())
+        Ok(appended.offset)
     }
 }

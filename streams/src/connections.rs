@@ -1,5 +1,6 @@
 //! What the gateway's connections share: slots, the thread, and bytes in flight.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use loglog_gateway::Port;
@@ -27,6 +28,7 @@ pub(crate) enum Direction {
 pub(crate) struct Connection {
     among: Arc<Connections>,
     slot: Slot,
+    from: Option<SocketAddr>,
 }
 
 impl Connections {
@@ -35,8 +37,12 @@ impl Connections {
         Arc::new(Self { port, quotas })
     }
 
-    pub(crate) fn connection(self: &Arc<Self>, slot: Slot) -> Arc<Connection> {
-        Arc::new(Connection { among: Arc::clone(self), slot })
+    pub(crate) fn connection(
+        self: &Arc<Self>,
+        slot: Slot,
+        from: Option<SocketAddr>,
+    ) -> Arc<Connection> {
+        Arc::new(Connection { among: Arc::clone(self), slot, from })
     }
 }
 
@@ -48,6 +54,11 @@ impl Connection {
 
     pub(crate) fn owner(&self) -> Owner {
         self.slot.owner()
+    }
+
+    /// The client's IP address, for people.
+    pub(crate) fn host(&self) -> String {
+        self.from.map(|it| it.ip().to_canonical().to_string()).unwrap_or_default()
     }
 
     /// A caller with rights uses the connection.
@@ -79,7 +90,7 @@ mod tests {
         let all = Connections::new(Port::new(Arc::new(gate)));
         let take = |address: u8, direction| {
             let slot = all.port.table.admit(Owner::address([127, 0, 0, address].into())).unwrap();
-            all.connection(slot).credit(direction, u64::MAX).now_or_never()
+            all.connection(slot, None).credit(direction, u64::MAX).now_or_never()
         };
         let _share = [take(1, Direction::ToLog), take(1, Direction::ToLog)];
         assert!(take(1, Direction::ToLog).is_none());

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
-use std::io::{Write as _, stderr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -14,18 +13,21 @@ use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::{APPLY_TIMEOUT, Outcomes, Progress, WaitLists, contained, ready_entries};
 use loglog_ingress::Owner;
+use loglog_ingress::console::Caller;
 use loglog_proto::entry::PREFIX;
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use crate::access::Permit;
 use crate::appender::{Appender, HOLD_MAX};
 use crate::chunks::is_sound;
 use crate::command::{Action, Command, Create, Fork, RequestKey};
-use crate::connections::{Connection, Direction};
+use crate::connections::Direction;
 use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, Fetcher, ForkBase};
+use crate::notices::{tell, tell_deletion};
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
@@ -65,10 +67,6 @@ pub(crate) struct Gateway {
     cursor_trouble: Mutex<Option<String>>,
 }
 
-pub(crate) fn tell(text: &str) {
-    let _ = writeln!(stderr(), "loglog-streams: {text}");
-}
-
 /// Runs `work` on a thread that may wait for the disk.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
@@ -84,6 +82,14 @@ pub(crate) fn now_ms() -> u64 {
 pub(crate) fn command(path: &str, action: Action) -> Command {
     let now_ms = now_ms();
     Command { request: (now_ms, rand::random()), now_ms, path: path.to_owned(), pieces: 0, action }
+}
+
+fn note_deletion(path: &str, caller: &Caller, submitted: &Result<(Outcome, Offset), Failure>) {
+    match submitted {
+        Ok((Outcome::Refused(_), _)) => {}
+        Ok((_, at)) => tell_deletion(path, caller, Ok(*at)),
+        Err(failure) => tell_deletion(path, caller, Err(failure.to_string())),
+    }
 }
 
 impl Gateway {
@@ -315,24 +321,27 @@ impl Gateway {
         }
     }
 
-    /// Appends a command to the log, and waits until the store has carried it out.
-    async fn submit(&self, command: &Command, data: &[u8]) -> Result<Outcome, Failure> {
+    /// Appends a command to the log, and waits until the store has carried it out. Also returns the
+    /// offset of its entry.
+    async fn submit(&self, command: &Command, data: &[u8]) -> Result<(Outcome, Offset), Failure> {
         let outcome = self.outcomes.expect(command.request);
-        self.appender.append(command.encode(data), self.store.is_switched()).await?;
+        let at = self.appender.append(command.encode(data), self.store.is_switched()).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
         let outcome = timeout(APPLY_TIMEOUT, outcome.get()).await.ok().flatten();
-        outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))
+        Ok((outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))?, at))
     }
 
     /// Submits a client's command, which counts for the client's address until it is carried out.
     pub(crate) async fn submit_for(
         self: &Arc<Self>,
-        connection: &Connection,
+        permit: &Permit,
         command: &Command,
         data: Vec<u8>,
     ) -> Result<Outcome, Failure> {
+        let deleter =
+            matches!(command.action, Action::Delete).then(|| permit.caller()).transpose()?;
         let bytes = command.work_bytes() + data.len() as u64;
-        let credit = connection.credit(Direction::ToLog, bytes).await?;
+        let credit = permit.connection.credit(Direction::ToLog, bytes).await?;
         let until = Instant::now() + HOLD_MAX;
         self.appender.admit().await?;
         let late = |_| Failure::unavailable("this gateway still reads the log: try again");
@@ -346,7 +355,11 @@ impl Gateway {
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
         let submitted = tokio::spawn(async move {
             let _credit = credit;
-            gateway.submit(&command, &data).await
+            let submitted = gateway.submit(&command, &data).await;
+            if let Some(caller) = deleter {
+                note_deletion(&command.path, &caller, &submitted);
+            }
+            submitted.map(|(outcome, _)| outcome)
         });
         submitted.await.map_err(|error| Failure::new(StatusCode::GATEWAY_TIMEOUT, error))?
     }

@@ -12,7 +12,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::error::{GatewayError, StoreError};
-use crate::gateway::{Gateway, blocking, tell};
+use crate::gateway::{Gateway, blocking};
+use crate::notices::tell;
 use crate::options::Options;
 use crate::store::{Draft, Store};
 use crate::{checkpoint, upgrade, upkeep};

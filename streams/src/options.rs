@@ -12,6 +12,10 @@ pub struct Options {
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4437")]
     pub listen: SocketAddr,
 
+    /// The host at which others reach it, if it listens at all addresses.
+    #[arg(skip)]
+    pub host: Option<String>,
+
     /// The folder for this gateway's store. If it is lost, the gateway builds it again from the log
     #[arg(long, value_name = "DIR", default_value = "./loglog-streams-data")]
     pub data: PathBuf,

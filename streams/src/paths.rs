@@ -9,6 +9,8 @@ use crate::command::TEXT_BYTES_MAX;
 use crate::gateway::{Gateway, now_ms};
 use crate::reply::Failure;
 
+/// Each stream's path begins so.
+pub(crate) const ROOT: &str = "/v1/stream/";
 /// The protocol keeps this path, and all below it, for subscriptions (its section 6).
 const RESERVED: &str = "/v1/stream/__ds";
 /// What browsers escape in a path, with `%` and `\`. So most paths arrive in their normal form.
@@ -28,7 +30,7 @@ const ESCAPED: &AsciiSet = &CONTROLS
 
 /// One spelling for all that mean the same bytes. That includes `%2F` and `/`, since nginx turns
 /// one into the other.
-fn normal(spelled: &str) -> String {
+pub(crate) fn normal(spelled: &str) -> String {
     let bytes: Vec<u8> = percent_decode_str(spelled).collect();
     let normal = percent_encode(&bytes, ESCAPED).to_string();
     if normal.len() <= TEXT_BYTES_MAX { normal } else { spelled.to_owned() }

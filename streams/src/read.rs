@@ -110,7 +110,7 @@ async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Str
     let path = &paths::stored(gateway, path)?;
     let mut found = gateway.store.read(|view| view.at_path(path))?;
     if found.as_ref().is_some_and(|stream| stream.is_expired(now_ms())) {
-        gateway.submit_for(&permit.connection, &command(path, Action::Tick), Vec::new()).await?;
+        gateway.submit_for(permit, &command(path, Action::Tick), Vec::new()).await?;
         found = gateway.store.read(|view| view.at_path(path))?;
     }
     Ok(alive(found)?)

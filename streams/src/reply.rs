@@ -12,6 +12,7 @@ use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode};
 use loglog_client::AppendError;
 use loglog_gateway::blocks::ReadError;
+use loglog_ingress::console::Refused;
 
 use crate::error::StoreError;
 use crate::fetch::FetchError;
@@ -73,6 +74,24 @@ pub(crate) struct Failure {
     status: StatusCode,
     message: String,
     refusal: Option<Rejection>,
+}
+
+impl Display for Failure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.message.fmt(f)
+    }
+}
+
+impl From<Failure> for Refused {
+    fn from(failure: Failure) -> Self {
+        Self { status: failure.status.as_u16(), why: failure.message }
+    }
+}
+
+impl From<Refused> for Failure {
+    fn from(Refused { status, why }: Refused) -> Self {
+        Self::new(StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST), why)
+    }
 }
 
 impl Failure {

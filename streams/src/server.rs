@@ -15,8 +15,11 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_client::Client;
+use loglog_client::{Client, PartReport};
+use loglog_gateway::cleaner::STREAMS;
+use loglog_gateway::reporting::{self, Health};
 use loglog_gateway::{Folder, Port, metrics, runner};
+use loglog_ingress::console::{Answer, Console, Question};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::rights::Right;
@@ -32,14 +35,15 @@ use crate::access::Access;
 use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::error::GatewayError;
-use crate::gateway::{Gateway, tell};
+use crate::gateway::Gateway;
 use crate::headers;
 use crate::life::Runner;
 use crate::metrics::Metrics;
+use crate::notices::tell;
 use crate::options::Options;
 use crate::reply::{Failure, Reply};
 use crate::store::lock_folder;
-use crate::{read, write};
+use crate::{console, paths, read, write};
 
 /// How long a client may take to close, and a health check waits.
 const GRACE: Duration = Duration::from_secs(2);
@@ -94,7 +98,7 @@ impl Server {
         let access = Arc::new(Access::new(&options)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let port = Port::new(Arc::clone(&access.gate));
-        let (incoming, address) = port.listen(options.listen).map_err(refused)?;
+        let (incoming, address) = Port::listen(options.listen, &access.gate).map_err(refused)?;
         let routes = Arc::new(Routes {
             connections: Connections::new(port),
             gateway: watch::Sender::new(None),
@@ -121,6 +125,22 @@ impl Server {
         format!("{}://{}", self.routes.access.scheme(), self.address)
     }
 
+    /// What it shows to operators.
+    #[must_use]
+    pub fn console(&self) -> Arc<dyn Console> {
+        Arc::clone(&self.routes) as _
+    }
+
+    /// Names it to the leader.
+    fn report(&self) -> PartReport {
+        let host = self.options.host.as_ref().filter(|_| self.address.ip().is_unspecified());
+        let address =
+            host.map_or(self.address.to_string(), |it| format!("{it}:{}", self.address.port()));
+        let mut report = PartReport::new(STREAMS, &address);
+        report.url = Some(format!("{}://{address}", self.routes.access.scheme()));
+        report
+    }
+
     /// Waits for a node, and serves until `stop` is done. Then it drains its clients.
     ///
     /// # Errors
@@ -134,12 +154,15 @@ impl Server {
     }
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
+        let (report, serves, reporter) = (self.report(), self.ready(), self.log.clone());
         let Self { mut incoming, log, folder, options, routes, .. } = self;
         let port = &routes.connections.port;
+        let health = || async { routes.health().await.map_err(|it| it.to_string()) };
         let serving = async {
             let mut connections = ConnectionTasks::new(port.table.clone());
             tokio::select! {
                 never = routes.accept(&mut incoming, &mut connections) => match never {},
+                never = Box::pin(reporting::run(&reporter, &report, serves, health)) => match never {},
                 () = stop => {}
             }
             let _ = timeout(BACKLOG_AT_STOP, routes.accept(&mut incoming, &mut connections)).await;
@@ -149,7 +172,8 @@ impl Server {
             if let Ok(gateway) = routes.gateway() {
                 gateway.end_live_reads();
             }
-            let _ = timeout(DRAIN_MAX, connections.ended()).await;
+            let _ =
+                tokio::join!(timeout(DRAIN_MAX, connections.ended()), reporter.report_stop(report));
         };
         let mut helpers = JoinSet::new();
         helpers.spawn(Arc::clone(&port.scheduler).run());
@@ -164,6 +188,16 @@ impl Server {
     }
 }
 
+impl Console for Routes {
+    fn answer(self: Arc<Self>, question: Question) -> BoxFuture<'static, Answer> {
+        Box::pin(async move { console::answer(self.gateway(), &question).await })
+    }
+
+    fn metrics(&self) -> String {
+        self.metrics()
+    }
+}
+
 impl Routes {
     fn gateway(&self) -> Result<Arc<Gateway>, Failure> {
         let waits =
@@ -171,7 +205,7 @@ impl Routes {
         self.gateway.borrow().clone().ok_or_else(waits)
     }
 
-    async fn health(&self) -> Result<String, Failure> {
+    async fn health(&self) -> Result<Health, Failure> {
         let gateway = self.gateway()?;
         if gateway.is_stopping() {
             return Err(Failure::unavailable("the gateway stops"));
@@ -188,11 +222,13 @@ impl Routes {
                 "the gateway lags behind the log, or reaches no leader",
             ));
         };
-        let but = gateway
-            .trouble()
-            .or_else(|| self.access.gate.trouble())
-            .map(|why| format!(", but {why}"));
-        Ok(format!("ready{}", but.unwrap_or_default()))
+        let count = gateway.store.read(|view| view.paths.count())?;
+        let trouble = gateway.trouble().or_else(|| self.access.gate.trouble());
+        Ok(Health {
+            applied: gateway.progress.applied(),
+            summary: format!("streams {count}"),
+            trouble,
+        })
     }
 
     fn metrics(&self) -> String {
@@ -226,12 +262,12 @@ impl Routes {
         // Tokio reads a new socket before it has polled its events. It would then miss that the
         // client has hung up behind its request, and an abandoned write would be carried out.
         yield_now().await;
-        let mut socket = self.connections.port.prepare(socket, &slot).await?;
+        let mut socket = self.connections.port.prepare(socket, &slot, &self.access.gate).await?;
         let owner = slot.owner();
-        let connection = self.connections.connection(slot);
+        let connection = self.connections.connection(slot, socket.peer_addr());
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {
-            let answering = self.answer(request, certificate.clone(), &connection);
+            let answering = self.reply(request, certificate.clone(), &connection);
             Box::pin(async { Ok::<_, Infallible>(answering.await.0) })
         });
         let mut serving = Box::pin(
@@ -273,7 +309,7 @@ impl Routes {
         timeout(GRACE, connection.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
     }
 
-    async fn answer(
+    async fn reply(
         &self,
         request: Request<Incoming>,
         certificate: Option<Arc<Certificate>>,
@@ -328,12 +364,18 @@ impl Routes {
                 )
                 .body(include_str!("example.html"))),
             ("GET" | "HEAD", "/health/live") => Ok(ok.text("live")),
-            ("GET" | "HEAD", "/health/ready") => Ok(ok.text(self.health().await?)),
+            ("GET" | "HEAD", "/health/ready") => Ok(ok.text(self.health().await?.text())),
             ("GET" | "HEAD", "/metrics") => {
                 permit(None)?;
                 Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics()))
             }
-            _ if !path.starts_with("/v1/stream/") || path.len() > TEXT_BYTES_MAX => {
+            ("GET", "/streams" | "/stream" | "/messages") => {
+                let question =
+                    Question::new(permit(None)?.caller()?, false, path, head.uri.query());
+                let answer = console::answer(self.gateway(), &question).await?;
+                Ok(ok.with("content-type", "application/json").body(answer))
+            }
+            _ if !path.starts_with(paths::ROOT) || path.len() > TEXT_BYTES_MAX => {
                 let message =
                     format!("streams lie at /v1/stream/NAME, with up to {TEXT_BYTES_MAX} bytes");
                 Err(Failure::new(StatusCode::NOT_FOUND, message))

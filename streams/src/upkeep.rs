@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep};
 use crate::command::Command;
 use crate::error::{Damage, GatewayError, StoreError};
 use crate::fetch::ForkBase;
-use crate::gateway::{Gateway, SYNC_INTERVAL, tell};
+use crate::gateway::{Gateway, SYNC_INTERVAL};
+use crate::notices::tell;
 use crate::store::{Draft, Store};
 
 /// The wait after a failure, which may have cost a read of the whole log.

@@ -115,7 +115,7 @@ impl<'a> Upload<'a> {
     }
 
     async fn submit(&self, data: Vec<u8>) -> Result<Outcome, Failure> {
-        self.gateway.submit_for(&self.permit.connection, &self.command, data).await
+        self.gateway.submit_for(&self.permit, &self.command, data).await
     }
 
     /// Appends the body's pieces to the log, and returns the rest. `None` if there is no body.

@@ -7,13 +7,11 @@
 use std::fmt::{self, Display, Write as _};
 use std::time::Duration;
 
+use loglog_ingress::AUDIT_TAG;
 use loglog_runtime::seldom::Seldom;
 use slog::{Logger, info, o};
 
 use super::who::{Caller, Who};
-
-/// The `slog` tag of audit records that a flood of other records must not push out of a queue.
-pub const AUDIT_TAG: &str = "audit";
 
 /// The most bytes that are logged of a text from outside. A request may have 16 MiB.
 const LOGGED_MAX: usize = 300;

@@ -24,7 +24,6 @@ use parking_lot::{Mutex, RwLock};
 use slog::Logger;
 use tokio::sync::watch;
 
-pub use audit::AUDIT_TAG;
 use audit::Audit;
 pub(crate) use audit::{AuditedChange, Usage};
 pub(crate) use door::{Arrivals, Port};

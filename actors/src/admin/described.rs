@@ -106,6 +106,16 @@ metrics! {
         Near upload.bytes_max, clients have to wait.");
 }
 
+// Gateways and archivers.
+metrics! {
+    PARTS_RUNNING = plain("parts_running", "Gateways or archivers of the kind in the label `part` \
+        that report to the leader, wherever they run. Only the leader reports it.");
+    PART_FAILED = plain("part_failed", "1 while the part that this node runs hangs, or cannot \
+        start. /health/ready says why.");
+    ARCHIVE_LAG = bytes("archive_lag", "Log bytes that the archive with the cursor in the label \
+        `cursor` lacks. Only the leader reports it. If it keeps growing, check the archiver.");
+}
+
 // Parts of the program.
 metrics! {
     ACTOR_RESTARTS = plain("actor_restarts", "Restarts of this actor, alone or with its group. Its \

@@ -5,6 +5,7 @@
 //! Never:  counts load as illness: a node that is slow is ready.
 
 use std::net::SocketAddr;
+use std::time::Instant;
 
 use loglog_core::consensus::MemberRole;
 use loglog_proto::response::Severity;
@@ -46,11 +47,19 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     let worst = || {
         // A hold can still be ended without a loss, so it comes first.
         let cursor = hold(state).or_else(|| lost_cursor(state)).or_else(|| overdue(state));
-        let troubles = trouble().into_iter().chain(cursor).chain(state.access.trouble());
+        let parts = state.parts.trouble().into_iter().chain(reported(state));
+        let troubles =
+            trouble().into_iter().chain(cursor).chain(parts).chain(state.access.trouble());
         troubles.min_by_key(|(severity, _)| *severity != Severity::Error)
     };
     let (severity, why) = hindrance.or_else(worst).unzip();
     Health { ready, why, severity }
+}
+
+/// On the leader: what needs attention among the gateways and archivers of the log.
+fn reported(state: &NodeState) -> Option<(Severity, String)> {
+    let holds = state.view.holds();
+    state.roster.get(&state.view)?.trouble(holds.iter().map(|(_, name)| &**name), Instant::now())
 }
 
 /// The time that is left is not part of the sentence: each new sentence is logged.

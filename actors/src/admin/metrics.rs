@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::SystemTime;
 
 use loglog_core::{ConsensusStatus, Role};
+use loglog_proto::parts::PartKind;
 use loglog_runtime::histogram::Snapshot;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
@@ -23,7 +24,7 @@ use prometheus_client::registry::Registry;
 use super::answers::{self, MemberReport};
 use super::described::{self as metric, Metric};
 use super::health::{self, Health};
-use crate::admin::process;
+use crate::admin::{parts, process};
 use crate::state::NodeState;
 
 /// What [`Metrics::text`] is.
@@ -42,9 +43,9 @@ impl Metrics {
         Self(registry)
     }
 
-    /// Their values now.
-    pub(super) fn text(&self) -> String {
-        let mut text = String::new();
+    /// Their values now, behind those of the node's `parts`.
+    pub(super) fn text(&self, parts: &[String]) -> String {
+        let mut text: String = parts.iter().map(|it| it.trim_end_matches("# EOF\n")).collect();
         encode(&mut text, &self.0).expect("a text takes whatever is written to it");
         text
     }
@@ -60,6 +61,7 @@ impl Collector for NodeCollector {
         self.consensus(&mut out)?;
         self.peers(&mut out)?;
         self.clients(&mut out)?;
+        self.parts(&mut out)?;
         self.actors(&mut out)?;
         self.program(&mut out)
     }
@@ -157,6 +159,20 @@ impl NodeCollector {
         out.counter(&metric::READ, self.0.measures.read_bytes())?;
         out.gauge(&metric::WAITING_READS, waiting_reads.load(Relaxed))?;
         out.gauge(&metric::UPLOAD_BUFFER, upload_bytes.load(Relaxed))
+    }
+
+    fn parts(&self, out: &mut Out<'_>) -> fmt::Result {
+        let mut running = BTreeMap::new();
+        for part in parts::reported(&self.0).unwrap_or_default() {
+            if let Some(kind) = PartKind::of(&part.report.cursor) {
+                *running.entry(kind.section()).or_default() += u64::from(!part.is_silent);
+            }
+        }
+        out.gauges(&metric::PARTS_RUNNING, "part", running.into_iter())?;
+        let failed = self.0.parts.states().map(|(name, trouble)| (name, trouble.is_some().into()));
+        out.gauges(&metric::PART_FAILED, "part", failed)?;
+        let lags = parts::archive_lags(&self.0);
+        out.gauges(&metric::ARCHIVE_LAG, "cursor", lags.iter().map(|(name, lag)| (&**name, *lag)))
     }
 
     fn actors(&self, out: &mut Out<'_>) -> fmt::Result {

@@ -148,6 +148,7 @@ pub(super) fn cost(request: &Request) -> (usize, usize) {
         | RequestBody::Check { .. }
         | RequestBody::OpenCursor(_)
         | RequestBody::Holds(_)
+        | RequestBody::Parts(_)
         | RequestBody::Read(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status

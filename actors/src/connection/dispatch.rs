@@ -128,6 +128,7 @@ impl Connection {
                 RequestBody::Check { offset } => self.check(id, offset, ctx),
                 RequestBody::OpenCursor(open) => self.open_cursor(id, open, ctx),
                 RequestBody::Holds(request) => self.holds(id, *request, ctx),
+                RequestBody::Parts(request) => self.parts(id, *request),
             }
         }
         if !ends.is_empty() {

@@ -69,7 +69,7 @@ pub(crate) async fn order(
 }
 
 /// Only the leader contacts other nodes for an order, and only it knows the members' time.
-fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal> {
+pub(super) fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(), Refusal> {
     let Some(status) = view.consensus().filter(|status| status.role != Role::Leader) else {
         return Ok(());
     };

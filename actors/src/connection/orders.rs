@@ -1,9 +1,10 @@
 //! Orders: what operators and tests ask of a node through a connection: changes, checks, faults.
 
 use std::fmt::Display;
+use std::net::SocketAddr;
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actix::ActorFutureExt;
 use actix::AsyncContext;
@@ -15,6 +16,7 @@ use loglog_ingress::limits::client::SLOW_REQUEST_COST;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
+use loglog_proto::parts::PartsRequest;
 use loglog_proto::request::OpenCursor;
 use loglog_proto::response::ResponseBody;
 use loglog_proto::{Offset, RequestId};
@@ -23,7 +25,7 @@ use loglog_runtime::faults::{Fault, How};
 
 use super::batch::Held;
 use super::quotas::{Cost, Credit};
-use super::services::unavailable;
+use super::services::{Services, unavailable};
 use super::{Connection, manage};
 use crate::access::AuditedChange;
 use crate::messages::Ordered;
@@ -110,6 +112,20 @@ impl Connection {
             route.audit(change);
         }
         self.order(Ticket::new(&route, id), AdminRequest::Holds(request), false);
+    }
+
+    pub(super) fn parts(&mut self, id: RequestId, request: PartsRequest) {
+        let Services { state, identity, .. } = &*self.services;
+        let answer = manage::check_leads(&state.view, identity).and_then(|()| {
+            let (mut roster, now) =
+                (state.roster.get(&state.view).ok_or_else(unavailable)?, Instant::now());
+            let PartsRequest::Report(report) = request else { return Ok(roster.list(now)) };
+            let from = self.caller.from.parse::<SocketAddr>().map(|it| it.ip().to_canonical());
+            let host = from.ok().filter(|ip| !ip.is_loopback()).map(|ip| ip.to_string());
+            roster.note(report, host.unwrap_or_default(), state.view.committed(), now)?;
+            Ok(Vec::new())
+        });
+        self.reply(id, answer.map_or_else(ResponseBody::Refused, ResponseBody::Parts));
     }
 
     /// Takes the credit that an order holds until it is answered, or refuses it.

@@ -6,6 +6,7 @@ use actix::{ActorContext, AsyncContext, Handler, Message};
 use loglog_proto::WriterId;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, NameChange};
+use loglog_proto::parts::PartsRequest;
 use loglog_proto::request::RequestBody;
 use loglog_runtime::context::Ctx;
 
@@ -51,6 +52,9 @@ impl Connection {
             }
             RequestBody::OpenCursor(open) => self.check_name(&open.name),
             RequestBody::Holds(request) => request.name().map_or(Ok(()), |it| self.check_name(it)),
+            RequestBody::Parts(request) if let PartsRequest::Report(report) = &**request => {
+                self.check_name(&report.cursor)
+            }
             _ => Ok(()),
         }
     }

@@ -333,7 +333,9 @@ impl RequestReader {
             if !request.as_ref().is_ok_and(|request| is_append(&request.body)) {
                 answers += match &request {
                     Ok(Request {
-                        body: RequestBody::Hello { .. } | RequestBody::Status, ..
+                        body:
+                            RequestBody::Hello { .. } | RequestBody::Status | RequestBody::Parts(_),
+                        ..
                     }) => ANSWERS_AT_ONCE,
                     Ok(Request {
                         body:

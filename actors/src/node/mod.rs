@@ -17,6 +17,7 @@ mod options;
 mod trimmer;
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -65,6 +66,7 @@ use crate::messages::{ConsensusSlot, FetcherSlot, HandOver, InstallFailed};
 use crate::node::first_start::{form, open_peer_port};
 use crate::node::genesis::{peer_address, reached_at, reached_beside};
 use crate::node::trimmer::Trimmer;
+use crate::parts::Parts;
 use crate::peer::links::{LinkParts, Links};
 use crate::peer::pace::Pace;
 use crate::peer::parts::PeerParts;
@@ -176,7 +178,12 @@ impl Node {
         })
     }
 
-    async fn serve_until(mut self, mut stop: LocalBoxFuture<'_, ()>) -> Result<(), NodeError> {
+    async fn serve_until(mut self, stop: LocalBoxFuture<'_, ()>) -> Result<(), NodeError> {
+        let (state, log) = (Arc::clone(&self.state), self.log.clone());
+        let mut stop = pin!(async move {
+            stop.await;
+            state.parts.stop(&log).await;
+        });
         loop {
             tokio::select! {
                 biased;
@@ -212,6 +219,7 @@ impl Node {
         error!(self.log, "the node stops, since it cannot continue"; "reason" => %error);
         self.state.set_serving(false);
         self.stats.set_state(State::Failed);
+        self.state.parts.abandon();
         self.stop_repairing();
         self.local.close();
         self.listener.kill();
@@ -602,6 +610,8 @@ impl Node {
             faults: faults.clone(),
             are_faults_allowed: settings.debug.faults,
             access: Arc::clone(&access),
+            parts: Parts::new(&options.parts),
+            roster: Default::default(),
             clients: settings.listen.client,
             keep: settings.keep.clone(),
             config: options.config.clone(),
@@ -861,6 +871,10 @@ impl Node {
         faults.enlist(listener::NAME, &listener);
         let local = LocalPort::new(connections.clone(), Arc::clone(&services));
         let trimmer = Trimmer::spawn(&settings.keep, &services, &supervisor, &net);
+        if !options.parts.is_empty() {
+            let (port, place) = ((local.clone(), known.cluster), (supervisor, net.handle()));
+            spawn_here(Parts::start(Arc::clone(&state), port, place, log.clone()));
+        }
         state.set_serving(true);
         stats.set_state(State::Running);
         running.seen_to();

@@ -8,6 +8,7 @@ use loglog_storage::{OsVfs, Vfs};
 use tokio::sync::watch;
 
 use crate::admin::health::Health;
+use crate::parts::Part;
 use crate::settings::NodeSettings;
 use crate::state::LogControl;
 
@@ -29,6 +30,8 @@ pub struct NodeOptions {
     /// Each value makes the node read its certificates and its access file at once. Of the settings
     /// it takes only `access.open = false`.
     pub reloads: Option<watch::Receiver<NodeSettings>>,
+    /// What runs beside the node, as its clients.
+    pub parts: Vec<Arc<dyn Part>>,
     /// The program's version, as clients and the admin endpoint see it.
     pub version: &'static str,
 }
@@ -43,6 +46,7 @@ impl NodeOptions {
             log_control: None,
             health: None,
             reloads: None,
+            parts: Vec::new(),
             version,
             settings,
         }

@@ -79,6 +79,10 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
     let (mut retention, view) = (None, &services.state.view);
     let started = Instant::now();
     let mut advised = false;
+    // A new archiver saves its cursor first.
+    while services.state.parts.is_preparing() {
+        sleep(INTERVAL).await;
+    }
     loop {
         match trim(&mut retention, &mut advised, keep, started, &services, &log).await {
             Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),

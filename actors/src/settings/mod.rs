@@ -3,7 +3,7 @@
 //! `configs/default.toml` explains every key.
 
 pub mod units;
-mod written;
+pub mod written;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;

@@ -55,7 +55,7 @@ impl<T: Display + FromStr<Err: Display>> Written for AsText<T> {
 }
 
 /// A whole number from `MIN` to `MAX`.
-pub(super) struct Whole<const MIN: u32, const MAX: u32>;
+pub struct Whole<const MIN: u32, const MAX: u32>;
 
 impl<const MIN: u32, const MAX: u32> Written for Whole<MIN, MAX> {
     type Value = u32;
@@ -72,7 +72,7 @@ impl<const MIN: u32, const MAX: u32> Written for Whole<MIN, MAX> {
 }
 
 /// A size from `MIN` to `MAX` bytes, with its unit.
-pub(super) struct Size<const MIN: u64, const MAX: u64>;
+pub struct Size<const MIN: u64, const MAX: u64>;
 
 impl<const MIN: u64, const MAX: u64> Written for Size<MIN, MAX> {
     type Value = Length;
@@ -93,7 +93,7 @@ impl<const MIN: u64, const MAX: u64> Written for Size<MIN, MAX> {
 }
 
 /// A duration from `MIN` to `MAX` microseconds, with its unit.
-pub(super) struct Span<const MIN: u64, const MAX: u64>;
+pub struct Span<const MIN: u64, const MAX: u64>;
 
 impl<const MIN: u64, const MAX: u64> Written for Span<MIN, MAX> {
     type Value = Duration;
@@ -122,7 +122,7 @@ impl<const MIN: u64, const MAX: u64> Written for Span<MIN, MAX> {
 }
 
 /// A limit, or nothing for none.
-pub(super) struct Maybe<T>(PhantomData<T>);
+pub struct Maybe<T>(PhantomData<T>);
 
 impl<T: Written<Form = String>> Written for Maybe<T> {
     type Value = Option<T::Value>;
@@ -148,7 +148,7 @@ macro_rules! texts {
         $name:ident: $value:ty, $form:expr, $read:expr;
     )*) => {$(
         $(#[$about])*
-        pub(super) struct $name;
+        pub struct $name;
 
         impl Written for $name {
             type Value = $value;

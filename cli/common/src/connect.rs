@@ -53,7 +53,7 @@ pub fn is_encrypted() -> bool {
 }
 
 /// What the folder of --tls holds now, if there is one.
-pub(crate) fn credentials() -> io::Result<Option<Arc<Credentials>>> {
+pub fn credentials() -> io::Result<Option<Arc<Credentials>>> {
     let Some(dir) = TLS.get() else { return Ok(None) };
     Ok(Some(CredentialsDir::open(dir).map_err(io::Error::other)?.current()))
 }

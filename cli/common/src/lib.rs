@@ -9,6 +9,7 @@ pub mod arguments;
 pub mod connect;
 pub mod exit;
 pub mod gateway;
+pub mod gateway_http;
 pub mod output;
 pub mod signals;
 pub mod statuses;

@@ -58,6 +58,13 @@ fn shown(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).collect()
 }
 
+/// A name in quotes and with escapes, if it has blanks or characters that cannot be seen.
+pub fn quoted(name: &str) -> String {
+    let quoted = format!("{name:?}");
+    let is_plain = quoted.len() == name.len() + 2 && !name.contains(' ') && !name.is_empty();
+    if is_plain { name.to_owned() } else { quoted }
+}
+
 /// A number of things: `1 segment`, `2,000 segments`.
 pub fn counted(number: u64, one: &str, many: &str) -> String {
     format!("{} {}", grouped(number), if number == 1 { one } else { many })

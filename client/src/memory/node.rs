@@ -170,6 +170,7 @@ impl MemoryState {
             }
             RequestBody::Status => ResponseBody::Status(Box::new(self.status())),
             RequestBody::Upload(_) => ResponseBody::Uploaded,
+            RequestBody::Parts(_) => ResponseBody::Parts(Vec::new()),
             RequestBody::OpenCursor(open) => {
                 let Inner { model, names, .. } = &mut *self.lock();
                 return names.open(model, open, (to.clone(), id)).err().map(ResponseBody::Refused);

@@ -434,7 +434,7 @@ fn handle(
             }
         }
         RequestBody::Manage(manage) => shared.log.manage(shared.node, &manage),
-        RequestBody::OpenCursor(_) | RequestBody::Holds(_) => {
+        RequestBody::OpenCursor(_) | RequestBody::Holds(_) | RequestBody::Parts(_) => {
             ResponseBody::Refused(Refusal::new(Code::BadRequest, "unknown kind 10"))
         }
         RequestBody::Check { offset } => {

@@ -28,17 +28,24 @@ fn every_metric_of_dashboard_and_alerts_is_there() {
     let used: BTreeSet<String> = FILES.iter().flat_map(|name| names(&file(name))).collect();
     assert!(used.len() > 20, "{used:?}");
     // Some metrics are about certificates.
-    let Secured { cluster, certs: _certs } = Secured::start("access.open = true");
+    let Secured { cluster, certs: _certs } = Secured::start(
+        "access.open = true\nkafka.listen = '127.0.0.1:0'\nstreams.listen = '127.0.0.1:0'",
+    );
     let admin = cluster.admin(cluster.leader().0);
     let (told, _) =
-        within("a leader with both its peers", std::time::Duration::from_secs(30), || {
+        within("a leader with its peers and gateways", std::time::Duration::from_secs(30), || {
             let text = http::get(&admin, "/metrics").body;
-            (text.matches("\nloglog_peer_lag_bytes{").count() == 2).then_some(text)
+            let has_both = ["kafka", "streams"].map(|it| format!("\nloglog_{it}_live_bytes "));
+            let has_both = has_both.iter().all(|it| text.contains(it));
+            (has_both && text.matches("\nloglog_peer_lag_bytes{").count() == 2).then_some(text)
         });
     // Names as samples have them, suffixes included, and of metrics that have none at the moment.
     let told: BTreeSet<String> =
         told.lines().filter(|line| !line.starts_with("# HELP")).flat_map(names).collect();
-    let missing: Vec<&String> = used.difference(&told).collect();
+    // These appear with the first group, which the gateway's own tests have.
+    let of_groups = ["loglog_kafka_group_lag", "loglog_kafka_group_lost"];
+    let missing: Vec<&String> =
+        used.difference(&told).filter(|it| !of_groups.contains(&it.as_str())).collect();
     assert!(missing.is_empty(), "no node tells of {missing:?}");
 }
 

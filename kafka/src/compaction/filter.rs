@@ -87,8 +87,8 @@ impl Filter {
         let Some(key) = record.key else { return true };
         let offset = base + record.delta;
         let is_replaced = self.newest.get(&hash(key)).is_some_and(|it| *it > offset);
-        let stays = !(is_replaced || (record.is_tombstone && offset < self.tombstones_before));
-        self.has_new_tombstones |= stays && record.is_tombstone && offset >= self.clean_end;
+        let stays = !(is_replaced || (record.is_tombstone() && offset < self.tombstones_before));
+        self.has_new_tombstones |= stays && record.is_tombstone() && offset >= self.clean_end;
         stays
     }
 }

@@ -168,10 +168,10 @@ impl Pass {
         let Some(key) = record.key else { return true };
         let is_replaced =
             self.newest.get(&hash(key)).is_some_and(|it| *it > row.base + record.delta);
-        if is_replaced || (record.is_tombstone && row.at < self.job.tombstones_before) {
+        if is_replaced || (record.is_tombstone() && row.at < self.job.tombstones_before) {
             return false;
         }
-        if record.is_tombstone {
+        if record.is_tombstone() {
             self.tombstone_at.get_or_insert(row.at);
         }
         true

@@ -42,7 +42,10 @@ pub(crate) struct Record<'a> {
     pub(crate) delta: i64,
     pub(crate) timestamp: i64,
     pub(crate) key: Option<&'a [u8]>,
-    pub(crate) is_tombstone: bool,
+    /// `None` in a tombstone.
+    pub(crate) value: Option<&'a [u8]>,
+    /// Without their count.
+    headers: &'a [u8],
     encoded: &'a [u8],
 }
 
@@ -229,6 +232,18 @@ impl<'a> Batch<'a> {
     }
 }
 
+impl<'a> Record<'a> {
+    pub(crate) const fn is_tombstone(&self) -> bool {
+        self.value.is_none()
+    }
+
+    /// Each name and value.
+    pub(crate) fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
+        let mut rest = self.headers;
+        std::iter::from_fn(move || Some((take_bytes(&mut rest)??, take_bytes(&mut rest)?)))
+    }
+}
+
 fn take_record<'a>(from: &mut &'a [u8], first_timestamp: i64) -> Option<Record<'a>> {
     let before = *from;
     // The first byte has attributes, of which none is defined.
@@ -236,17 +251,12 @@ fn take_record<'a>(from: &mut &'a [u8], first_timestamp: i64) -> Option<Record<'
     let timestamp = first_timestamp.wrapping_add(take_number(fields, 64)?);
     let delta = take_number(fields, 32)?;
     let (key, value) = (take_bytes(fields)?, take_bytes(fields)?);
-    for _ in 0..u32::try_from(take_number(fields, 32)?).ok()? {
+    let (count, headers) = (u32::try_from(take_number(fields, 32)?).ok()?, *fields);
+    for _ in 0..count {
         let (_name, _value) = (take_bytes(fields)??, take_bytes(fields)?);
     }
     let encoded = &before[..before.len() - from.len()];
-    fields.is_empty().then_some(Record {
-        delta,
-        timestamp,
-        key,
-        is_tombstone: value.is_none(),
-        encoded,
-    })
+    fields.is_empty().then_some(Record { delta, timestamp, key, value, headers, encoded })
 }
 
 /// The inner `None` is Kafka's null.

@@ -119,19 +119,6 @@ impl Call<'_> {
         Ok((decode()?.0, Some(permit)))
     }
 
-    /// Runs `work`, which may unpack one batch, off the network's thread.
-    pub(super) async fn unpacking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> Verdict<T> + Send + 'static,
-    ) -> Verdict<T> {
-        let permit = self.session.service.quotas.unpacking.take(self.session.owner(), 1).await;
-        let done = tokio::task::spawn_blocking(move || {
-            let _permit = permit;
-            work()
-        });
-        done.await.map_err(|error| Refusal::new(Code::InvalidRecord, error))?
-    }
-
     /// What stands before a response of so many bytes.
     pub(super) fn header(&self, length: usize) -> BytesMut {
         // Its later version has a count of tagged fields.

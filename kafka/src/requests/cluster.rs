@@ -15,7 +15,7 @@ use crate::command::Command;
 use crate::directory::Directory;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
-use crate::settings::Settings;
+use crate::session::Session;
 use crate::state::topics::{Topic, check_name};
 
 /// After this time without the log, the gateway tells what it knows.
@@ -38,9 +38,9 @@ async fn catch_up(gateway: &Gateway, until: Instant) -> Verdict {
     timeout_at(until, gateway.catch_up()).await.map_err(|_| Code::LeaderNotAvailable)?
 }
 
-async fn directory(gateway: &Gateway) -> Directory {
-    let _ = catch_up(gateway, Instant::now() + WAIT).await;
-    gateway.presence.directory(&gateway.replica().state.brokers)
+async fn directory(session: &Session) -> Directory {
+    let _ = catch_up(&session.gateway, Instant::now() + WAIT).await;
+    session.directory(&session.gateway.replica().state.brokers)
 }
 
 pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> MetadataResponse {
@@ -49,7 +49,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     // Version 0 asks for all topics with an empty list.
     let wanted = request.topics.filter(|topics| call.version > 0 || !topics.is_empty());
     let wants_all = wanted.is_none();
-    let creates = request.allow_auto_topic_creation;
+    let creates = request.allow_auto_topic_creation && call.session.service.new_topics.on_first_use;
     let mut asked = Vec::new();
     for topic in distinct(wanted.unwrap_or_default(), |it| name_of(it).cloned().ok_or(it.topic_id))
     {
@@ -61,8 +61,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
         asked.push((topic, verdict));
     }
     let replica = gateway.replica();
-    let (all, directory) =
-        (&replica.state.topics, gateway.presence.directory(&replica.state.brokers));
+    let (all, directory) = (&replica.state.topics, call.session.directory(&replica.state.brokers));
     let names = std::cell::LazyCell::new(|| all.names_by_id());
     let answer = |(asked, verdict): (MetadataRequestTopic, Verdict)| {
         let (name, unknown) = match (name_of(&asked), asked.topic_id.as_u64_pair()) {
@@ -105,7 +104,8 @@ fn name_of(topic: &MetadataRequestTopic) -> Option<&TopicName> {
 
 /// Its refusal counts only if the topic does not exist afterwards.
 async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
-    let (gateway, partitions) = (&call.session.gateway, call.session.service.default_partitions);
+    let (gateway, new) = (&call.session.gateway, &call.session.service.new_topics);
+    let partitions = new.partitions;
     gateway.replica().state.topics.check_new(name, partitions)?;
     // A consumer waits for a missing topic, but would give up after a refused permission.
     require!(
@@ -115,7 +115,7 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
         call.name
     );
     let command =
-        Command::CreateTopic { name: name.to_owned(), partitions, settings: Settings::default() };
+        Command::CreateTopic { name: name.to_owned(), partitions, settings: new.settings.clone() };
     timeout_at(until, call.session.submit(command))
         .await
         .map_err(|_| Code::LeaderNotAvailable)?
@@ -156,7 +156,7 @@ pub(super) async fn find_coordinator(
             node_id: BrokerId(-1)
         });
     }
-    let directory = directory(&call.session.gateway).await;
+    let directory = directory(call.session).await;
     let id = directory.coordinator(&request.key);
     let address = &directory.all()[&id];
     message!(FindCoordinatorResponse {
@@ -181,7 +181,7 @@ pub(super) async fn describe(
             error_message: why(&verdict)
         });
     }
-    let directory = directory(&call.session.gateway).await;
+    let directory = directory(call.session).await;
     let brokers = directory.all().iter().map(|(id, address)| {
         message!(DescribeClusterBroker {
             broker_id: BrokerId(*id),

@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::*;
 use kafka_protocol::messages::*;
-use loglog_ingress::rights::Right;
 
 use super::{Call, distinct, text, why};
 use crate::command::Command;
@@ -83,15 +82,16 @@ fn describe_one(
 
 /// What tools ask a broker before they create topics or begin transactions.
 fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 9] {
+    let new_topics = &call.session.service.new_topics;
     [
-        ("auto.create.topics.enable", true.to_string()),
+        ("auto.create.topics.enable", new_topics.on_first_use.to_string()),
         ("default.replication.factor", 1.to_string()),
         ("delete.topic.enable", true.to_string()),
         ("group.max.session.timeout.ms", SESSION_MS.end().to_string()),
         ("group.min.session.timeout.ms", SESSION_MS.start().to_string()),
         ("log.cleanup.policy", "delete".to_owned()),
-        ("message.max.bytes", Settings::default().batch_bytes_max().to_string()),
-        ("num.partitions", call.session.service.default_partitions.to_string()),
+        ("message.max.bytes", new_topics.settings.batch_bytes_max().to_string()),
+        ("num.partitions", new_topics.partitions.to_string()),
         ("transaction.max.timeout.ms", TRANSACTION_MS_MAX.to_string()),
     ]
 }
@@ -176,12 +176,7 @@ async fn change(
         let topic = gateway.replica().state.topics.get(name)?.clone();
         let mut settings = topic.settings.clone();
         edit(&mut settings)?;
-        if settings.shortens(&topic.settings) {
-            call.may(Right::Trim)?;
-        }
-        if !settings.only_shortens(&topic.settings) {
-            call.may(Right::Manage)?;
-        }
+        settings.rights_to_replace(&topic.settings).try_for_each(|right| call.may(right))?;
         if only_validates {
             let state = &gateway.replica().state;
             return state.topics.check_settings(name, &settings, state.version());

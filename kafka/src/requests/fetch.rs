@@ -291,7 +291,9 @@ impl Plan {
 impl Unread {
     async fn read(&self, session: &Session) -> Verdict<Vec<Row>> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
-        for block in join_all(self.blocks.iter().map(|it| log_reads::rows_of(session, it))).await {
+        for block in
+            join_all(self.blocks.iter().map(|it| log_reads::rows_of(session.asker(), it))).await
+        {
             for row in block?.into_iter().filter(|row| row.last >= self.offsets.start) {
                 bytes += row.body.len();
                 let fits = bytes <= self.bytes_max || (self.is_first && rows.is_empty());
@@ -317,7 +319,7 @@ async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec
         }
     }
     let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows).collect();
-    let (loaded, mut bytes) = (log_reads::load(call.session, rows).await, 0);
+    let (loaded, mut bytes) = (log_reads::load(call.session.asker(), rows).await, 0);
     for partition in &mut partitions {
         let Ok(Fetched { rows, aborts, .. }) = partition else { continue };
         match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {

@@ -13,10 +13,9 @@ use super::fetch::READ_COMMITTED;
 use crate::error::{Code, Refusal, Verdict};
 use crate::gateway::Gateway;
 use crate::limits::BATCH_BYTES_MAX;
-use crate::log_reads;
+use crate::log_reads::{self, Asker};
 use crate::records::Batch;
 use crate::rows::{Body, Row};
-use crate::session::Session;
 use crate::state::topics::PartitionId;
 use crate::store::{StoreResult, View};
 
@@ -60,16 +59,30 @@ async fn find(
     reads_committed: bool,
 ) -> Verdict<Found> {
     let (id, bounds) = call.session.gateway.replica().find(topic, wanted.partition_index)?;
-    let offsets = bounds.start..bounds.end_for(reads_committed);
+    let (asker, offsets) = (call.session.asker(), bounds.start..bounds.end_for(reads_committed));
     match wanted.timestamp {
         LATEST => Ok((offsets.end, -1)),
         EARLIEST => Ok((offsets.start, -1)),
-        HIGHEST_TIMESTAMP => find_highest(call, id, offsets).await,
-        time @ 0.. => Ok(find_from(call, id, offsets, time).await?.map_or((-1, -1), |it| it.first)),
+        HIGHEST_TIMESTAMP => find_highest(asker, id, offsets).await,
+        time @ 0.. => {
+            Ok(find_from(asker, id, offsets, time).await?.map_or((-1, -1), |it| it.first))
+        }
         other => {
             Err(Refusal::new(Code::InvalidRequest, format!("timestamp {other} has no meaning")))
         }
     }
+}
+
+/// The first record in `offsets` with at least this timestamp, or else their end.
+pub(crate) async fn offset_at(
+    asker: Asker<'_>,
+    id: PartitionId,
+    offsets: Range<i64>,
+    time: i64,
+) -> Verdict<i64> {
+    Ok(find_from(asker, id, offsets.clone(), time.max(0))
+        .await?
+        .map_or(offsets.end, |it| it.first.0))
 }
 
 /// Of the records in one batch that are late enough.
@@ -79,23 +92,20 @@ struct Matches {
     highest: Found,
 }
 
-async fn find_highest(call: &Call<'_>, id: PartitionId, mut offsets: Range<i64>) -> Verdict<Found> {
-    let peak = call
-        .session
-        .gateway
-        .replica()
-        .state
-        .topics
-        .partitions()
-        .get(&id)
-        .map(|it| it.timestamp_peak);
-    if let Some(matches) = find_from(call, id, offsets.clone(), peak.unwrap_or_default()).await? {
+async fn find_highest(
+    asker: Asker<'_>,
+    id: PartitionId,
+    mut offsets: Range<i64>,
+) -> Verdict<Found> {
+    let peak =
+        asker.gateway.replica().state.topics.partitions().get(&id).map(|it| it.timestamp_peak);
+    if let Some(matches) = find_from(asker, id, offsets.clone(), peak.unwrap_or_default()).await? {
         return Ok(matches.first);
     }
     // That record is deleted or not decided yet. The last batch is a good start for the others.
-    let last = find_from(call, id, offsets.start.max(offsets.end - 2)..offsets.end, 0).await?;
+    let last = find_from(asker, id, offsets.start.max(offsets.end - 2)..offsets.end, 0).await?;
     let (mut best, mut time) = ((-1, -1), last.map_or(0, |it| it.highest.1));
-    while let Some(Matches { highest, .. }) = find_from(call, id, offsets.clone(), time).await? {
+    while let Some(Matches { highest, .. }) = find_from(asker, id, offsets.clone(), time).await? {
         (best, offsets.start, time) = (highest, highest.0 + 1, highest.1.saturating_add(1));
     }
     Ok(best)
@@ -103,34 +113,33 @@ async fn find_highest(call: &Call<'_>, id: PartitionId, mut offsets: Range<i64>)
 
 /// Looks into the first batch that has a record in `offsets` with at least this timestamp.
 async fn find_from(
-    call: &Call<'_>,
+    asker: Asker<'_>,
     id: PartitionId,
     mut offsets: Range<i64>,
     time: i64,
 ) -> Verdict<Option<Matches>> {
-    let quotas = &call.session.service.quotas;
-    let _permit = quotas.records.take(call.session.owner(), BATCH_BYTES_MAX).await;
+    let _permit = asker.service.quotas.records.take(asker.owner, BATCH_BYTES_MAX).await;
     loop {
-        let Some(mut row) = candidate(call.session, id, offsets.clone(), time).await? else {
+        let Some(mut row) = candidate(asker, id, offsets.clone(), time).await? else {
             return Ok(None);
         };
-        log_reads::load(call.session, vec![&mut row]).await?;
+        log_reads::load(asker, vec![&mut row]).await?;
         let from = std::mem::replace(&mut offsets.start, row.last + 1);
         // Its late records may be deleted or compacted.
-        if let Some(matches) = call.unpacking(move || look_into(&row, from, time)).await? {
+        if let Some(matches) = asker.unpacking(move || look_into(&row, from, time)).await? {
             return Ok(Some(matches));
         }
     }
 }
 
 /// The first row in `offsets` that has had a record with at least this timestamp.
-async fn candidate(
-    session: &Session,
+pub(crate) async fn candidate(
+    asker: Asker<'_>,
     id: PartitionId,
     mut offsets: Range<i64>,
     time: i64,
 ) -> Verdict<Option<Row>> {
-    let gateway = &session.gateway;
+    let gateway = asker.gateway;
     if gateway.replica().unsaved(id).is_some() {
         gateway.save(Durability::None).await?;
     }
@@ -160,7 +169,7 @@ async fn candidate(
                 None => return Ok(within(sequence.loose(offsets.start).find(is_late))),
             }
         };
-        if let Some(row) = log_reads::rows_of(session, &block).await?.iter().find(is_late) {
+        if let Some(row) = log_reads::rows_of(asker, &block).await?.iter().find(is_late) {
             return Ok(within(Some(row)));
         }
         offsets.start = block.summary.last + 1;

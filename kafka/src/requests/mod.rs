@@ -17,7 +17,7 @@ mod decode;
 mod fetch;
 mod fetch_answer;
 mod group_care;
-mod list_offsets;
+pub(crate) mod list_offsets;
 mod login;
 mod membership;
 mod offsets;
@@ -123,6 +123,7 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
     let unknown =
         || call.close("show a known certificate, or a token as the password of SASL/PLAIN");
     (call.name, call.rights) = session.caller().ok_or_else(unknown)?;
+    session.note_use();
     match call.key {
         ApiKey::Produce => produce::begin(call, frame).await,
         _ => route(call, frame),

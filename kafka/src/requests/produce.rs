@@ -110,7 +110,7 @@ async fn inspect(call: &Call<'_>, acks: i16, bytes: Bytes) -> Verdict<Inspected>
     require!((-1..=1).contains(&acks), InvalidRequiredAcks, "acks is {acks}: use 0, 1 or all");
     let is_quick = bytes.len() <= CHECKED_AT_ONCE_BYTES && !records::is_compressed(&bytes);
     let inspect = move || Batch::new(&bytes)?.inspect();
-    if is_quick { inspect() } else { call.unpacking(inspect).await }
+    if is_quick { inspect() } else { call.session.asker().unpacking(inspect).await }
 }
 
 /// Whether the batch counts as kept, as it can in version 1, if its settings allow the batch.

@@ -15,7 +15,6 @@ use super::{Call, distinct, each_of, text, why};
 use crate::command::Command;
 use crate::error::{Verdict, require};
 use crate::limits::PARTITIONS_MAX;
-use crate::settings::Settings;
 use crate::state::topics::Topics;
 
 /// In the place of a number of partitions it means the default, and in that of an offset the end.
@@ -49,12 +48,12 @@ async fn create_one(
 ) -> Verdict<CreatableTopicResult> {
     let (gateway, name) = (&call.session.gateway, topic.name.to_string());
     let partitions = match (topic.num_partitions, topic.assignments.len()) {
-        (UNSPECIFIED, 0) => call.session.service.default_partitions,
+        (UNSPECIFIED, 0) => call.session.service.new_topics.partitions,
         (UNSPECIFIED, assigned) => assigned.try_into().unwrap_or(i32::MAX),
         (number, _) => number,
     };
     gateway.replica().state.topics.check_new(&name, partitions)?;
-    let mut settings = Settings::default();
+    let mut settings = call.session.service.new_topics.settings.clone();
     topic.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))?;
     let configs = settings.all().map(|(name, value, is_set)| {
         message!(CreatableTopicConfigs {

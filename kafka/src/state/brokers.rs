@@ -1,6 +1,7 @@
 //! The living gateways, and which of them clients should ask for what.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use loglog_proto::crc32c;
 use serde::{Deserialize, Serialize};
@@ -15,8 +16,11 @@ pub(crate) struct Brokers {
     /// The version that each has announced since this process began. It is not stored, so apply
     /// must not read it.
     versions: BTreeMap<i32, u8>,
-    /// How many have gone since this process began. It is not stored either.
-    departures: u64,
+    /// The addresses of each one's listeners behind the first. They stay for a gateway that drains,
+    /// and are not stored either.
+    further: BTreeMap<i32, Vec<Address>>,
+    /// When this process last saw one go. It is not stored either.
+    departed_at: Option<Instant>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -28,7 +32,12 @@ pub(crate) struct Broker {
 
 impl Default for Brokers {
     fn default() -> Self {
-        Self { living: Table::new(b'B'), versions: BTreeMap::new(), departures: 0 }
+        Self {
+            living: Table::new(b'B'),
+            versions: BTreeMap::new(),
+            further: BTreeMap::new(),
+            departed_at: None,
+        }
     }
 }
 
@@ -77,8 +86,13 @@ impl Brokers {
         new.any(|(it, _)| choose(self.living.keys().copied(), topic, index) == Some(*it))
     }
 
-    pub(crate) const fn departures(&self) -> u64 {
-        self.departures
+    /// The address of a gateway's listener with this number, unless that is the first or missing.
+    pub(crate) fn further_address(&self, id: i32, listener: usize) -> Option<&Address> {
+        self.further.get(&id)?.get(listener.checked_sub(1)?)
+    }
+
+    pub(crate) const fn departed_at(&self) -> Option<Instant> {
+        self.departed_at
     }
 
     pub(crate) fn all_know(&self, version: u8) -> bool {
@@ -91,14 +105,16 @@ impl Brokers {
         at: u64,
         id: i32,
         address: Address,
-        version: u8,
+        data: &[u8],
     ) -> Verdict<Option<u64>> {
         let before = self.living.get(&id);
         require!(before.is_none_or(|it| it.address == address), DuplicateBrokerRegistration);
         let (first_alive_at, before) =
             (before.map_or(at, |it| it.first_alive_at), before.map(|it| it.alive_at));
         self.living.insert(id, Broker { address, alive_at: at, first_alive_at });
-        self.versions.insert(id, version);
+        let (version, further) = data.split_first().unwrap_or((&1, &[]));
+        self.versions.insert(id, *version);
+        self.further.insert(id, rmp_serde::from_slice(further).unwrap_or_default());
         Ok(before)
     }
 
@@ -106,7 +122,7 @@ impl Brokers {
     pub(super) fn gone(&mut self, id: i32, alive_at: Option<u64>) -> Option<Address> {
         self.living.get(&id).filter(|it| alive_at.is_none_or(|at| at == it.alive_at))?;
         self.versions.remove(&id);
-        self.departures += 1;
+        self.departed_at = Some(Instant::now());
         self.living.remove(&id).map(|it| it.address)
     }
 }

@@ -142,7 +142,7 @@ impl Group {
     }
 
     /// `None` if the members are no consumers, so that their subscriptions mean something else.
-    pub(super) fn subscribed_topics(&self) -> Option<BTreeSet<&str>> {
+    pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<&str>> {
         let mut topics = BTreeSet::new();
         for (_, subscription) in self.members.values().flat_map(|it| &it.offer.protocols) {
             // Every version begins with its number and a list of topics.

@@ -130,8 +130,7 @@ impl State {
         let mut outcome = Outcome { at, ..Outcome::default() };
         match command {
             Command::Alive { id, address, time } => {
-                let known = data.bytes.first().copied().unwrap_or(1);
-                outcome.alive_before = self.brokers.alive(at, id, address, known)?;
+                outcome.alive_before = self.brokers.alive(at, id, address, data.bytes)?;
                 time.into_iter().filter(|it| it.offset < at).for_each(|it| self.clock.note(it));
             }
             Command::Gone { id, alive_at } => {

@@ -1,6 +1,7 @@
 //! A whole gateway on a log in memory, with a socket and a thread of its own.
 
 use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::{Arc, Mutex, mpsc};
 use std::thread::{self, JoinHandle};
@@ -37,6 +38,8 @@ impl slog::Drain for Told {
 /// It knows the tokens `all`, and for each permission `only-…` and `no-…`.
 pub(crate) struct Served {
     pub(crate) address: String,
+    /// Of all listeners.
+    pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) log: MemoryLog,
     pub(crate) service: Arc<Service>,
     pub(crate) runtime: Handle,
@@ -76,13 +79,14 @@ impl Served {
             let (data, access) = (folder.path().join("data"), folder.path().join("access.toml"));
             std::fs::write(&access, access_file()).unwrap();
             std::fs::set_permissions(&access, PermissionsExt::from_mode(0o600)).unwrap();
-            let listen = "127.0.0.1:0".parse().unwrap();
+            let listen = vec!["127.0.0.1:0".parse().unwrap()];
             let options = Options { listen, data, access: Some(access), ..options };
             let server = Server::new(client, options, logger).unwrap();
-            let (ready, address, service) = (server.ready(), server.address(), server.service());
+            let (ready, address, service) =
+                (server.ready(), server.addresses().to_vec(), server.service());
             let until = async move {
                 ready.await;
-                tell.send((address.to_string(), service)).unwrap();
+                tell.send((address, service)).unwrap();
                 let _ = stopped.await;
             };
             server.serve(Box::pin(until)).await
@@ -90,8 +94,9 @@ impl Served {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let handle = runtime.handle().clone();
         let thread = Some(thread::spawn(move || runtime.block_on(serving)));
-        let (address, service) = started.recv_timeout(DEADLINE).unwrap();
-        Self { address, log, service, runtime: handle, told, stop: Some(stop), thread }
+        let (addresses, service): (Vec<SocketAddr>, _) = started.recv_timeout(DEADLINE).unwrap();
+        let address = addresses[0].to_string();
+        Self { address, addresses, log, service, runtime: handle, told, stop: Some(stop), thread }
     }
 
     pub(crate) fn gateway(&self) -> Arc<Gateway> {

@@ -5,14 +5,14 @@ use std::io::{self, Write as _, stdout};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use loglog_cli_common::admin;
-use loglog_cli_common::table::{grouped, table};
-use loglog_kafka::{Address, GroupReport, TopicReport};
+use loglog_cli::data::{groups, topics};
+use loglog_cli_common::exit::Stop;
+use loglog_cli_common::gateway_http::GatewayAt;
+use loglog_kafka::Address;
+use loglog_platform::read_token;
 use loglog_platform::tls::CredentialsDir;
-use loglog_platform::{Socket, read_token};
-use loglog_proto::certificates::HTTP_PROTOCOL;
+use loglog_proto::certificates::Token;
 use serde_json::Value;
-use tokio::time::timeout;
 
 const WAIT: Duration = Duration::from_secs(10);
 /// A checkpoint can have more than a GiB.
@@ -64,8 +64,8 @@ impl Command {
         };
         let text = match self {
             _ if args.json => format!("{answer:#}"),
-            Self::Topics(_) => topics(serde_json::from_value(answer)?),
-            Self::Groups(_) => groups(serde_json::from_value(answer)?),
+            Self::Topics(_) => topics::list(&answer),
+            Self::Groups(_) => groups::list(&answer),
             Self::Checkpoint(_) | Self::Clean(_) => answer["offset"].to_string(),
         };
         match writeln!(stdout(), "{}", text.trim_end()) {
@@ -77,77 +77,13 @@ impl Command {
 
 impl Args {
     async fn ask(&self, method: &str, path: &str, wait: Duration) -> Result<Value, Box<dyn Error>> {
-        let host = self.gateway.to_string();
-        let failed = |why: String| {
-            format!("no gateway answers at {host} ({why}): check --gateway and --tls")
-        };
         let token = self.token_file.as_deref().map(read_token).transpose()?;
         let tls = self.tls.as_deref().map(CredentialsDir::open).transpose()?;
-        let asking = async {
-            let socket = timeout(WAIT, self.connect(tls)).await??;
-            let is_local =
-                socket.peer_addr().is_some_and(|it| it.ip().to_canonical().is_loopback());
-            if token.is_some() && !is_local && !socket.is_encrypted() {
-                return Err(io::Error::other("a token is sent to another machine only with TLS"));
-            }
-            admin::exchange(socket, admin::request(method, &host, path, token.as_deref())?, wait)
-                .await
-        };
-        match asking.await.map_err(|error| failed(error.to_string()))? {
-            Some((200, body)) => {
-                Ok(serde_json::from_slice(&body).map_err(|it| failed(it.to_string()))?)
-            }
-            Some((_, why)) => {
-                Err(format!("{host} says: {:.500}", String::from_utf8_lossy(&why).trim()).into())
-            }
-            None => Err(failed("the connection was closed".to_owned()).into()),
-        }
+        let (tls, token) = (tls.map(|it| it.current()), token.map(|it| Token::new(&it)));
+        let gateway = GatewayAt { address: self.gateway.to_string(), tls, token };
+        gateway.ask(method, path, wait).await.or_else(|stop| match stop {
+            Stop::Failure(_, message) => Err(message.into()),
+            Stop::Unread => Ok(Value::Null),
+        })
     }
-
-    async fn connect(&self, tls: Option<CredentialsDir>) -> io::Result<Socket> {
-        let socket = loglog_platform::connect(&self.gateway.to_string()).await?;
-        let Some(tls) = tls else { return Ok(socket) };
-        let host = &self.gateway.host;
-        let connected = tls.current().connect(socket, HTTP_PROTOCOL, host).await;
-        connected.map_err(|it| io::Error::other(format!("{it}; its certificate must name {host}")))
-    }
-}
-
-fn topics(topics: Vec<TopicReport>) -> String {
-    let heading = ["topic", "partitions", "offsets", "bytes", "log from", "settings"];
-    let mut rows = vec![heading.map(String::from).to_vec()];
-    for TopicReport { name, partitions, offsets, bytes, oldest_log_offset, settings, .. } in topics
-    {
-        let settings: Vec<_> =
-            settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let oldest = oldest_log_offset.map_or("-".to_owned(), |it| it.to_string());
-        rows.push(vec![
-            name,
-            partitions.to_string(),
-            grouped(offsets),
-            grouped(bytes),
-            oldest,
-            settings.join(" "),
-        ]);
-    }
-    table(&rows)
-}
-
-fn groups(groups: Vec<GroupReport>) -> String {
-    let has_losses = groups.iter().any(|it| !it.lost.is_empty());
-    let heading = ["group", "state", "members", "topic", "lag"]
-        .into_iter()
-        .chain(has_losses.then_some("lost"));
-    let mut rows = vec![heading.map(String::from).collect::<Vec<_>>()];
-    for GroupReport { name, state, members, lag, lost } in groups {
-        let group = vec![name, state, members.to_string()];
-        for (topic, lag) in &lag {
-            let own = [topic.clone(), grouped(*lag)]
-                .into_iter()
-                .chain(lost.get(topic).map(|it| grouped(*it)));
-            rows.push(group.iter().cloned().chain(own).collect());
-        }
-        rows.extend(lag.is_empty().then_some(group));
-    }
-    table(&rows)
 }

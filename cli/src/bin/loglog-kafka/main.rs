@@ -59,7 +59,7 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         cli.nodes.connect("loglog-kafka").await.map_err(|error| format!("the nodes: {error}"))?;
     let server = Server::new(log.clone(), cli.options, logging.logger().clone())?;
     signals::listen_without_limit();
-    let (ready, address) = (server.ready(), server.address());
+    let (ready, address) = (server.ready(), server.addresses()[0]);
     tokio::spawn(async move {
         ready.await;
         let _ = writeln!(stdout(), "serving {address}");

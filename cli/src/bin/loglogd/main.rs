@@ -1,4 +1,4 @@
-//! `loglogd`: one node as a process, with flags, signals and an exit code.
+//! `loglogd`: one node and its parts as a process, with flags, signals and an exit code.
 
 mod notify;
 
@@ -7,18 +7,19 @@ use std::convert::Infallible;
 use std::error::Error;
 use std::io::Write as _;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use clap::Parser;
 use loglog::config::{DaemonArgs, Effective};
 use loglog::logging::{self, Logging};
 use loglog_actors::settings::NodeSettings;
-use loglog_actors::{Health, Node, NodeError, NodeOptions};
+use loglog_actors::{Health, Node, NodeError, NodeOptions, Part};
 use slog::{Logger, error, info, warn};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
-/// Entries are allocated on one thread and freed on another. This allocator needs a tenth less
-/// processor time for that than the C library's (`docs/performance.md`).
+/// Entries are allocated on one thread and freed on another. This allocator needs less processor
+/// time for that than the C library's.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -48,6 +49,18 @@ fn main() -> ExitCode {
         complain(&"no client could reach this node: set 'listen.client' or 'listen.unix'");
         return ExitCode::from(EXIT_USAGE);
     }
+    let parts = match loglog_cli::parts::of(&effective) {
+        Ok(parts) => parts,
+        Err(error) => {
+            complain(&error);
+            return ExitCode::from(EXIT_USAGE);
+        }
+    };
+    // With huge pages an idle gateway takes twice the memory.
+    #[cfg(all(feature = "gateways", target_os = "linux"))]
+    if !parts.is_empty() {
+        let _ = nix::sys::prctl::set_thp_disable(true);
+    }
     let logging = Logging::start(effective.config.log.format, &effective.config.log.level);
     let log = logging.logger().clone();
     if let Err(error) = logging.capture_dependencies() {
@@ -58,7 +71,7 @@ fn main() -> ExitCode {
     effective.warnings().for_each(|warning| warn!(log, "{warning}"));
     raise_descriptor_limit(&log);
     let result = match loglog_actors::start_system() {
-        Ok(system) => system.block_on(run(&args, &effective, &logging)),
+        Ok(system) => system.block_on(run(&args, &effective, parts, &logging)),
         Err(error) => Err(format!("cannot start: {error}").into()),
     };
     match result {
@@ -107,6 +120,7 @@ fn complain(reason: &dyn std::fmt::Display) {
 async fn run(
     args: &DaemonArgs,
     effective: &Effective,
+    parts: Vec<Arc<dyn Part>>,
     logging: &Logging,
 ) -> Result<(), Box<dyn Error>> {
     let log = logging.logger();
@@ -120,6 +134,7 @@ async fn run(
     let options = NodeOptions {
         health: Some(health.clone()),
         reloads: Some(reloads.subscribe()),
+        parts,
         ..effective.options(Some(logging))
     };
     tokio::select! {

@@ -1,0 +1,186 @@
+//! What the leader has heard from the log's gateways and archivers, wherever they run.
+//!
+//! It is kept in memory alone. A new leader knows from the holds which gateways should report.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use loglog_proto::error::{Code, Refusal};
+use loglog_proto::parts::{PartKind, PartReport, PartStatus};
+use loglog_proto::response::Severity;
+use loglog_proto::{Offset, Term};
+use parking_lot::{Mutex, MutexGuard};
+
+use crate::view::LogView;
+
+/// Five reports in a row are missing.
+const SILENT_AFTER: Duration = Duration::from_secs(15);
+/// A part that was killed for good must not need attention for ever.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(3600);
+const PARTS_MAX: usize = 256;
+
+/// The roster of the term in which this node leads.
+#[derive(Debug, Default)]
+pub(crate) struct SharedRoster(Mutex<Option<(Term, Roster)>>);
+
+impl SharedRoster {
+    /// `None` unless this node leads.
+    pub(crate) fn get(&self, view: &LogView) -> Option<impl std::ops::DerefMut<Target = Roster>> {
+        let term = view.consensus().filter(|it| it.role == loglog_core::Role::Leader)?.term;
+        Some(MutexGuard::map(self.0.lock(), |kept| {
+            kept.take_if(|(of, _)| *of != term);
+            &mut kept.get_or_insert_with(|| (term, Roster::default())).1
+        }))
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Roster {
+    /// By cursor, instance and host.
+    parts: BTreeMap<(String, String, String), Heard>,
+    /// Since when each kind of gateway that has a hold has been without a report.
+    missed_since: BTreeMap<PartKind, Instant>,
+}
+
+#[derive(Debug)]
+struct Heard {
+    status: PartStatus,
+    first: Instant,
+    last: Instant,
+}
+
+impl Roster {
+    /// `end` is the committed end of the log.
+    pub(crate) fn note(
+        &mut self,
+        report: PartReport,
+        host: String,
+        end: Offset,
+        now: Instant,
+    ) -> Result<(), Refusal> {
+        self.forget(now);
+        if let Some(kind) = PartKind::of(&report.cursor) {
+            self.missed_since.insert(kind, now);
+        }
+        let key = (report.cursor.clone(), report.instance.clone(), host.clone());
+        let first = self.parts.remove(&key).map_or(now, |it| it.first);
+        if report.is_last {
+            return Ok(());
+        }
+        if self.parts.len() >= PARTS_MAX {
+            let message = format!("a log has at most {PARTS_MAX} gateways and archivers");
+            return Err(Refusal::new(Code::Forbidden, message));
+        }
+        let mut status = PartStatus::default();
+        status.lag_bytes = end.get().saturating_sub(report.offset.get());
+        (status.report, status.host) = (report, host);
+        self.parts.insert(key, Heard { status, first, last: now });
+        Ok(())
+    }
+
+    /// Forgets a silent part after a while, or once a new one has come to do its job, as a container
+    /// does at another address.
+    fn forget(&mut self, now: Instant) {
+        let is_replaced = |old: &Heard| {
+            let mut others = self.parts.values().filter(|it| it.first > old.last);
+            others.any(|it| it.status.report.cursor == old.status.report.cursor)
+        };
+        let silent = self.parts.iter().filter(|(_, it)| now - it.last > SILENT_AFTER);
+        let gone = silent.filter(|(_, it)| now - it.last > FORGOTTEN_AFTER || is_replaced(it));
+        for key in gone.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.parts.remove(&key);
+        }
+    }
+
+    pub(crate) fn list(&mut self, now: Instant) -> Vec<PartStatus> {
+        self.forget(now);
+        let status = |heard: &Heard| {
+            let mut status = heard.status.clone();
+            status.is_silent = now - heard.last > SILENT_AFTER;
+            status
+        };
+        self.parts.values().map(status).collect()
+    }
+
+    /// The worst of what needs attention. `holds` are the names of the log's holds.
+    pub(crate) fn trouble<'a>(
+        &mut self,
+        holds: impl Iterator<Item = &'a str>,
+        now: Instant,
+    ) -> Option<(Severity, String)> {
+        for (hold, kind) in holds.filter_map(|it| Some((it, PartKind::of(it)?))) {
+            if now - *self.missed_since.entry(kind).or_insert(now) > SILENT_AFTER {
+                let why = format!(
+                    "no {kind} runs: start one, as with {}.listen. To give up its data instead, run \
+                     `loglog names release {hold} --accept-loss`",
+                    kind.section()
+                );
+                return Some((Severity::Error, why));
+            }
+        }
+        let parts = self.list(now);
+        let silent = parts.iter().find(|it| it.is_silent);
+        let silent = silent.map(|it| format!("{it} is silent: start it again, and read its log"));
+        let told =
+            || parts.iter().find_map(|it| Some(format!("{it}: {}", it.report.trouble.as_ref()?)));
+        Some((Severity::Warning, silent.or_else(told)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KAFKA: &str = "kafka/checkpoint";
+
+    struct Rig(Roster, Instant);
+
+    impl Rig {
+        fn new() -> Self {
+            Self(Roster::default(), Instant::now())
+        }
+
+        fn note(&mut self, second: u64, report: PartReport) {
+            let now = self.1 + Duration::from_secs(second);
+            self.0.note(report, String::new(), Offset::ZERO, now).unwrap();
+        }
+
+        fn trouble(&mut self, second: u64, holds: &[&str]) -> String {
+            let trouble =
+                self.0.trouble(holds.iter().copied(), self.1 + Duration::from_secs(second));
+            trouble.map(|(severity, why)| format!("{severity}: {why}")).unwrap_or_default()
+        }
+    }
+
+    #[test]
+    fn a_new_leader_misses_the_gateways_of_a_hold_after_a_while() {
+        let mut rig = Rig::new();
+        assert_eq!(rig.trouble(100, &[KAFKA, "own/checkpoint"]), "");
+        assert!(rig.trouble(116, &[KAFKA]).starts_with("error: no Kafka gateway runs"));
+        assert_eq!(rig.trouble(116, &["own/checkpoint"]), "");
+        rig.note(117, PartReport::new(KAFKA, "1"));
+        assert_eq!(rig.trouble(117, &[KAFKA]), "");
+    }
+
+    #[test]
+    fn a_silent_part_is_named_until_another_replaces_it() {
+        let mut rig = Rig::new();
+        for (second, id) in [(0, "1"), (0, "2"), (3, "2"), (20, "1")] {
+            rig.note(second, PartReport::new(KAFKA, id));
+        }
+        assert!(rig.trouble(20, &[KAFKA]).starts_with("warning: Kafka gateway 2 is silent"));
+        rig.note(21, PartReport::new(KAFKA, "3"));
+        assert_eq!(rig.trouble(21, &[KAFKA]), "");
+    }
+
+    #[test]
+    fn a_part_that_was_stopped_is_not_missed() {
+        let (mut rig, mut report) = (Rig::new(), PartReport::new("archive/a", "a"));
+        report.trouble = Some("no bucket".to_owned());
+        rig.note(0, report.clone());
+        assert_eq!(rig.trouble(1, &[]), "warning: archiver a: no bucket");
+        report.is_last = true;
+        rig.note(2, report);
+        assert_eq!(rig.trouble(60, &[]), "");
+    }
+}

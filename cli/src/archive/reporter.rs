@@ -1,0 +1,82 @@
+//! Tells the leader how an archiver fares, for `loglog status` and the alerts.
+
+use std::cell::RefCell;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use loglog_archive::{ArchiveError, ArchiverEvent};
+use loglog_client::{Client, Offset, PartReport};
+use tokio::time::Instant;
+
+/// An election, or a store's short outage, takes less.
+const STANDSTILL_MAX: Duration = Duration::from_secs(30);
+
+pub(crate) struct Reporter {
+    own: PartReport,
+    every: Duration,
+    state: RefCell<State>,
+}
+
+#[derive(Default)]
+struct State {
+    archived: Offset,
+    /// Since when it has work, and has not got further.
+    stands_since: Option<Instant>,
+    error: Option<String>,
+    /// It stays, since the archive does not heal.
+    hole: Option<String>,
+}
+
+impl Reporter {
+    pub(crate) fn new(own: PartReport, every: Duration) -> Self {
+        Self { own, every, state: RefCell::default() }
+    }
+
+    pub(crate) fn note(&self, event: &ArchiverEvent) {
+        let state = &mut *self.state.borrow_mut();
+        match event {
+            ArchiverEvent::Left(left) if left.start > state.archived => {
+                state.archived = left.start;
+                state.stands_since = state.stands_since.map(|_| Instant::now());
+            }
+            ArchiverEvent::Hole(_) => state.hole = super::warning(event),
+            _ => {}
+        }
+    }
+
+    /// Runs a round, and notes how it ends.
+    pub(crate) async fn watch(
+        &self,
+        round: impl Future<Output = Result<Offset, ArchiveError>>,
+    ) -> Result<Offset, ArchiveError> {
+        self.state.borrow_mut().stands_since.get_or_insert_with(Instant::now);
+        let ended = round.await;
+        let state = &mut *self.state.borrow_mut();
+        match &ended {
+            Ok(end) => (state.archived, state.stands_since, state.error) = (*end, None, None),
+            Err(error) => state.error = Some(error.to_string()),
+        }
+        ended
+    }
+
+    fn report(&self) -> PartReport {
+        let (state, mut report) = (self.state.borrow(), self.own.clone());
+        let standstill = state.stands_since.filter(|at| at.elapsed() > STANDSTILL_MAX).map(|_| {
+            let why = state.error.as_deref().unwrap_or("its store is slow or does not answer");
+            format!("the archive falls behind, since {why}. Check the store, and read the archiver's log")
+        });
+        report.offset = state.archived;
+        let every = loglog::units::format_duration(self.every);
+        report.summary = format!("every {every}, with the cursor {}", report.cursor);
+        report.trouble = standstill.or_else(|| state.hole.clone());
+        report
+    }
+
+    pub(crate) async fn run(&self, log: &Client) -> Infallible {
+        log.keep_reporting(|| std::future::ready(self.report())).await
+    }
+
+    pub(crate) async fn stop(&self, log: &Client) {
+        log.report_stop(self.own.clone()).await;
+    }
+}

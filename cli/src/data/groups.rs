@@ -1,0 +1,148 @@
+//! `loglog groups`: lists, describes, resets and deletes Kafka's consumer groups.
+
+use std::time::UNIX_EPOCH;
+
+use loglog_cli_common::connect::Endpoints;
+use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::output::after_change;
+use loglog_cli_common::table::{counted, facts, grouped, quoted, table};
+use loglog_client::PartKind;
+use serde_json::Value;
+
+use super::{Asking, Consent, Query, cell, fields, number, pairs, rows};
+use crate::moment;
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    asking: Asking,
+    #[command(subcommand)]
+    what: What,
+}
+
+#[derive(clap::Subcommand)]
+enum What {
+    /// List the groups with their lag in each topic
+    List,
+    /// Show a group's members, and its position in each partition
+    Describe {
+        /// The group
+        name: String,
+    },
+    /// Move a group that has no members. It says how many records that skips or repeats, and asks first
+    Reset {
+        /// The group
+        name: String,
+
+        /// start, end, an offset, or a time such as '10 min ago' or '2026-12-01 09:00'
+        #[arg(long, value_name = "WHERE", value_parser = target)]
+        to: String,
+
+        /// Only in this topic, in which the group may be new. May be repeated
+        #[arg(long, value_name = "NAME")]
+        topic: Vec<String>,
+
+        /// Only in this partition
+        #[arg(long, value_name = "NUMBER", requires = "topic")]
+        partition: Option<u32>,
+
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Delete a group that has no members, with its positions. It asks first
+    Delete {
+        /// The group
+        name: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+/// As the gateway takes it.
+fn target(text: &str) -> Result<String, String> {
+    if ["start", "end"].contains(&text) || text.parse::<u64>().is_ok() {
+        return Ok(text.to_owned());
+    }
+    let time =
+        moment::parse(text).map_err(|why| format!("not start, end or an offset, and {why}"))?;
+    Ok(format!("@{}", time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis()))
+}
+
+pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+    let gateway = args.asking.find(PartKind::Kafka, at).await?;
+    match args.what {
+        What::List => gateway.print(&gateway.get("/groups", &Query::default()).await?, list),
+        What::Describe { name } => {
+            gateway.print(&gateway.get("/group", &Query::named(&name)).await?, describe)
+        }
+        What::Reset { name, to, topic, partition, consent } => {
+            let query = Query::named(&name)
+                .with("to", [to])
+                .with("topic", topic)
+                .with("partition", partition);
+            let plan = gateway.post("/groups/reset", &query.dry_run()).await?;
+            let [skipped, repeated] = ["skipped", "repeated"].map(|field| {
+                counted(
+                    rows(&plan["moves"]).map(|it| number(&it[field])).sum(),
+                    "record",
+                    "records",
+                )
+            });
+            consent.obtain(format_args!(
+                "group {} will skip {skipped}, and get {repeated} again",
+                quoted(&name)
+            ))?;
+            let moves = |it: &Value| fields(&it["moves"], &["topic", "partition", "from", "to"]);
+            after_change(gateway.print(&gateway.post("/groups/reset", &query).await?, moves))
+        }
+        What::Delete { name, consent } => {
+            let (query, name) = (Query::named(&name), quoted(&name));
+            let group = gateway.post("/groups/delete", &query.dry_run()).await?;
+            let partitions =
+                counted(rows(&group["positions"]).count() as u64, "partition", "partitions");
+            consent.obtain(format_args!(
+                "this deletes the positions of group {name} in {partitions}"
+            ))?;
+            let told = |it: &Value| format!("deleted {name} at offset {} of the log", it["offset"]);
+            after_change(gateway.print(&gateway.post("/groups/delete", &query).await?, told))
+        }
+    }
+}
+
+/// The table for a gateway's list of groups.
+#[must_use]
+pub fn list(groups: &Value) -> String {
+    let has_losses = rows(groups).any(|it| pairs(&it["lost"]).next().is_some());
+    let heading = ["group", "state", "members", "topic", "lag"].into_iter();
+    let mut all =
+        vec![heading.chain(has_losses.then_some("lost")).map(String::from).collect::<Vec<_>>()];
+    for group in rows(groups) {
+        let (about, before) = (["name", "state", "members"].map(|it| cell(&group[it])), all.len());
+        for (topic, lag) in pairs(&group["lag"]) {
+            let lost = group["lost"][topic].as_u64().map(grouped);
+            all.push(
+                about
+                    .iter()
+                    .cloned()
+                    .chain([quoted(topic), grouped(number(lag))])
+                    .chain(lost)
+                    .collect(),
+            );
+        }
+        if all.len() == before {
+            all.push(about.to_vec());
+        }
+    }
+    table(&all)
+}
+
+fn describe(group: &Value) -> String {
+    let about = facts(&[("group", cell(&group["name"])), ("state", cell(&group["state"]))]);
+    let positions =
+        fields(&group["positions"], &["topic", "partition", "committed", "end", "lag", "lost"]);
+    let members = match number(&group["members"]) {
+        0 => String::new(),
+        _ => fields(&group["member_list"], &["client", "host", "id"]),
+    };
+    format!("{about}\n{positions}\n{members}")
+}

@@ -1,0 +1,164 @@
+//! The archiver as a part of a daemon.
+//!
+//! An object store is the same for all nodes, so only the leader fills it. A folder may be each
+//! host's own, so every node fills it, with a cursor of its own.
+
+use std::cell::RefCell;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, LocalBoxFuture};
+use loglog::config::ArchiveConfig;
+use loglog_actors::settings::NodeSettings;
+use loglog_actors::{Host, Part};
+use loglog_archive::{ArchiveError, Archiver, ArchiverEvent};
+use loglog_client::{Client, PartReport};
+use slog::{Logger, info, warn};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::archive::{Reporter, pause_after, round_interval};
+
+/// How late a change of the leader is noticed.
+const LEAD_POLL: Duration = Duration::from_millis(200);
+/// How long a stop waits for the last entries.
+const LAST_ROUND_MAX: Duration = Duration::from_secs(8);
+
+static LOGGER: OnceLock<Logger> = OnceLock::new();
+
+#[derive(Debug)]
+pub(super) struct Archiving {
+    node: NodeSettings,
+    url: String,
+    every: Duration,
+    is_folder: bool,
+    cursor: String,
+}
+
+/// The archive's URL. That of a folder is its whole path.
+pub(crate) fn url_of(config: &ArchiveConfig) -> Result<String, String> {
+    crate::archive::normal_url(&config.url).map_err(|error| format!("archive.url: {error}"))
+}
+
+impl Archiving {
+    pub(super) fn new(node: &NodeSettings, config: &ArchiveConfig) -> Result<Self, String> {
+        let url = url_of(config)?;
+        let is_folder = url.starts_with('/');
+        let own = if is_folder { &format!("{url}@{}", node.node.id) } else { &url };
+        let cursor = Archiver::cursor_for(own);
+        Ok(Self { node: node.clone(), url, every: config.every, is_folder, cursor })
+    }
+
+    fn is_due(&self, host: &Host) -> bool {
+        self.is_folder || host.leads()
+    }
+
+    async fn until_due_is(&self, wanted: bool, host: &Host) {
+        while self.is_due(host) != wanted {
+            sleep(LEAD_POLL).await;
+        }
+    }
+
+    async fn open(&self, log: &Client) -> Result<Archiver, ArchiveError> {
+        Archiver::new(log.clone(), &self.url, Some(self.cursor.clone())).await
+    }
+
+    /// Archives until an error comes that waiting does not cure.
+    async fn fill(&self, log: &Client, reporter: &Reporter, host: &Host) -> ArchiveError {
+        let (mut archiver, told) = (None, RefCell::new(String::new()));
+        let warn = |text: String| {
+            if told.replace(text.clone()) != text {
+                warn!(host.log, "{}", text);
+            }
+        };
+        let tell = |event| {
+            reporter.note(&event);
+            crate::archive::warning(&event).into_iter().for_each(warn);
+        };
+        loop {
+            let began = Instant::now();
+            let round = async {
+                match &mut archiver {
+                    Some(archiver) => archiver,
+                    none => none.insert(self.open(log).await?),
+                }
+                .round(tell)
+                .await
+            };
+            match reporter.watch(round).await {
+                Ok(_) => sleep_until(began + round_interval(self.every)).await,
+                Err(error) => {
+                    let Some(pause) = pause_after(&error) else { return error };
+                    warn(format!("{error}; trying again"));
+                    sleep(pause).await;
+                }
+            }
+        }
+    }
+
+    /// Takes what the gateways have acknowledged while they drained.
+    async fn finish(&self, log: &Client, host: &Host) {
+        let round = async { self.open(log).await?.round(|_: ArchiverEvent| {}).await };
+        match timeout(LAST_ROUND_MAX, round).await {
+            Ok(Ok(end)) => info!(host.log, "archived the log"; "end" => end.get()),
+            _ => warn!(host.log, "stopping before the last entries are archived"),
+        }
+    }
+}
+
+impl Part for Archiving {
+    fn name(&self) -> &'static str {
+        "archive"
+    }
+
+    fn stops_last(&self) -> bool {
+        true
+    }
+
+    /// A new archive needs all that the log has, and after a restore most of that is due for a trim.
+    fn prepare(&self, host: Host) -> LocalBoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Ok(builder) = super::builder(&self.node, &host) else { return };
+            // If this fails, the first round saves the cursor, or says why it cannot.
+            let _ = super::client(builder, &host).cursor(&self.cursor).await;
+        })
+    }
+
+    fn run(
+        &self,
+        host: Host,
+        stop: BoxFuture<'static, ()>,
+    ) -> LocalBoxFuture<'_, Result<(), String>> {
+        let _ = LOGGER.set(host.log.clone());
+        loglog_archive::on_notice(|notice| {
+            LOGGER.get().into_iter().for_each(|it| warn!(it, "{}", notice))
+        });
+        Box::pin(async move {
+            let (log, stop) =
+                (super::client(super::builder(&self.node, &host)?, &host), stop.shared());
+            loop {
+                tokio::select! {
+                    biased;
+                    () = self.until_due_is(true, &host) => {}
+                    () = stop.clone() => return Ok(()),
+                }
+                let own = PartReport::new(&self.cursor, format!("of node {}", host.node));
+                let reporter = Reporter::new(own, self.every);
+                let ended = tokio::select! {
+                    biased;
+                    () = stop.clone() => Some(Ok(())),
+                    error = self.fill(&log, &reporter, &host) => Some(Err(error.to_string())),
+                    never = reporter.run(&log) => match never {},
+                    () = self.until_due_is(false, &host) => None,
+                };
+                if ended == Some(Ok(())) {
+                    self.finish(&log, &host).await;
+                }
+                if let Some(ended) = ended {
+                    reporter.stop(&log).await;
+                    return ended;
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,194 @@
+//! The two gateways as parts of a daemon.
+
+use std::fmt::Display;
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+
+use futures_util::future::{BoxFuture, LocalBoxFuture};
+use loglog::config::{KafkaListener, PartsConfig, host_of};
+use loglog_actors::settings::NodeSettings;
+use loglog_actors::{Host, Part};
+use loglog_client::Client;
+use slog::info;
+
+/// The gateways' messages name the flags of their own programs. These are a daemon's keys for them.
+const KEYS: [(&str, &str); 9] = [
+    ("name the log's archive in --endpoints", "set archive.url and archive.serve"),
+    ("name it in --endpoints", "set archive.url and archive.serve"),
+    ("start loglog-kafka", "start loglogd"),
+    ("--no-topics-trimmed", "kafka.no_topics_trimmed = true"),
+    ("--no-streams-trimmed", "streams.no_streams_trimmed = true"),
+    ("--topic-default", "kafka.topic_defaults"),
+    ("its own --id", "its own id, which in a daemon is node.id"),
+    ("--access", "access.file"),
+    ("in --data", "in data.dir"),
+];
+
+/// How a gateway reaches the log.
+#[derive(Debug)]
+struct Way {
+    node: NodeSettings,
+    /// The archive, if it serves what the nodes have trimmed.
+    archive: Option<String>,
+}
+
+#[derive(Debug)]
+struct Kafka(Way, loglog_kafka::Options);
+
+#[derive(Debug)]
+struct Streams(Way, loglog_streams::Options);
+
+pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dyn Part>>, String> {
+    let archive =
+        config.archive.serve.then(|| super::archive::url_of(&config.archive)).transpose()?;
+    let way = || Way { node: node.clone(), archive: archive.clone() };
+    let cleaner_unit = Some(config.debug.cleaner_unit.into()).filter(|it| *it > 0);
+    let mut parts = Vec::<Arc<dyn Part>>::new();
+    if config.kafka.listen.is_some() {
+        let too_high = |_| "Kafka's clients take no node.id above 2147483647";
+        let options = loglog_kafka::Options {
+            listeners: config
+                .kafka
+                .listeners(node)
+                .iter()
+                .map(listener)
+                .collect::<Result<_, _>>()?,
+            id: node.node.id.get().try_into().map_err(too_high)?,
+            data: node.data.dir.join("kafka"),
+            partitions: config.kafka.partitions.cast_signed(),
+            topic_default: config.kafka.topic_defaults.clone(),
+            no_auto_create: !config.kafka.auto_create,
+            serve_tls: node.tls.dir.clone(),
+            access: node.access.file.clone(),
+            // The check of the configuration has judged each listener.
+            open: true,
+            no_topics_trimmed: config.kafka.no_topics_trimmed,
+            cleaner_unit,
+            ..Default::default()
+        };
+        options.check().map_err(|error| with_keys("kafka", error))?;
+        parts.push(Arc::new(Kafka(way(), options)));
+    }
+    if let Some(listen) = config.streams.listen {
+        let options = loglog_streams::Options {
+            listen,
+            host: host_of(node),
+            data: node.data.dir.join("streams"),
+            serve_tls: node.tls.dir.clone(),
+            access: node.access.file.clone(),
+            open: node.access.open,
+            allow_origin: config.streams.allow_origins.clone(),
+            cursor: None,
+            no_streams_trimmed: config.streams.no_streams_trimmed,
+            cleaner_unit,
+        };
+        parts.push(Arc::new(Streams(way(), options)));
+    }
+    Ok(parts)
+}
+
+fn listener(wanted: &KafkaListener) -> Result<loglog_kafka::Listener, String> {
+    let parse =
+        |text: &String| text.parse().map_err(|why| format!("Kafka's address {text:?}: {why}"));
+    let advertise = wanted.advertise.as_ref().map(parse).transpose()?;
+    Ok(loglog_kafka::Listener {
+        listen: wanted.listen,
+        advertise,
+        is_plain: wanted.tls == Some(false),
+    })
+}
+
+fn with_keys(section: &str, error: impl Display) -> String {
+    let text = error.to_string().replace("with --listen", &format!("as {section}.listen"));
+    KEYS.iter().fold(text, |text, (flag, key)| text.replace(flag, key))
+}
+
+/// Moves away the folder of a log that was since recovered or put back from a copy. Returns what to
+/// tell.
+fn set_aside(dir: &Path) -> String {
+    let aside = dir.with_extension("old");
+    let moved = match std::fs::remove_dir_all(&aside) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => std::fs::rename(dir, &aside),
+    };
+    let (dir, aside) = (dir.display(), aside.display());
+    match moved {
+        Ok(()) => format!("its store was of another log, and is now in {aside}: a new one follows"),
+        Err(error) => format!("the store in {dir} is of another log: delete it ({error})"),
+    }
+}
+
+impl Way {
+    async fn connect(&self, host: &Host) -> Result<Client, String> {
+        let mut builder = super::builder(&self.node, host)?;
+        if let Some(url) = &self.archive {
+            let archive =
+                loglog_archive::Archive::open(url).await.map_err(|error| error.to_string())?;
+            builder = builder.archive(&archive.client());
+        }
+        Ok(super::client(builder, host))
+    }
+}
+
+impl Part for Kafka {
+    fn name(&self) -> &'static str {
+        "kafka"
+    }
+
+    fn run(
+        &self,
+        host: Host,
+        stop: BoxFuture<'static, ()>,
+    ) -> LocalBoxFuture<'_, Result<(), String>> {
+        use loglog_kafka::{GatewayError, Server};
+
+        let Self(way, options) = self;
+        let failed = |error| match error {
+            GatewayError::OtherLog => set_aside(&options.data),
+            error => with_keys("kafka", error),
+        };
+        Box::pin(async move {
+            let log = way.connect(&host).await?;
+            let server = Server::new(log, options.clone(), host.log.clone()).map_err(failed)?;
+            host.offer(server.console());
+            let addresses: Vec<_> = server.addresses().iter().map(ToString::to_string).collect();
+            tell_when(server.ready(), host, "serving Kafka's clients", addresses.join(","));
+            server.serve(stop).await.map_err(failed)
+        })
+    }
+}
+
+impl Part for Streams {
+    fn name(&self) -> &'static str {
+        "streams"
+    }
+
+    fn run(
+        &self,
+        host: Host,
+        stop: BoxFuture<'static, ()>,
+    ) -> LocalBoxFuture<'_, Result<(), String>> {
+        use loglog_streams::{GatewayError, Server};
+
+        let Self(way, options) = self;
+        let failed = |error| match error {
+            GatewayError::OtherLog => set_aside(&options.data),
+            error => with_keys("streams", error),
+        };
+        Box::pin(async move {
+            loglog_streams::log_to(host.log.clone());
+            let server = Server::new(way.connect(&host).await?, options.clone()).map_err(failed)?;
+            host.offer(server.console());
+            tell_when(server.ready(), host, "serving streams", server.url());
+            server.serve(stop).await.map_err(failed)
+        })
+    }
+}
+
+fn tell_when(ready: impl Future + Send + 'static, host: Host, what: &'static str, at: String) {
+    tokio::spawn(async move {
+        ready.await;
+        info!(host.log, "{}", what; "at" => at);
+    });
+}

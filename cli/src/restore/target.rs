@@ -1,0 +1,53 @@
+//! For which node a restore makes the directory.
+
+use std::path::{Path, PathBuf};
+
+use loglog::config::Sources;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_proto::{ClusterId, NodeId};
+
+use crate::archive::normal_url;
+
+pub(super) struct Target {
+    pub(super) dir: PathBuf,
+    pub(super) node: NodeId,
+    /// `None` if any new id will do.
+    pub(super) cluster: Option<ClusterId>,
+    /// Its addresses for peers and for clients, if its configuration has them.
+    pub(super) addresses: (String, String),
+}
+
+impl Target {
+    pub(super) fn at(dir: PathBuf) -> Self {
+        let node = NodeId::new(1).expect("one is not zero");
+        Self { dir, node, cluster: None, addresses: Default::default() }
+    }
+
+    /// The node that `file` configures, for the log of the cluster `old` in the archive at `url`.
+    pub(super) fn configured(file: &Path, url: &str, old: ClusterId) -> Outcome<Self> {
+        let usage = |message: String| Stop::new(Exit::Usage, message);
+        let sources = Sources { file: Some(file.to_owned()), environment: None, set: Vec::new() };
+        let effective = sources.load().map_err(|error| usage(error.to_string()))?;
+        let (settings, archive) = (effective.config.settings, effective.parts.archive.url);
+        let (node, nodes) = (settings.node.id, &settings.cluster.nodes);
+        // Two restored nodes with one id would be two logs that pass for one.
+        if let Some(first) = nodes.iter().map(|it| it.id).min().filter(|first| *first != node) {
+            let message = format!("restore on node {first} alone: it passes the log to the others");
+            return Err(usage(message));
+        }
+        let needs_id = settings.cluster.id.is_some() || settings.tls.dir.is_some();
+        if needs_id && !settings.cluster.id.is_some_and(|id| id.is_related_to(old)) {
+            return Err(usage(format!(
+                "a restored log is a new cluster, with an id that follows from the archive's, and \
+                 with new certificates: make its files with `loglog setup --restore {url}`"
+            )));
+        }
+        if !archive.is_empty() && normal_url(&archive)? == normal_url(url)? {
+            let message = "a restored log cannot continue the old archive: set a new archive.url";
+            return Err(usage(message.to_owned()));
+        }
+        let own = nodes.iter().find(|it| it.id == node);
+        let addresses = own.map(|it| (it.peer.clone(), it.client.clone())).unwrap_or_default();
+        Ok(Self { dir: settings.data.dir, node, cluster: settings.cluster.id, addresses })
+    }
+}

@@ -1,0 +1,38 @@
+#!/bin/sh
+# Installs this folder's files in /etc/loglog, and starts the node. Run it as root on its host, after
+# the Debian package. With --join the node waits for `loglog members replace`. On the host that
+# restores an archive, other arguments go to `loglog restore`.
+set -eu
+cd "$(dirname "$0")"
+if [ -n "${1-}" ] && [ "$1" != --join ] && [ ! -f restore-from ]; then
+    echo "$0 takes only --join" >&2
+    exit 2
+fi
+install -D -o loglog -m 600 -t /etc/loglog/tls tls/ca.crt tls/tls.crt tls/tls.key
+install -o loglog -m 600 -t /etc/loglog loglogd.toml access.toml
+if [ -f environment ]; then
+    install -o loglog -m 600 -t /etc/loglog environment
+fi
+install -d -o loglog -m 700 /var/lib/loglog
+if [ -f archive-folder ]; then
+    folder=$(cat archive-folder)
+    install -d -o loglog -m 700 "$folder"
+    mkdir -p /etc/systemd/system/loglogd.service.d
+    printf '[Unit]\nRequiresMountsFor=%s\n[Service]\nReadWritePaths=%s\n' "$folder" "$folder" \
+        >/etc/systemd/system/loglogd.service.d/archive.conf
+    systemctl daemon-reload
+fi
+if [ "${1-}" = --join ]; then
+    sed -i 's/^join = false/join = true/' /etc/loglog/loglogd.toml
+elif [ -f restore-from ]; then
+    (
+        set -a
+        # shellcheck source=/dev/null
+        [ ! -f environment ] || . ./environment
+        runuser -u loglog -- loglog restore --config /etc/loglog/loglogd.toml "$@" \
+            "$(cat restore-from)"
+    )
+    rm restore-from
+fi
+systemctl restart --no-block loglogd
+echo "The node starts. See how with: journalctl -fu loglogd"

@@ -1,0 +1,193 @@
+//! `loglog setup`: writes a folder for each host of a new cluster, with all that its daemon needs.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder};
+use std::net::Ipv6Addr;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+
+use loglog_archive::Archive;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::output::{Output, after_change};
+use loglog_proto::{ClusterId, NodeId};
+
+use self::environment::Environment;
+use crate::archive::normal_url;
+use crate::certs::{self, DAYS};
+use crate::recover::draw_identity;
+
+mod environment;
+
+const ACCESS: &str = "\
+# Who may do what, at the node's port and at the gateways. A node reads it again when it changes.
+[admin]
+may = [\"read\", \"append\", \"trim\", \"manage\"]
+";
+
+#[derive(clap::Args)]
+#[command(after_help = "The steps after it: docs/operations/cluster.md.")]
+pub(crate) struct Args {
+    /// The names or IP addresses by which clients and nodes reach each host: one, three or five
+    #[arg(required = true, num_args = 1..=7)]
+    hosts: Vec<String>,
+
+    /// The folder to make
+    #[arg(long, value_name = "DIR", default_value = "./cluster")]
+    dir: PathBuf,
+
+    /// Serve Kafka's clients at port 9092
+    #[arg(long)]
+    kafka: bool,
+
+    /// Serve streams over HTTPS at port 4437
+    #[arg(long)]
+    streams: bool,
+
+    /// Keep an archive there: s3://, gs:// or az:// and BUCKET/PREFIX, or a folder on the hosts
+    #[arg(long, value_name = "URL")]
+    archive: Option<String>,
+
+    /// A file with lines such as AWS_ACCESS_KEY_ID=…, for the daemons' environment
+    #[arg(long, value_name = "FILE")]
+    environment: Option<PathBuf>,
+
+    /// The cluster begins with the log in this archive, which the first host restores
+    #[arg(long, value_name = "URL")]
+    restore: Option<String>,
+}
+
+pub(crate) async fn run(args: Args) -> Outcome {
+    let hosts: Vec<String> = args.hosts.iter().map(|it| it.trim().to_owned()).collect();
+    args.check(&hosts)?;
+    let environment = args.environment.as_deref().map(Environment::read).transpose()?;
+    if let Some(environment) = environment.as_ref().filter(|_| args.restore.is_some()) {
+        environment.enter()?;
+    }
+    let cluster = match &args.restore {
+        Some(url) => draw_identity(Archive::open(url).await?.description().cluster).0,
+        None => {
+            std::iter::repeat_with(rand::random).find_map(ClusterId::new).expect("it is endless")
+        }
+    };
+    if let Some(parent) = args.dir.parent() {
+        fs::create_dir_all(parent).map_err(|it| failed(parent, &it))?;
+    }
+    DirBuilder::new().mode(0o700).create(&args.dir).map_err(|error| {
+        Stop::failed(format!("cannot make {} ({error}): name a new --dir", args.dir.display()))
+    })?;
+    let certs_dir = args.dir.join("certs");
+    certs::new(&certs_dir, Some(cluster))?;
+    certs::issue_client(&certs_dir, "admin", &[], DAYS)?;
+    for (node, host) in (1..).filter_map(NodeId::new).zip(&hosts) {
+        let names = [host.as_str(), "localhost", "127.0.0.1"].map(str::to_owned);
+        let names: Vec<_> = BTreeSet::from(names).into_iter().collect();
+        certs::issue_node(&certs_dir, node, None, &names, DAYS)?;
+        let (dir, own) = (args.dir.join(host), certs_dir.join(format!("node-{node}")));
+        fs::create_dir_all(dir.join("tls")).map_err(|it| failed(&dir, &it))?;
+        for file in ["ca.crt", "tls.crt", "tls.key"] {
+            fs::copy(own.join(file), dir.join("tls").join(file)).map_err(|it| failed(&dir, &it))?;
+        }
+        certs::write(&dir.join("loglogd.toml"), &args.configuration(cluster, &hosts, node), 0o644)?;
+        certs::write(&dir.join("access.toml"), ACCESS, 0o600)?;
+        certs::write(&dir.join("install"), include_str!("install.sh"), 0o755)?;
+        if let Some(environment) = &environment {
+            certs::write(&dir.join("environment"), &environment.text(), 0o600)?;
+        }
+        if let Some(folder) = args.archive.as_ref().filter(|it| it.starts_with('/')) {
+            certs::write(&dir.join("archive-folder"), &format!("{folder}\n"), 0o644)?;
+        }
+        if let Some(url) = args.restore.as_ref().filter(|_| node.get() == 1) {
+            certs::write(&dir.join("restore-from"), &format!("{}\n", normal_url(url)?), 0o644)?;
+        }
+    }
+    let mut output = Output::new();
+    after_change(output.line(args.next_steps(cluster, &hosts)).and_then(|()| output.flush()))
+}
+
+fn failed(path: &Path, error: &std::io::Error) -> Stop {
+    Stop::failed(format!("{}: {error}", path.display()))
+}
+
+/// As it stands before a port.
+fn in_address(host: &str) -> String {
+    if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
+}
+
+impl Args {
+    fn check(&self, hosts: &[String]) -> Outcome {
+        let usage = |message: &str| Err(Stop::new(Exit::Usage, message));
+        certs::check_hosts(hosts)?;
+        let distinct: BTreeSet<_> = hosts.iter().map(|it| it.to_lowercase()).collect();
+        if distinct.len() < hosts.len() || distinct.contains("certs") {
+            return usage("name each host once, and none 'certs'");
+        }
+        let Some(url) = &self.archive else { return Ok(()) };
+        let is_plain = |it: char| it.is_alphanumeric() || "/._-".contains(it);
+        if !(url.contains("://") || url.starts_with('/') && url.chars().all(is_plain)) {
+            return usage(
+                "give --archive the whole path that the folder has on the hosts, with only \
+                 letters, digits, dots, dashes and underscores in its names",
+            );
+        }
+        if Some(normal_url(url)?) == self.restore.as_deref().map(normal_url).transpose()? {
+            return usage(
+                "a restored log cannot continue the old archive: give --archive a new URL",
+            );
+        }
+        Ok(())
+    }
+
+    /// The files of two hosts differ only in `node.id`.
+    fn configuration(&self, cluster: ClusterId, hosts: &[String], node: NodeId) -> String {
+        let is_v6 = hosts.iter().any(|it| it.parse::<Ipv6Addr>().is_ok());
+        let (all, joins) = (if is_v6 { "[::]" } else { "0.0.0.0" }, self.restore.is_some());
+        let member = |(id, host): (u32, &String)| {
+            let host = in_address(host);
+            format!("    {{ id = {id}, peer = \"{host}:19195\", client = \"{host}:19194\" }},\n")
+        };
+        let nodes: String = (1..).zip(hosts).map(member).collect();
+        let mut text = format!(
+            "# /usr/share/doc/loglog/default.toml explains every key.\n\n\
+             [cluster]\nid = \"{cluster}\"\nnodes = [\n{nodes}]\njoin = {joins}\n\n\
+             [node]\nid = {node}\n\n\
+             [data]\ndir = \"/var/lib/loglog/{cluster}\"\n\n\
+             [listen]\nclient = \"{all}:19194\"\npeer = \"{all}:19195\"\nadmin = \"{all}:19196\"\n\n\
+             [tls]\ndir = \"/etc/loglog/tls\"\n\n\
+             [access]\nfile = \"/etc/loglog/access.toml\"\n"
+        );
+        if let [host] = hosts {
+            let host = in_address(host);
+            text += &format!("\n[advertise]\nclient = \"{host}:19194\"\npeer = \"{host}:19195\"\n");
+        }
+        if self.kafka {
+            text += &format!("\n[kafka]\nlisten = \"{all}:9092\"\n");
+        }
+        if self.streams {
+            text += &format!("\n[streams]\nlisten = \"{all}:4437\"\n");
+        }
+        if let Some(url) = &self.archive {
+            // A string of JSON is one of TOML, too.
+            text += &format!("\n[archive]\nurl = {}\n", serde_json::json!(url));
+        }
+        text
+    }
+
+    fn next_steps(&self, cluster: ClusterId, hosts: &[String]) -> String {
+        let dir = self.dir.display();
+        let install = |host: &String| {
+            format!(
+                "  scp -r {dir}/{host} root@{}: && ssh root@{host} ./{host}/install\n",
+                in_address(host)
+            )
+        };
+        let endpoints: Vec<_> = hosts.iter().map(|it| in_address(it)).collect();
+        format!(
+            "{dir} has the files of cluster {cluster}. Keep it, and keep it secret: it has the keys.\n\n\
+             Install the package on each host, and run:\n\n{}\n\
+             Then check the cluster from here:\n\n  \
+             export LOGLOG_ENDPOINTS={} LOGLOG_TLS={dir}/certs/admin\n  loglog status",
+            hosts.iter().map(install).collect::<String>(),
+            endpoints.join(",")
+        )
+    }
+}

@@ -1,0 +1,53 @@
+//! Tells the leader how a gateway fares, for `loglog status` and the alerts.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use loglog_client::{Client, Offset, PartReport};
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout};
+
+/// Most starts take less. `loglog topics` finds a gateway as soon as it has reported.
+const FIRST_REPORT_WAIT: Duration = Duration::from_secs(2);
+/// A start or an election takes less, and needs no attention.
+const UNREADY_MAX: Duration = Duration::from_secs(20);
+
+/// Of a gateway that serves.
+pub struct Health {
+    pub applied: Offset,
+    pub summary: String,
+    pub trouble: Option<String>,
+}
+
+impl Health {
+    /// The answer of `/health/ready`.
+    pub fn text(&self) -> String {
+        self.trouble.as_ref().map_or("ready".to_owned(), |why| format!("ready, but {why}"))
+    }
+}
+
+/// `own` names the gateway. `check` fails while it does not serve, and says why.
+pub async fn run<F: Future<Output = Result<Health, String>>>(
+    log: &Client,
+    own: &PartReport,
+    serves: impl Future<Output = ()>,
+    check: impl Fn() -> F,
+) -> Infallible {
+    let _ = timeout(FIRST_REPORT_WAIT, serves).await;
+    let ready_at = Mutex::new(Instant::now());
+    let report = || async {
+        let mut report = own.clone();
+        match check().await {
+            Ok(Health { applied, summary, trouble }) => {
+                *ready_at.lock() = Instant::now();
+                (report.offset, report.summary, report.trouble) = (applied, summary, trouble);
+            }
+            Err(why) => {
+                report.summary = "not ready".to_owned();
+                report.trouble = Some(why).filter(|_| ready_at.lock().elapsed() > UNREADY_MAX);
+            }
+        }
+        report
+    };
+    log.keep_reporting(report).await
+}

@@ -1,0 +1,138 @@
+//! Lists, describes, resets and deletes consumer groups.
+
+use std::collections::BTreeSet;
+use std::str::FromStr;
+
+use loglog_ingress::console::Refused;
+use loglog_ingress::rights::Right;
+use serde_json::{Value, json};
+
+use super::{Asked, Found, no_topic};
+use crate::command::{ByTopic, Command, Membership, Position};
+use crate::reports::{self, Place};
+use crate::requests::list_offsets::offset_at;
+
+/// Where a reset puts a group.
+#[derive(Clone, Copy)]
+enum Target {
+    Offset(i64),
+    /// In milliseconds since 1970.
+    Time(i64),
+}
+
+impl FromStr for Target {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let target = match (text, text.strip_prefix('@')) {
+            ("start", _) => Ok(Self::Offset(0)),
+            ("end", _) => Ok(Self::Offset(i64::MAX)),
+            (_, Some(time)) => time.parse().map(Self::Time),
+            _ => text.parse().map(Self::Offset),
+        };
+        target.map_err(|_| "send start, end, an offset, or @ and milliseconds since 1970")
+    }
+}
+
+pub(super) fn list(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Read)?;
+    let replica = asked.gateway.replica();
+    let (groups, names) = (replica.state.groups.all().iter(), replica.state.topics.names_by_id());
+    Ok(asked
+        .page(groups)?
+        .map(|(name, it)| json!(reports::group(&replica, &names, name, it)))
+        .collect())
+}
+
+pub(super) fn describe(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Read)?;
+    let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
+    let missing =
+        || Refused::not_found(format!("there is no group {name:?}: see `loglog groups list`"));
+    let (group, names) =
+        (replica.state.groups.get(&name).ok_or_else(missing)?, replica.state.topics.names_by_id());
+    let mut described = json!(reports::group(&replica, &names, &name, group));
+    described["positions"] = json!(reports::places(&replica, &names, &name, group));
+    let members = group.members().iter().map(|(id, member)| {
+        json!({ "id": id, "client": member.offer.client, "host": member.offer.host })
+    });
+    described["member_list"] = members.collect();
+    Ok(described)
+}
+
+/// Members would overwrite a reset, and a deletion would be refused.
+fn check_empty(asked: &Asked<'_>, name: &str) -> Result<(), Refused> {
+    match asked.gateway.replica().state.groups.get(name).map_or(0, |it| it.members().len()) {
+        0 => Ok(()),
+        members => Err(Refused {
+            status: 409,
+            why: format!("group {name:?} has {members} members: stop its consumers first"),
+        }),
+    }
+}
+
+/// The partitions to reset: those of the parameter `topic`, or else of all topics of the group.
+fn places(asked: &Asked<'_>, name: &str) -> Result<Vec<Place>, Refused> {
+    let (replica, only) = (asked.gateway.replica(), asked.question.optional::<i32>("partition")?);
+    let (state, names) = (&replica.state, replica.state.topics.names_by_id());
+    let mut topics: BTreeSet<&str> = asked.question.all("topic").collect();
+    if topics.is_empty() {
+        topics.extend(state.offsets.of(name).filter_map(|(id, _)| names.get(&id.topic)));
+    }
+    let committed: std::collections::BTreeMap<_, _> = state.offsets.of(name).collect();
+    let mut places = Vec::new();
+    for topic in topics {
+        let ids = state.topics.get(topic).map_err(|_| no_topic(topic))?.partition_ids();
+        for id in ids.filter(|id| only.is_none_or(|it| it == id.index)) {
+            places.extend(Place::new(&replica, topic, id, committed.get(&id).map(|it| it.offset)));
+        }
+    }
+    let why =
+        format!("group {name:?} has no such offsets: name a topic, and a partition that it has");
+    if places.is_empty() { Err(Refused::not_found(why)) } else { Ok(places) }
+}
+
+/// Any reader may commit offsets, so this needs no more.
+pub(super) async fn reset(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Read)?;
+    let (name, target) =
+        (asked.question.required::<String>("name")?, asked.question.required("to")?);
+    check_empty(asked, &name)?;
+    let (mut moves, mut offsets) = (Vec::new(), ByTopic::new());
+    for Place { id, topic, partition, committed, start, end, .. } in places(asked, &name)? {
+        let offset = match target {
+            Target::Offset(offset) => offset.clamp(start, end),
+            Target::Time(time) => offset_at(asked.asker(), id, start..end, time).await?,
+        };
+        let from = committed.unwrap_or(start).clamp(start, end);
+        moves.push(json!({
+            "topic": topic, "partition": partition, "from": committed, "to": offset,
+            "skipped": (offset - from).max(0), "repeated": (from - offset).max(0),
+        }));
+        offsets.push((topic, vec![(partition, Position { offset, metadata: String::new() })]));
+    }
+    let mut answer = json!({ "name": name, "moves": moves });
+    if !asked.is_dry_run()? {
+        let told = |it: &Value| {
+            format!("offset {} in partition {} of {}", it["to"], it["partition"], it["topic"])
+        };
+        let each: Vec<_> = moves.iter().map(told).collect();
+        let what = format!("reset group {name:?} to {}", each.join(", "));
+        let who = Membership { group: name, generation: -1, ..Membership::default() };
+        let outcome = asked.submit(Command::Commit { who, within: None, offsets }, what).await?;
+        outcome.each.into_iter().try_for_each(|it| it.map(drop))?;
+        answer["offset"] = outcome.at.into();
+    }
+    Ok(answer)
+}
+
+pub(super) async fn delete(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Trim)?;
+    let (mut described, group) = (describe(asked)?, asked.question.required::<String>("name")?);
+    check_empty(asked, &group)?;
+    if !asked.is_dry_run()? {
+        described["offset"] =
+            asked.submit_described(Command::DeleteGroup { group }).await?.at.into();
+    }
+    Ok(described)
+}

@@ -1,0 +1,117 @@
+//! What operators ask of topics and groups, by `loglog topics`, `loglog groups` and the node's page.
+//!
+//! Source: docs/reference/admin-api.md.
+
+mod groups;
+mod records;
+mod topics;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use loglog_ingress::console::{Answer, Console, Question, Refused};
+use serde_json::Value;
+
+use crate::audit;
+use crate::command::Command;
+use crate::error::{Code, Refusal, Verdict};
+use crate::gateway::Gateway;
+use crate::health;
+use crate::log_reads::Asker;
+use crate::service::Service;
+use crate::state::Outcome;
+
+const ROUTES: &str = "this port serves Kafka's clients, GET /health/live, /health/ready, /metrics, \
+    /topics, /topic, /records, /groups, /group and /state, and POST /topics/create, /topics/set, \
+    /topics/delete, /groups/reset, /groups/delete, /checkpoint and /clean";
+
+type Found = Result<Value, Refused>;
+
+/// A question to a gateway that has caught up.
+struct Asked<'a> {
+    service: &'a Service,
+    gateway: Arc<Gateway>,
+    question: &'a Question,
+}
+
+impl Console for Service {
+    fn answer(self: Arc<Self>, question: Question) -> BoxFuture<'static, Answer> {
+        Box::pin(async move { answer(&self, &question).await })
+    }
+
+    fn metrics(&self) -> String {
+        let gateway = self.gateway.borrow().clone();
+        self.metrics.text(&self.port, gateway.as_deref())
+    }
+}
+
+pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
+    let ask = async || {
+        let gateway = health::ready(service).await.map_err(Refused::unavailable)?;
+        Ok::<_, Refused>(Asked { service, gateway, question })
+    };
+    let found = match (question.is_change, question.path.as_str()) {
+        (false, "/topics") => topics::list(&ask().await?),
+        (false, "/topic") => topics::describe(&ask().await?),
+        (false, "/records") => records::page(&ask().await?).await,
+        (false, "/groups") => groups::list(&ask().await?),
+        (false, "/group") => groups::describe(&ask().await?),
+        (true, "/topics/create") => topics::create(&ask().await?).await,
+        (true, "/topics/set") => topics::set(&ask().await?).await,
+        (true, "/topics/delete") => topics::delete(&ask().await?).await,
+        (true, "/groups/reset") => groups::reset(&ask().await?).await,
+        (true, "/groups/delete") => groups::delete(&ask().await?).await,
+        _ => Err(Refused::not_found(ROUTES)),
+    };
+    found.map(|value| format!("{value}\n"))
+}
+
+impl Asked<'_> {
+    fn asker(&self) -> Asker<'_> {
+        Asker { gateway: &self.gateway, service: self.service, owner: self.question.caller.owner }
+    }
+
+    /// Whether a change is only checked.
+    fn is_dry_run(&self) -> Result<bool, Refused> {
+        Ok(self.question.optional("dry_run")?.unwrap_or_default())
+    }
+
+    async fn submit(&self, command: Command, what: String) -> Verdict<Outcome> {
+        let caller = &self.question.caller;
+        audit::submit(&self.gateway, command, what, (&caller.name, &caller.from)).await
+    }
+
+    async fn submit_described(&self, command: Command) -> Verdict<Outcome> {
+        let what = audit::describe(&command).expect("the command gets a record");
+        self.submit(command, what).await
+    }
+
+    /// The rows of a list, as far as the parameters `prefix`, `after` and `limit` want them.
+    fn page<'n, T>(
+        &self,
+        rows: impl Iterator<Item = (&'n String, T)>,
+    ) -> Result<impl Iterator<Item = (&'n String, T)>, Refused> {
+        let prefix: String = self.question.optional("prefix")?.unwrap_or_default();
+        let after: Option<String> = self.question.optional("after")?;
+        let limit = self.question.optional("limit")?.unwrap_or(usize::MAX);
+        let is_wanted =
+            move |name: &String| name.starts_with(&prefix) && after.as_ref() < Some(name);
+        Ok(rows.filter(move |(name, _)| is_wanted(name)).take(limit))
+    }
+}
+
+fn no_topic(name: &str) -> Refused {
+    Refused::not_found(format!("there is no topic {name:?}: `loglog topics list` shows all"))
+}
+
+impl From<Refusal> for Refused {
+    fn from(refusal: Refusal) -> Self {
+        let status = match refusal.code {
+            Code::UnknownTopicOrPartition | Code::GroupIdNotFound => 404,
+            Code::TopicAlreadyExists | Code::NonEmptyGroup => 409,
+            code if code.is_retriable() || code == Code::BrokerNotAvailable => 503,
+            _ => 400,
+        };
+        Self { status, why: refusal.to_string() }
+    }
+}

@@ -1,0 +1,84 @@
+//! Lists, describes, creates, changes and deletes topics.
+
+use loglog_ingress::console::Refused;
+use loglog_ingress::rights::Right;
+use serde_json::json;
+
+use super::{Asked, Found, no_topic};
+use crate::command::Command;
+use crate::reports;
+use crate::settings::Settings;
+
+pub(super) fn list(asked: &Asked<'_>) -> Found {
+    let replica = asked.gateway.replica();
+    let topics = asked.page(replica.state.topics.all().iter())?;
+    Ok(topics.map(|(name, topic)| json!(reports::topic(&replica, name, topic))).collect())
+}
+
+pub(super) fn describe(asked: &Asked<'_>) -> Found {
+    let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
+    let topic = replica.state.topics.get(&name).map_err(|_| no_topic(&name))?;
+    let mut described = json!(reports::topic(&replica, &name, topic));
+    let ranges = topic.partition_ids().filter_map(|id| {
+        let bounds = replica.bounds_of(id)?;
+        Some(json!({ "partition": id.index, "start": bounds.start, "end": bounds.end }))
+    });
+    described["ranges"] = ranges.collect();
+    described["all_settings"] =
+        topic.settings.all().map(|(name, value, _)| (name, value)).collect();
+    Ok(described)
+}
+
+/// Applies the parameters `set`. Without a value, one brings the default back.
+fn edit(asked: &Asked<'_>, mut settings: Settings) -> Result<Settings, Refused> {
+    asked.question.all("set").try_for_each(|it| settings.assign(it))?;
+    Ok(settings)
+}
+
+pub(super) async fn create(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Append)?;
+    let (name, defaults) = (asked.question.required::<String>("name")?, &asked.service.new_topics);
+    let partitions = asked.question.optional("partitions")?.unwrap_or(defaults.partitions);
+    let settings = edit(asked, defaults.settings.clone())?;
+    asked.gateway.submit(Command::CreateTopic { name, partitions, settings }).await?;
+    describe(asked)
+}
+
+/// The answer's `shortens` tells whether records may go earlier than before.
+pub(super) async fn set(asked: &Asked<'_>) -> Found {
+    let (name, caller) = (asked.question.required::<String>("name")?, &asked.question.caller);
+    let topic =
+        asked.gateway.replica().state.topics.get(&name).cloned().map_err(|_| no_topic(&name))?;
+    let settings = edit(asked, topic.settings.clone())?;
+    let shortens = settings.shortens(&topic.settings);
+    let mut changes = Vec::new();
+    if let Some(total) = asked.question.optional("partitions")?.filter(|it| *it != topic.partitions)
+    {
+        caller.may(Right::Append)?;
+        asked.gateway.replica().state.topics.check_growth(&name, total)?;
+        changes.push(Command::AddPartitions { name: name.clone(), total });
+    }
+    if settings != topic.settings {
+        settings.rights_to_replace(&topic.settings).try_for_each(|right| caller.may(right))?;
+        changes.push(Command::SetConfig { name, configured_at: topic.configured_at, settings });
+    }
+    if !asked.is_dry_run()? {
+        for change in changes {
+            asked.submit_described(change).await?;
+        }
+    }
+    let mut described = describe(asked)?;
+    described["shortens"] = shortens.into();
+    Ok(described)
+}
+
+pub(super) async fn delete(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Trim)?;
+    let (mut described, name) = (describe(asked)?, asked.question.required::<String>("name")?);
+    let id = asked.gateway.replica().state.topics.get(&name)?.id;
+    if !asked.is_dry_run()? {
+        described["offset"] =
+            asked.submit_described(Command::DeleteTopic { name, id }).await?.at.into();
+    }
+    Ok(described)
+}

@@ -1,0 +1,115 @@
+//! Parts: the gateways and archivers of a log. Each reports to the leader, which keeps the reports
+//! in memory. Source: docs/reference/protocol.md#parts.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::position::Offset;
+
+/// How often a part reports.
+pub const REPORT_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The answer to each is a list of [`PartStatus`], which is empty unless that was asked for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PartsRequest {
+    List,
+    Report(PartReport),
+}
+
+/// What a part says of itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PartReport {
+    /// The cursor that it keeps, such as `kafka/checkpoint`. Parts with one cursor do the same job.
+    pub cursor: String,
+    /// Tells it from other such parts on its host.
+    pub instance: String,
+    /// Where it answers HTTP, if it does.
+    pub url: Option<String>,
+    /// It has applied or archived the log up to here.
+    pub offset: Offset,
+    /// What it serves, for people.
+    pub summary: String,
+    /// What needs attention. Everybody may read it.
+    pub trouble: Option<String>,
+    /// Whether it stops as it was asked to, so that its silence is no fault.
+    pub is_last: bool,
+}
+
+/// A part as the leader knows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PartStatus {
+    pub report: PartReport,
+    /// The IP address from which it reports. Empty on the leader's own machine.
+    pub host: String,
+    /// Whether its reports have stopped.
+    pub is_silent: bool,
+    /// The committed bytes behind its offset, when it last reported.
+    pub lag_bytes: u64,
+}
+
+/// What a part does. Its cursor tells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum PartKind {
+    Kafka,
+    Streams,
+    Archive,
+}
+
+impl PartKind {
+    /// `None` for the cursor of any other program.
+    #[must_use]
+    pub fn of(cursor: &str) -> Option<Self> {
+        match cursor {
+            "kafka/checkpoint" => Some(Self::Kafka),
+            "streams/checkpoint" => Some(Self::Streams),
+            _ => cursor.starts_with("archive/").then_some(Self::Archive),
+        }
+    }
+
+    /// Its section in a daemon's configuration.
+    #[must_use]
+    pub const fn section(self) -> &'static str {
+        match self {
+            Self::Kafka => "kafka",
+            Self::Streams => "streams",
+            Self::Archive => "archive",
+        }
+    }
+}
+
+impl fmt::Display for PartKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Kafka => "Kafka gateway",
+            Self::Streams => "HTTP gateway",
+            Self::Archive => "archiver",
+        })
+    }
+}
+
+impl PartReport {
+    #[must_use]
+    pub fn new(cursor: impl Into<String>, instance: impl Into<String>) -> Self {
+        Self { cursor: cursor.into(), instance: instance.into(), ..Self::default() }
+    }
+}
+
+/// Names the part, such as `Kafka gateway 2 on 10.0.0.2`.
+impl fmt::Display for PartStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let PartReport { cursor, instance, .. } = &self.report;
+        match PartKind::of(cursor) {
+            Some(kind) => write!(f, "{kind} {}", instance.escape_debug())?,
+            None => write!(f, "'{}' {}", cursor.escape_debug(), instance.escape_debug())?,
+        }
+        if self.host.is_empty() { Ok(()) } else { write!(f, " on {}", self.host) }
+    }
+}

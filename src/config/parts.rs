@@ -1,0 +1,187 @@
+//! The settings of what `loglogd` runs beside its node: the gateways and the archiver.
+//! `configs/default.toml` explains every key.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use loglog_actors::settings::NodeSettings;
+use loglog_actors::settings::written::{MaybeAddress, MaybeListen, Span, Whole, Written as _};
+use serde::{Deserialize, Serialize};
+
+/// A day, in microseconds.
+const EVERY_MAX: u64 = 86_400_000_000;
+
+/// `kafka.*`, `streams.*` and `archive.*`. A node inside another program has none of them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PartsConfig {
+    pub kafka: KafkaConfig,
+    pub streams: StreamsConfig,
+    pub archive: ArchiveConfig,
+    pub debug: PartsDebugConfig,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct KafkaConfig {
+    /// `None`: no gateway runs.
+    #[serde(with = "MaybeListen")]
+    pub listen: Option<SocketAddr>,
+    #[serde(with = "MaybeAddress")]
+    pub advertise: Option<String>,
+    /// Those behind the first.
+    pub more_listeners: Vec<KafkaListener>,
+    #[serde(with = "Whole::<1, 10_000>")]
+    pub partitions: u32,
+    /// Each is `name=value`.
+    pub topic_defaults: Vec<String>,
+    pub auto_create: bool,
+    pub no_topics_trimmed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct KafkaListener {
+    pub listen: SocketAddr,
+    #[serde(default, with = "MaybeAddress")]
+    pub advertise: Option<String>,
+    /// `None`: if the node has certificates.
+    pub tls: Option<bool>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StreamsConfig {
+    /// `None`: no gateway runs.
+    #[serde(with = "MaybeListen")]
+    pub listen: Option<SocketAddr>,
+    pub allow_origins: Vec<String>,
+    pub no_streams_trimmed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ArchiveConfig {
+    /// Empty: no archiver runs.
+    pub url: String,
+    #[serde(with = "Span::<0, EVERY_MAX>")]
+    pub every: Duration,
+    /// Whether the gateways read from it what the nodes have trimmed.
+    pub serve: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PartsDebugConfig {
+    /// In bytes. Zero follows the disks.
+    pub cleaner_unit: u32,
+}
+
+impl Default for KafkaConfig {
+    fn default() -> Self {
+        Self {
+            listen: None,
+            advertise: None,
+            more_listeners: Vec::new(),
+            partitions: 1,
+            topic_defaults: Vec::new(),
+            auto_create: true,
+            no_topics_trimmed: false,
+        }
+    }
+}
+
+impl Default for ArchiveConfig {
+    fn default() -> Self {
+        Self { url: String::new(), every: Duration::from_secs(5), serve: false }
+    }
+}
+
+impl KafkaConfig {
+    /// All listeners, each with the address that its clients are told, unless that is the one at
+    /// which it listens.
+    #[must_use]
+    pub fn listeners(&self, node: &NodeSettings) -> Vec<KafkaListener> {
+        let Some(listen) = self.listen else { return Vec::new() };
+        let first = KafkaListener { listen, advertise: self.advertise.clone(), tls: None };
+        let complete = |it: KafkaListener| {
+            let host = host_of(node).filter(|_| it.listen.ip().is_unspecified());
+            let own = host.map(|host| format!("{host}:{}", it.listen.port()));
+            KafkaListener { advertise: it.advertise.or(own), ..it }
+        };
+        [first].into_iter().chain(self.more_listeners.iter().cloned()).map(complete).collect()
+    }
+}
+
+/// The host at which clients reach this node, if its settings name one. An IPv6 address has brackets.
+#[must_use]
+pub fn host_of(node: &NodeSettings) -> Option<String> {
+    let member = node.cluster.nodes.iter().find(|it| it.id == node.node.id).map(|it| &it.client);
+    let listens =
+        node.listen.client.filter(|it| !it.ip().is_unspecified() && !it.ip().is_loopback());
+    let address = member.or(node.advertise.client.as_ref()).cloned();
+    let address = address.or(listens.map(|it| it.to_string()))?;
+    Some(address.rsplit_once(':')?.0.to_owned())
+}
+
+impl PartsConfig {
+    /// Checks the values against the node's. The error is a key, and what is wrong with it.
+    pub(super) fn check(&self, node: &NodeSettings) -> Result<(), (&'static str, String)> {
+        let (has_tls, is_open) = (node.tls.dir.is_some(), node.access.open);
+        let check_protected = |key, address: SocketAddr, is_guarded: bool| {
+            let cure =
+                if has_tls { "give it TLS or access.file" } else { "set tls.dir (`loglog setup`)" };
+            let problem = format!(
+                "other machines could reach {address} without encryption: {cure}, or set \
+                 access.open = true if this network is yours alone"
+            );
+            (address.ip().is_loopback() || is_guarded || is_open)
+                .then_some(())
+                .ok_or((key, problem))
+        };
+        if let Some(address) = self.streams.listen {
+            check_protected("streams.listen", address, has_tls)?;
+        }
+        if self.kafka.listen.is_none() && !self.kafka.more_listeners.is_empty() {
+            return Err(("kafka.more_listeners", "set 'kafka.listen', too".to_owned()));
+        }
+        for (number, it) in self.kafka.listeners(node).into_iter().enumerate() {
+            let key = if number == 0 { "kafka.listen" } else { "kafka.more_listeners" };
+            if it.tls == Some(true) && !has_tls {
+                return Err((key, "TLS needs certificates: set tls.dir".to_owned()));
+            }
+            // Who asks for no TLS on a protected node means it, and the access file still holds there.
+            let is_guarded = has_tls && (it.tls != Some(false) || node.access.file.is_some());
+            check_protected(key, it.listen, is_guarded)?;
+            if it.listen.ip().is_unspecified() && it.advertise.is_none() {
+                let own = if number == 0 { "'kafka.advertise'" } else { "its 'advertise'" };
+                let problem =
+                    format!("clients cannot connect to {}: set {own} to host:port", it.listen);
+                return Err((key, problem));
+            }
+        }
+        if self.archive.serve && self.archive.url.is_empty() {
+            return Err(("archive.serve", "set 'archive.url', too".to_owned()));
+        }
+        let is_folder = match self.archive.url.split_once("://") {
+            None | Some(("file", _)) => true,
+            Some(("s3" | "gs" | "az", _)) => false,
+            Some(_) => {
+                let cure = "write a folder's path, or s3://, gs:// or az:// and BUCKET/PREFIX";
+                return Err(("archive.url", cure.to_owned()));
+            }
+        };
+        if self.archive.serve && is_folder && node.cluster.nodes.len() > 1 {
+            let problem = "a new host's folder would lack the records that lie in the archive \
+                alone: give 'archive.url' an object store";
+            return Err(("archive.serve", problem.to_owned()));
+        }
+        Ok(())
+    }
+}
