@@ -252,6 +252,7 @@ impl Gateway {
         let request = rand::random();
         let submitted = Submitted(self.outcomes.expect(request));
         self.log.append(self.encode(None, request, &command, data)).await?;
+        self.presence.note_answer();
         Ok(submitted.outcome().await)
     }
 

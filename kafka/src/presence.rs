@@ -34,8 +34,8 @@ struct Contact {
     confirmed: Instant,
     /// The tenure of that `Alive`, which may be over.
     tenure: Option<Tenure>,
-    /// When the log last acknowledged a command. Under load that shows sooner than an `Alive` that
-    /// the log works.
+    /// When the log last acknowledged a command. That an `Alive` is applied proves less: a read that
+    /// moves to another node delivers it seconds after the log has stopped.
     answered: Instant,
     /// A tenure in which the pipeline has given up a command that may still reach the log.
     in_doubt: Option<Tenure>,
@@ -72,7 +72,11 @@ impl Presence {
 
     pub(crate) fn confirm(&self, tenure: Tenure) {
         let contact = &mut *self.contact.lock();
-        (contact.confirmed, contact.tenure) = (Instant::now(), Some(tenure));
+        contact.confirmed = Instant::now();
+        // To catch up with the first `Alive` may have taken long.
+        if contact.tenure.replace(tenure) != Some(tenure) {
+            contact.answered = contact.confirmed;
+        }
     }
 
     pub(crate) fn unconfirmed_for(&self) -> Duration {
@@ -109,9 +113,7 @@ impl Presence {
         let Some(tenure) = self.tenure() else { return Ok(None) };
         let unanswered_for = self.contact.lock().answered.elapsed();
         require!(
-            self.unconfirmed_for().min(unanswered_for) <= GONE_AFTER
-                && !self.is_in_doubt(tenure)
-                && !self.has_stood_still(),
+            unanswered_for <= GONE_AFTER && !self.is_in_doubt(tenure) && !self.has_stood_still(),
             NotEnoughReplicas,
             "the log takes no appends of this gateway: see `loglog status`. Nothing was changed"
         );

@@ -61,6 +61,21 @@ async fn a_command_that_was_given_up_is_void_once_the_gateway_takes_new_ones() {
 }
 
 #[tokio::test]
+async fn an_alive_that_is_applied_late_does_not_hide_an_outage() {
+    let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
+    let presence = &rig.gateway.presence;
+    announce(&rig.gateway).await.unwrap();
+    let tenure = presence.admit().unwrap().unwrap();
+    tokio::time::pause();
+    tokio::time::advance(GONE_AFTER + Duration::from_millis(1)).await;
+    presence.confirm(tenure);
+    assert_eq!(presence.admit().unwrap_err().code, NotEnoughReplicas);
+    tokio::time::resume();
+    announce(&rig.gateway).await.unwrap();
+    assert_eq!(presence.admit().unwrap(), Some(tenure));
+}
+
+#[tokio::test]
 async fn a_cut_off_gateway_stays_listed_and_leads_nothing() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();

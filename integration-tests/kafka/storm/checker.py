@@ -12,8 +12,8 @@ Violations = Iterator[tuple[str, str]]
 Visible = dict[str, list[int]]
 # The name under which all members of the group that only reads note their readings.
 GROUP = "readers"
-# A gateway takes batches until it has applied no `Alive` of its own for 6 s. The last one can be
-# applied a little after the outage has begun.
+# A gateway takes batches until the log has answered none of its appends for 6 s. The last answer
+# can come a little after the outage has begun.
 NOTICE_SECONDS = 6.5
 
 
