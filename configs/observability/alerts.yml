@@ -134,3 +134,72 @@ groups:
         annotations:
           summary: "The reader of cursor {{ $labels.cursor }}{{ with $labels.cluster }} in {{ . }}{{ end }} loses entries in {{ $value | humanizeDuration }}"
           description: "It keeps the log beyond its limits. Let it catch up, or release the cursor (loglog names release)."
+
+      - alert: LogLogPartFailed
+        expr: loglog_part_failed == 1
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "The part {{ $labels.part }} on {{ $labels.instance }} hangs or cannot start"
+          description: "The node still takes appends. loglog status --check gives the cause and the cure."
+
+      - alert: LogLogPartMissing
+        # Only the leader counts parts, and it forgets those that were stopped with SIGTERM.
+        expr: |
+          max by (cluster, part) (max_over_time(loglog_parts_running[1h])) > 0
+            unless max by (cluster, part) (loglog_parts_running) > 0
+            and on (cluster) loglog_is_leader == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The part {{ $labels.part }} runs nowhere{{ with $labels.cluster }} in {{ . }}{{ end }}"
+          description: "One ran within the last hour. Start it again, and read its log to see why it stopped."
+
+      - alert: LogLogPartTrouble
+        # In the leader's words: a part is silent, or has reported a problem.
+        expr: loglog_trouble{severity="warning", why=~"(Kafka gateway|HTTP gateway|archiver) .*", why!~".* has lost records.*"}
+        for: 15s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.why }}"
+          description: "loglog status lists all gateways and archivers, with their state."
+
+      - alert: LogLogArchiveLags
+        expr: max without (instance) (loglog_archive_lag_bytes) > 256 * 1024 * 1024
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive with the cursor {{ $labels.cursor }}{{ with $labels.cluster }} in {{ . }}{{ end }} is {{ $value | humanize1024 }}B behind"
+          description: "A restore would lack that much. Check the archiver in loglog status, its store, and the link to it."
+
+      - alert: LogLogCleanerStuck
+        expr: loglog_kafka_checkpoint_trouble == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The Kafka gateway on {{ $labels.instance }} frees no space"
+          description: "The log grows until this is mended. loglog status gives the cause."
+
+      - alert: LogLogGatewaysRefuseData
+        expr: max by (cluster) (loglog_kafka_disks_full == 1 or loglog_streams_disks_full == 1)
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "The gateways{{ with $labels.cluster }} in {{ . }}{{ end }} refuse new data, since the nodes' disks are nearly full"
+          description: "Add space, shorten the retention of topics (loglog topics set), or delete topics or streams."
+
+      - alert: LogLogGroupStuck
+        # `resets` counts how often the lag fell. A transaction's marker can leave 1 in each partition.
+        expr: max by (cluster, group, topic) (loglog_kafka_group_lag > 100 and resets(loglog_kafka_group_lag[5m]) == 0)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.group }}{{ with $labels.cluster }} in {{ . }}{{ end }} is {{ $value | humanize }} records behind in {{ $labels.topic }}, and does not catch up"
+          description: "loglog groups describe shows its members and partitions. Start or mend its consumers, or delete the group if it is no longer used."
+
+      - alert: LogLogGroupLostRecords
+        expr: max by (cluster, group, topic) (loglog_kafka_group_lost) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.group }}{{ with $labels.cluster }} in {{ . }}{{ end }} has lost {{ $value | humanize }} records of {{ $labels.topic }}"
+          description: "They were deleted before it had read them. Let it go on, or reset or delete it (loglog groups). Consider a longer retention."
