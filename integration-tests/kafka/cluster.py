@@ -51,6 +51,13 @@ def ask_http(address, path, method="GET", seconds=30):
         connection.close()
 
 
+def is_ready(address):
+    try:
+        return ask_http(address, "/health/ready")[0] == 200
+    except OSError:
+        return False
+
+
 def java(main, *arguments, heap="256m", log="info"):
     """The command for a class of Kafka or of the folder java. It spares the processor."""
     assert (KAFKA / "libs").is_dir(), f"{KAFKA} has no Kafka: run java/install"
@@ -68,6 +75,8 @@ class Server:
         self.address, self.data, self.command = address, data, command
         self.log = data.with_suffix(".log")
         self.process = None
+        # The server whose process this is.
+        self.owner = self
 
     def start(self):
         with self.log.open("ab") as log:
@@ -101,6 +110,33 @@ class Gateway(Server):
         return ask_http(self.address, path, method, seconds)
 
 
+class Part(Gateway):
+    """A gateway inside a node's process. To start or stop it is to do that to the node."""
+
+    def __init__(self, node, name, address):
+        self.owner, self.name, self.address = node, name, address
+
+    def __getattr__(self, name):
+        return getattr(self.owner, name)
+
+    @property
+    def data(self):
+        return self.owner.data / self.name
+
+    def start(self):
+        if not self.is_running():
+            self.owner.start()
+        return self
+
+    def ready(self, seconds=60):
+        def serves():
+            assert self.is_running(), self.output()
+            return is_ready(self.address)
+
+        until(f"the gateway at {self.address}", serves, seconds)
+        return self
+
+
 class Broker(Server):
     def ready(self, seconds=240):
         def serves():
@@ -109,6 +145,11 @@ class Broker(Server):
 
         until(f"the broker at {self.address}", serves, seconds, pause=0.2)
         return self
+
+
+def owners(servers):
+    """One server for each process."""
+    return list(dict.fromkeys(server.owner for server in servers))
 
 
 class System:
@@ -130,11 +171,11 @@ class System:
 
     @property
     def servers(self):
-        return list(dict.fromkeys(self.gateways + self.http_gateways + self.nodes))
+        return owners(self.gateways + self.http_gateways + self.nodes)
 
     def restart(self, index):
         """Restarts one machine as an operator does, and waits until the next one may stop."""
-        machine = list(dict.fromkeys([self.nodes[index], self.gateways[index]]))
+        machine = owners([self.nodes[index], self.gateways[index]])
         for server in reversed(machine):
             server.stop(signal.SIGTERM)
         for server in machine:
@@ -227,16 +268,22 @@ class Cluster(System):
 
     def wait_until_whole(self):
         """Waits until all nodes and gateways are ready. All must have been started."""
-
-        def is_ready(address):
-            try:
-                return ask_http(address, "/health/ready")[0] == 200
-            except OSError:
-                return False
-
         admins = [f"{self.host}:{19301 + index}" for index in range(len(self.nodes))]
         for address in admins + [gateway.address for gateway in self.gateways]:
             until(f"{address} to be ready", lambda address=address: is_ready(address), 120)
+
+
+class Daemons(Cluster):
+    """LogLog with both gateways inside each node's process. `{folder}` in a setting is its own."""
+
+    def __init__(self, nodes=1, settings=()):
+        super().__init__(nodes, gateways=0, settings=settings)
+        for number, node in enumerate(self.nodes, 1):
+            node.command[1:] = [it.replace("{folder}", str(self.folder)) for it in node.command[1:]]
+            self.gateways.append(Part(node, "kafka", f"{self.host}:{19400 + number}"))
+            self.http_gateways.append(Part(node, "streams", f"{self.host}:{19500 + number}"))
+            for part in self.gateways[-1], self.http_gateways[-1]:
+                node.command.append(f"--set={part.name}.listen={part.address}")
 
 
 class Kafka(System):

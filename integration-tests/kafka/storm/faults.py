@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 
-from cluster import Kafka, Server, System
+from cluster import Daemons, Kafka, Server, System, owners
 from history import History
 from network import CLIENTS, CUT, DELAY_REQUESTS, LOSE_ANSWERS, broken, peer_port, port
 from workload import Worker
@@ -66,7 +66,7 @@ class Faults(Worker):
 
     @contextmanager
     def without_store(self, *gateways: Server) -> Iterator[None]:
-        with self.stopped(list(gateways)):
+        with self.stopped(owners(gateways)):
             for gateway in gateways:
                 if gateway.data.exists():
                     shutil.rmtree(gateway.data)
@@ -107,7 +107,7 @@ class Faults(Worker):
 
     def gateway_faults(self, gateway: Server) -> Kinds:
         front = [(CLIENTS, port(gateway))]
-        back = [(port(gateway), port(node)) for node in self.nodes]
+        back = [(port(gateway.owner), port(node)) for node in self.nodes]
         kinds: Kinds = {
             **self.front_faults(),
             "gateway paused": paused,
@@ -115,6 +115,10 @@ class Faults(Worker):
             "gateway cut off from all": lambda _: broken(front + back, CUT),
             "answers of the log lost": lambda _: broken(back, LOSE_ANSWERS),
         }
+        # A process can have only one fault at a time, so these are among those of its node.
+        if gateway.owner is not gateway:
+            del kinds["gateway terminated"], kinds["gateway paused"]
+            return kinds
         # After a kill the store is a little behind, and the log may be trimmed beyond it.
         if gateway is not self.witness and self.random.random() < 0.5:
             return {
@@ -141,9 +145,17 @@ class Faults(Worker):
             return [(port(a), peer_port(b)) for a, b in pairs]
 
         def callers(node: Server) -> list[tuple[int, int]]:
-            return [(mark, port(node)) for mark in [CLIENTS, *map(port, self.gateways)]]
+            return [(mark, port(node)) for mark in [CLIENTS, *map(port, owners(self.gateways))]]
 
-        return {
+        def without_stores(node: Server) -> Fault:
+            parts = [it for it in self.gateways + self.others if it.owner is node]
+            return self.without_store(*parts)
+
+        of_daemons: Kinds = {
+            "node terminated": lambda it: self.stopped([it], signal.SIGTERM),
+            "node killed, stores deleted": without_stores,
+        }
+        return (of_daemons if isinstance(self.cluster, Daemons) else {}) | {
             "node killed": lambda it: self.stopped([it]),
             "node paused": paused,
             "node cut off from its peers": lambda it: broken(peers(it), CUT),
@@ -185,8 +197,10 @@ class Faults(Worker):
             for it in self.gateways
         ]
         kinds = [*self.node_faults().items(), ("disks full", self.full_disks)]
-        series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in self.plan(10)])
-        for server in [*self.others, *filter(None, [self.archiver])]:
+        plan = self.plan(4 if isinstance(self.cluster, Daemons) else 10)
+        series.append([(*at, choice(kinds), choice(self.nodes), toss()) for at in plan])
+        separate = [it for it in self.others if it.owner is it]
+        for server in [*separate, *filter(None, [self.archiver])]:
             kinds = [*self.other_faults(server).items()]
             series.append([(*at, choice(kinds), server, False) for at in self.plan(14)])
         return series

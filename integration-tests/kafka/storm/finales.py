@@ -4,7 +4,7 @@ import signal
 import time
 from contextlib import ExitStack, closing, nullcontext
 
-from cluster import Cluster, Server
+from cluster import Cluster, Server, owners
 from faults import Faults, paused
 from network import CLIENTS, DELAY_REQUESTS, broken, port
 from probe import Probe
@@ -34,7 +34,7 @@ def outage(faults: Faults) -> None:
 
 def rolling_restart(faults: Faults) -> None:
     """The history does not get it as a fault, so it excuses no record that fails."""
-    servers = list(dict.fromkeys(faults.nodes + faults.gateways))
+    servers = owners(faults.nodes + faults.gateways)
     for server in faults.random.sample(servers, len(servers)):
         with faults.stopped([server], signal.SIGTERM):
             faults.history.note("fault: restart in turn", server.data.name)

@@ -18,7 +18,7 @@ import finales
 import network
 from checker import GROUP, check
 from churn import Churn
-from cluster import SYSTEM, Cluster, Gateway, Kafka, Server, System
+from cluster import SYSTEM, Cluster, Daemons, Gateway, Kafka, Server, System, owners
 from confluent_kafka.admin import AdminClient, NewTopic
 from faults import FREE_MIN, Faults
 from history import History, Partition, Reading
@@ -49,7 +49,8 @@ LOGGED = {
     "a member is silent": "timeouts of members",
     "a transaction has timed out": "timeouts of transactions",
 }
-CLEANER = ["--cleaner-unit=131072"]
+CLEANER_UNIT = 131072
+CLEANER = [f"--cleaner-unit={CLEANER_UNIT}"]
 T = TypeVar("T")
 
 
@@ -66,7 +67,10 @@ def system_for(seed: int) -> System:
         return Kafka(3, ["group.min.session.timeout.ms=1000"])
     settings = ["segment.bytes_max=64 KiB", f"network.threads={1 + seed % 2}"]
     settings.append(f"data.free_min={FREE_MIN} B")
-    cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=CLEANER)
+    if os.environ.get("STORM_DAEMONS") == "1":
+        cluster = Daemons(3, [*settings, f"debug.cleaner_unit={CLEANER_UNIT}"])
+    else:
+        cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=CLEANER)
     # A disk that a fault can fill. It goes with the run's namespace.
     (disk := cluster.folder / "disk").mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128M", "tmpfs", disk], check=True)
@@ -100,25 +104,30 @@ class Storm:
         self.committer = Committer(f"committer-{seed}", *shared)
         self.churn = Churn("churn", *shared)
         self.streamer = Streamer(seed, self.history, self.faults.others)
-        self.servers = list(dict.fromkeys(self.cluster.gateways + self.cluster.nodes))
+        self.servers = self.cluster.gateways + self.cluster.nodes
         if self.is_ours:
-            self.faults.others += [self.cluster.add_http_gateway(*CLEANER) for _ in range(2)]
+            while len(self.cluster.http_gateways) < 2:
+                self.cluster.add_http_gateway(*CLEANER)
+            self.faults.others += self.cluster.http_gateways
             self.faults.archiver = archiver(self.cluster)
             self.faults.deletes_all = seed % 5 == 0
             self.servers += [*self.faults.others, self.faults.archiver]
+        self.servers = owners(self.servers)
 
     def start_services(self) -> None:
         """The archiver comes before the first trim. With its archive the witness applies all."""
         archive = self.faults.archiver
         self.cluster.loglog("archive", archive.data, "--cursor=archiver")
+        archive.start()
+        # A daemon reads only an archive that it fills itself.
+        if isinstance(self.cluster, Daemons):
+            return
         self.witness.stop(signal.SIGTERM)
         self.witness.command = [
             f"{it},{archive.data}" if str(it).startswith("--endpoints=") else it
             for it in self.witness.command
         ]
-        for server in archive, self.witness:
-            server.start()
-        self.witness.ready()
+        self.witness.start().ready()
 
     def begin(self) -> None:
         network.prepare(self.servers)
@@ -257,7 +266,7 @@ class Storm:
             self.history.noticed.append(("lost", f"the archive: {checked.stdout}{checked.stderr}"))
 
     def end(self) -> None:
-        for server in dict.fromkeys(self.cluster.gateways + self.servers):
+        for server in owners(self.cluster.gateways + self.servers):
             name = server.data.name
             if (code := server.process.poll()) is not None:
                 self.history.noticed.append(("crashed", f"{name} exited with {code}"))
