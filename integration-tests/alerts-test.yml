@@ -123,3 +123,30 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{limit="connections"}', value: 1 }
+
+  - name: a part that is gone is missed, but not during an election or after a change of the leader
+    interval: 1m
+    input_series:
+      - { series: 'loglog_is_leader{cluster="gone", instance="1"}', values: 1x9 }
+      - { series: 'loglog_parts_running{cluster="gone", instance="1", part="kafka"}', values: 3x4 stale }
+      - { series: 'loglog_is_leader{cluster="electing", instance="1"}', values: 1x4 0x4 }
+      - { series: 'loglog_parts_running{cluster="electing", instance="1", part="kafka"}', values: 3x4 stale }
+      - { series: 'loglog_is_leader{cluster="moved", instance="2"}', values: 0x4 1x4 }
+      - { series: 'loglog_parts_running{cluster="moved", instance="1", part="kafka"}', values: 3x4 stale }
+      - { series: 'loglog_parts_running{cluster="moved", instance="2", part="kafka"}', values: _x5 3x4 }
+    promql_expr_test:
+      - expr: count by (cluster, part) (ALERTS{alertname="LogLogPartMissing", alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{cluster="gone", part="kafka"}', value: 1 }]
+
+  - name: a group is stuck only if its lag never falls, and counts once for all gateways
+    interval: 1m
+    input_series:
+      - { series: 'loglog_kafka_group_lag{instance="1", group="stuck", topic="t"}', values: 500x20 }
+      - { series: 'loglog_kafka_group_lag{instance="2", group="stuck", topic="t"}', values: 500x20 }
+      - { series: 'loglog_kafka_group_lag{instance="1", group="busy", topic="t"}', values: 9000-10x20 }
+      - { series: 'loglog_kafka_group_lag{instance="1", group="marker", topic="t"}', values: 1x20 }
+    promql_expr_test:
+      - expr: count by (group) (ALERTS{alertname="LogLogGroupStuck", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{group="stuck"}', value: 1 }]

@@ -30,7 +30,7 @@ pub(crate) enum Failure {
 
 impl Failure {
     pub(crate) fn of(error: &object_store::Error) -> Self {
-        let text = with_cause(error);
+        let text = without_markup(&with_cause(error));
         let (status, answer) = answer_in(&text).unzip();
         let has = |codes: &[&str]| codes.iter().any(|code| text.contains(code));
         let refusal = |advice| {
@@ -70,6 +70,17 @@ fn answer_in(message: &str) -> Option<(u16, &str)> {
     Some((answer.get(..3)?.parse().ok()?, answer))
 }
 
+/// A store's answer in XML as one line, which is the same for each request that fails alike.
+fn without_markup(message: &str) -> String {
+    let Some((before, xml)) = message.split_once("<Error>") else { return message.to_owned() };
+    let before = before.split_once("<?xml").map_or(before, |it| it.0);
+    let elements = xml.split('<').filter_map(|it| it.split_once('>'));
+    let lasting = elements.filter(|(name, _)| !["RequestId", "HostId"].contains(name));
+    // Azure has the request's id and time in further lines of its message.
+    let texts = lasting.filter_map(|(_, text)| text.trim().lines().next());
+    format!("{before}{}", texts.collect::<Vec<_>>().join(": "))
+}
+
 fn is_passing(error: &(dyn Error + 'static)) -> bool {
     use ErrorKind::{HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut};
     let kinds = [HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut];
@@ -87,5 +98,18 @@ pub(crate) fn with_cause(error: &(dyn Error + 'static)) -> String {
     match causes(error).last().map(ToString::to_string) {
         Some(root) if !message.contains(&root) => format!("{message}: {root}"),
         _ => message,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_loses_its_markup_and_the_id_of_its_request() {
+        let answer = "404: <?xml version='1.0'?>\n<Error><Code>NoSuchBucket</Code>\n<Message>It is \
+            gone\nRequestId:7</Message><RequestId>7</RequestId><HostId>8</HostId></Error>";
+        assert_eq!(without_markup(answer), "404: NoSuchBucket: It is gone");
+        assert_eq!(without_markup("a <b>"), "a <b>");
     }
 }

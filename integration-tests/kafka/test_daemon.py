@@ -401,7 +401,15 @@ class Failures(unittest.TestCase):
             cluster.nodes[0].stop(signal.SIGTERM)
             cluster.nodes[0].start()
             until("the node", lambda: cluster.loglog("end", check=False).returncode == 0)
-            self.assert_named(cluster, name)
+            if part == "archive":
+                # It might be one that runs now and then, so only the alerts' metrics show it.
+                cluster.loglog("append", "-m", "not archived")
+                told = metrics(cluster)
+                (lag,) = [told[it] for it in told if it.startswith("loglog_archive_lag_bytes")]
+                self.assertGreater(lag, 0)
+                self.assertEqual(told[running], 0)
+            else:
+                self.assert_named(cluster, name)
             server.start()
             self.wait(cluster, "all to be well", lambda: not trouble(cluster))
 

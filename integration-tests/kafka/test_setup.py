@@ -197,10 +197,6 @@ class Manual(Hosts):
                 self.exports.append(line)
             elif "# repeat it" in line:
                 self.repeat(line)
-                # The gateways start after their nodes, and a person types more slowly than that.
-                for address in ADDRESSES:
-                    ready = f"https://{address}:9092/health/ready"
-                    self.repeat(f"curl -sSf --cacert $LOGLOG_TLS/ca.crt {ready}")
             else:
                 self.shell(line)
             if line.startswith("loglog setup"):

@@ -106,7 +106,9 @@ impl<'a> Announcer<'a> {
             let alive =
                 Command::Alive { id, address: presence.address.clone(), time: presence.time() };
             let before = self.alive_at.take();
-            if let Ok(outcome) = gateway.submit_apart(alive, &[self.data.clone()]).await? {
+            if let Ok(outcome) =
+                gateway.submit_apart(alive, std::slice::from_ref(&self.data)).await?
+            {
                 self.alive_at = Some(outcome.at);
                 self.check_twin(before, outcome.alive_before)?;
                 let Some(tenure) = gateway.replica().state.brokers.tenure(id) else { continue };

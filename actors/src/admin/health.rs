@@ -47,7 +47,8 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     let worst = || {
         // A hold can still be ended without a loss, so it comes first.
         let cursor = hold(state).or_else(|| lost_cursor(state)).or_else(|| overdue(state));
-        let parts = state.parts.trouble().into_iter().chain(reported(state));
+        let parts =
+            state.parts.trouble().into_iter().chain(reported(state)).chain(state.parts.starting());
         let troubles =
             trouble().into_iter().chain(cursor).chain(parts).chain(state.access.trouble());
         troubles.min_by_key(|(severity, _)| *severity != Severity::Error)

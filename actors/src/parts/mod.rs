@@ -49,6 +49,11 @@ pub trait Part: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Whether it calls [`Host::note_started`]. Until then, not all is well.
+    fn takes_time_to_start(&self) -> bool {
+        false
+    }
+
     /// What must be done before any part runs, and before this node trims.
     fn prepare(&self, _host: Host) -> LocalBoxFuture<'_, ()> {
         Box::pin(async {})
@@ -80,6 +85,10 @@ impl Host {
         self.view.consensus().is_some_and(|it| it.role == Role::Leader)
     }
 
+    pub fn note_started(&self) {
+        self.hosted.is_starting.store(false, Relaxed);
+    }
+
     /// Has the admin endpoint show this, until the part's run ends.
     pub fn offer(&self, console: Arc<dyn Console>) {
         *self.hosted.console.lock() = Some((console, tokio::runtime::Handle::current()));
@@ -93,6 +102,7 @@ struct Hosted {
     failure: Mutex<Option<String>>,
     /// While it has a thread: when that last ran a timer.
     beat: watch::Sender<Option<Instant>>,
+    is_starting: AtomicBool,
     is_stopping: watch::Sender<bool>,
     console: Mutex<Option<(Arc<dyn Console>, tokio::runtime::Handle)>>,
 }
@@ -119,6 +129,7 @@ impl Parts {
             part: Arc::clone(part),
             failure: Mutex::default(),
             beat: watch::Sender::new(None),
+            is_starting: AtomicBool::new(part.takes_time_to_start()),
             is_stopping: watch::Sender::new(false),
             console: Mutex::default(),
         };
@@ -181,6 +192,11 @@ impl Parts {
 
     pub(crate) fn trouble(&self) -> Option<(Severity, String)> {
         self.all.iter().find_map(|it| Some((Severity::Error, it.trouble()?)))
+    }
+
+    pub(crate) fn starting(&self) -> Option<(Severity, String)> {
+        let name = self.all.iter().find(|it| it.is_starting.load(Relaxed))?.part.name();
+        Some((Severity::Warning, format!("the part '{name}' starts, and does not serve yet")))
     }
 
     /// Each part's name, and its trouble.

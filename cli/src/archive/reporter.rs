@@ -63,7 +63,7 @@ impl Reporter {
         let (state, mut report) = (self.state.borrow(), self.own.clone());
         let standstill = state.stands_since.filter(|at| at.elapsed() > STANDSTILL_MAX).map(|_| {
             let why = state.error.as_deref().unwrap_or("its store is slow or does not answer");
-            format!("the archive falls behind, since {why}. Check the store, and read the archiver's log")
+            format!("the archive falls behind: {why}. Check the store, and read the archiver's log")
         });
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);

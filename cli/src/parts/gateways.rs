@@ -104,6 +104,14 @@ fn with_keys(section: &str, error: impl Display) -> String {
     KEYS.iter().fold(text, |text, (flag, key)| text.replace(flag, key))
 }
 
+fn unusable(dir: &Path, error: impl Display) -> String {
+    format!(
+        "its store in {} cannot be used: {error}. Check the disk, or move that away: the gateway \
+         builds a new store from the log",
+        dir.display()
+    )
+}
+
 /// Moves away the folder of a log that was since recovered or put back from a copy. Returns what to
 /// tell.
 fn set_aside(dir: &Path) -> String {
@@ -136,6 +144,10 @@ impl Part for Kafka {
         "kafka"
     }
 
+    fn takes_time_to_start(&self) -> bool {
+        true
+    }
+
     fn run(
         &self,
         host: Host,
@@ -146,6 +158,7 @@ impl Part for Kafka {
         let Self(way, options) = self;
         let failed = |error| match error {
             GatewayError::OtherLog => set_aside(&options.data),
+            GatewayError::Store(error) => unusable(&options.data, error),
             error => with_keys("kafka", error),
         };
         Box::pin(async move {
@@ -164,6 +177,10 @@ impl Part for Streams {
         "streams"
     }
 
+    fn takes_time_to_start(&self) -> bool {
+        true
+    }
+
     fn run(
         &self,
         host: Host,
@@ -174,6 +191,7 @@ impl Part for Streams {
         let Self(way, options) = self;
         let failed = |error| match error {
             GatewayError::OtherLog => set_aside(&options.data),
+            GatewayError::Store(error) => unusable(&options.data, error),
             error => with_keys("streams", error),
         };
         Box::pin(async move {
@@ -189,6 +207,7 @@ impl Part for Streams {
 fn tell_when(ready: impl Future + Send + 'static, host: Host, what: &'static str, at: String) {
     tokio::spawn(async move {
         ready.await;
+        host.note_started();
         info!(host.log, "{}", what; "at" => at);
     });
 }
