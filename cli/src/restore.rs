@@ -103,7 +103,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let segments = choose(&archive, &args).await?;
     let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
     let target = match &args.config {
-        Some(file) => Target::configured(file, &args.url, archive.description().cluster)?,
+        Some(file) => Target::configured(file, &args.url, archive.description().cluster).await?,
         None => Target::at(args.dir.clone().unwrap_or_default()),
     };
     let (drawn, incarnation) = draw_identity(archive.description().cluster);

@@ -6,6 +6,8 @@ use std::pin::Pin;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use loglog_proto::ClusterId;
+
 use crate::Owner;
 use crate::rights::{Right, Rights};
 
@@ -98,6 +100,20 @@ impl Question {
             value.parse().map_err(|why| Refused::bad(format!("{name} is {value:?}: {why}")))
         };
         self.all(name).next().map(parse).transpose()
+    }
+
+    /// An address that a leader names may lead to another log's gateway, as `localhost` does.
+    ///
+    /// # Errors
+    /// The parameter `cluster` names another log than `own`, which is awaited only then.
+    pub async fn check_cluster<E: Display>(
+        &self,
+        own: impl Future<Output = Result<ClusterId, E>>,
+    ) -> Result<(), Refused> {
+        let Some(meant) = self.all("cluster").next() else { return Ok(()) };
+        let own = own.await.map_err(Refused::unavailable)?.to_string();
+        let why = format!("this gateway serves cluster {own}: name the right one with --gateway");
+        if meant == own { Ok(()) } else { Err(Refused { status: 421, why }) }
     }
 
     /// # Errors

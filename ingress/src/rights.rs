@@ -97,8 +97,11 @@ fn needs(body: &RequestBody) -> Option<Right> {
         RequestBody::Parts(request) => match &**request {
             PartsRequest::List => None,
             // A report shows in health, so a reader's own name does not do.
-            PartsRequest::Report(it) if PartKind::of(&it.cursor).is_none() => Some(Right::Manage),
-            PartsRequest::Report(_) => Some(Right::Read),
+            PartsRequest::Report(it) => Some(match PartKind::of(&it.cursor) {
+                None => Right::Manage,
+                Some(PartKind::Archive) => Right::Read,
+                Some(_) => Right::Append,
+            }),
         },
     }
 }

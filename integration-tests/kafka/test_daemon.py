@@ -214,6 +214,20 @@ class QuickDaemon(Case):
                 self.assertIn(key, done.stderr)
                 self.assertFalse(cluster.nodes[0].data.exists())
 
+    def test_a_command_does_not_reach_the_gateway_of_another_log(self):
+        self.start(own := Daemons())
+        self.user.write("t", ["a"])
+        with Daemons(settings=[f"kafka.advertise={own.bootstrap}"]) as other:
+            done = other.loglog("topics", "delete", "t", "--yes", check=False)
+        self.assertIn("this gateway serves cluster", done.stderr)
+        self.assertEqual(self.user.read("t"), {0: "a"})
+
+    def test_kafkas_port_refuses_a_name_that_a_web_page_may_have_forged(self):
+        self.start(cluster := Daemons())
+        ask = ["curl", "-s", "-o/dev/null", "-w%{http_code}", f"http://{cluster.bootstrap}/topics"]
+        self.assertEqual(run(*ask).stdout, "200")
+        self.assertEqual(run(*ask, "-HHost: other.example").stdout, "403")
+
     def test_a_taken_port_fails_only_its_part_and_only_while_it_is_taken(self):
         self.start(cluster := Daemons())
         self.node.stop(signal.SIGTERM)

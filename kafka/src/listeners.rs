@@ -33,7 +33,9 @@ pub(crate) fn plan(options: &Options) -> Result<Vec<(Listener, Entrance)>, Gatew
     for (number, listener) in listeners.into_iter().enumerate() {
         let address = listener.listen;
         let tls = options.serve_tls.as_deref().filter(|_| !listener.is_plain);
-        if !address.ip().is_loopback() && tls.is_none() && !options.open {
+        // A daemon has judged its own listeners, with its configuration.
+        let is_judged = options.open || !options.listeners.is_empty();
+        if !address.ip().is_loopback() && tls.is_none() && !is_judged {
             return Err(GatewayError::Unprotected { address });
         }
         if address.ip().is_unspecified() && listener.advertise.is_none() {

@@ -166,6 +166,14 @@ impl PartsConfig {
                 return Err((key, problem));
             }
         }
+        let has_parts =
+            self.kafka.listen.or(self.streams.listen).is_some() || !self.archive.url.is_empty();
+        let is_cluster = node.cluster.nodes.len() > 1;
+        if has_parts && is_cluster && node.access.file.is_some() && !has_tls && !is_open {
+            let problem = "the leader knows a follower's gateways and archiver only by their node's \
+                certificate: set tls.dir";
+            return Err(("access.file", problem.to_owned()));
+        }
         if self.archive.serve && self.archive.url.is_empty() {
             return Err(("archive.serve", "set 'archive.url', too".to_owned()));
         }
@@ -177,7 +185,7 @@ impl PartsConfig {
                 return Err(("archive.url", cure.to_owned()));
             }
         };
-        if self.archive.serve && is_folder && node.cluster.nodes.len() > 1 {
+        if self.archive.serve && is_folder && is_cluster {
             let problem = "a new host's folder would lack the records that lie in the archive \
                 alone: give 'archive.url' an object store";
             return Err(("archive.serve", problem.to_owned()));

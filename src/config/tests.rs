@@ -382,4 +382,6 @@ fn only_a_single_node_serves_records_from_a_folder() {
     );
     assert!(message(&cluster, &[], &[]).contains("object store"));
     load(&cluster, &[], &["archive.url=s3://a/b"]).unwrap();
+    let guarded = ["archive.url=s3://a/b", "access.file=/access"];
+    assert!(message(&cluster, &[], &guarded).contains("set tls.dir"));
 }

@@ -26,6 +26,7 @@ const BINARY_ROW_BYTES: usize = 256;
 pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Question) -> Answer {
     question.caller.may(Right::Read)?;
     let gateway = gateway?;
+    question.check_cluster(gateway.log.cluster()).await?;
     gateway.catch_up().await?;
     let found = match question.path.as_str() {
         "/streams" => list(&gateway, question).await?,

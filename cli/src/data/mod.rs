@@ -16,7 +16,8 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::gateway_http::GatewayAt;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::tell;
-use loglog_client::{PartKind, PartStatus};
+use loglog_client::{Client, PartKind, PartStatus};
+use loglog_proto::ClusterId;
 use loglog_proto::parts::REPORT_INTERVAL;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -65,14 +66,20 @@ impl Query {
 
 struct Gateway {
     at: GatewayAt,
+    /// The log that it must serve, unless the user has named the gateway.
+    cluster: Option<ClusterId>,
     prints_json: bool,
 }
 
 impl Asking {
     async fn find(&self, kind: PartKind, at: &Endpoints) -> Outcome<Gateway> {
-        let url = match &self.gateway {
-            Some(given) => given.clone(),
-            None => reported(kind, at).await?,
+        let (url, cluster) = match &self.gateway {
+            Some(given) => (given.clone(), None),
+            None => {
+                let log = at.nodes().connect().await?;
+                let url = reported(&log, kind, at).await?;
+                (url, Some(log.cluster().await.map_err(|error| stop(&error))?))
+            }
         };
         let tls = connect::credentials().map_err(|it| Stop::new(Exit::Usage, it.to_string()))?;
         let (address, tls) = match url.trim_end_matches('/').split_once("://") {
@@ -83,13 +90,13 @@ impl Asking {
             found => (found.map_or(&*url, |it| it.1), tls),
         };
         let at = GatewayAt { address: address.to_owned(), tls, token: connect::token()? };
-        Ok(Gateway { at, prints_json: self.json })
+        Ok(Gateway { at, cluster, prints_json: self.json })
     }
 }
 
 /// The URL of a gateway that runs. A new leader hears of all within a report's interval.
-async fn reported(kind: PartKind, at: &Endpoints) -> Outcome<String> {
-    let (log, until) = (at.nodes().connect().await?, Instant::now() + 2 * REPORT_INTERVAL);
+async fn reported(log: &Client, kind: PartKind, at: &Endpoints) -> Outcome<String> {
+    let until = Instant::now() + 2 * REPORT_INTERVAL;
     loop {
         let mut parts = log.parts().await.map_err(|error| stop(&error))?;
         parts.retain(|it| PartKind::of(&it.report.cursor) == Some(kind) && !it.is_silent);
@@ -126,11 +133,16 @@ fn reachable(part: &PartStatus, at: &Endpoints) -> Option<String> {
 
 impl Gateway {
     async fn get(&self, path: &str, query: &Query) -> Outcome<Value> {
-        self.at.ask("GET", &format!("{path}?{}", query.0), WAIT).await
+        self.ask("GET", path, query).await
     }
 
     async fn post(&self, path: &str, query: &Query) -> Outcome<Value> {
-        self.at.ask("POST", &format!("{path}?{}", query.0), WAIT).await
+        self.ask("POST", path, query).await
+    }
+
+    async fn ask(&self, method: &str, path: &str, query: &Query) -> Outcome<Value> {
+        let Query(query) = query.clone().with("cluster", self.cluster);
+        self.at.ask(method, &format!("{path}?{query}"), WAIT).await
     }
 
     fn print(&self, answer: &Value, for_people: impl FnOnce(&Value) -> String) -> Outcome {

@@ -61,8 +61,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             no_auto_create: !config.kafka.auto_create,
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
-            // The check of the configuration has judged each listener.
-            open: true,
+            open: node.access.open,
             no_topics_trimmed: config.kafka.no_topics_trimmed,
             cleaner_unit,
             ..Default::default()

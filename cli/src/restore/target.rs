@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use loglog::config::Sources;
+use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_proto::{ClusterId, NodeId};
 
@@ -24,7 +25,7 @@ impl Target {
     }
 
     /// The node that `file` configures, for the log of the cluster `old` in the archive at `url`.
-    pub(super) fn configured(file: &Path, url: &str, old: ClusterId) -> Outcome<Self> {
+    pub(super) async fn configured(file: &Path, url: &str, old: ClusterId) -> Outcome<Self> {
         let usage = |message: String| Stop::new(Exit::Usage, message);
         let sources = Sources { file: Some(file.to_owned()), environment: None, set: Vec::new() };
         let effective = sources.load().map_err(|error| usage(error.to_string()))?;
@@ -45,6 +46,12 @@ impl Target {
         if !archive.is_empty() && normal_url(&archive)? == normal_url(url)? {
             let message = "a restored log cannot continue the old archive: set a new archive.url";
             return Err(usage(message.to_owned()));
+        }
+        if !archive.is_empty() && Archive::open(&archive).await.is_ok() {
+            return Err(usage(format!(
+                "{archive} has a log, so this cluster may have run already. If it does, let this \
+                 host join it. Otherwise make new files with `loglog setup --restore`"
+            )));
         }
         let own = nodes.iter().find(|it| it.id == node);
         let addresses = own.map(|it| (it.peer.clone(), it.client.clone())).unwrap_or_default();

@@ -1,13 +1,14 @@
 #!/bin/sh
 # Installs this folder's files in /etc/loglog, and starts the node. Run it as root on its host, after
-# the Debian package. With --join the node waits for `loglog members replace`. On the host that
-# restores an archive, other arguments go to `loglog restore`.
+# the Debian package. With --join the node waits for `loglog members replace`. With --restore the first
+# host first restores the archive, and further arguments go to `loglog restore`.
 set -eu
 cd "$(dirname "$0")"
-if [ -n "${1-}" ] && [ "$1" != --join ] && [ ! -f restore-from ]; then
-    echo "$0 takes only --join" >&2
-    exit 2
-fi
+case ${1-} in
+    "" | --join) ;;
+    --restore) [ -f restore-from ] || { echo "this host has no archive to restore" >&2 && exit 2; } ;;
+    *) echo "$0 takes only --join or --restore" >&2 && exit 2 ;;
+esac
 install -D -o loglog -m 600 -t /etc/loglog/tls tls/ca.crt tls/tls.crt tls/tls.key
 install -o loglog -m 600 -t /etc/loglog loglogd.toml access.toml
 if [ -f environment ]; then
@@ -24,7 +25,8 @@ if [ -f archive-folder ]; then
 fi
 if [ "${1-}" = --join ]; then
     sed -i 's/^join = false/join = true/' /etc/loglog/loglogd.toml
-elif [ -f restore-from ]; then
+elif [ "${1-}" = --restore ]; then
+    shift
     (
         set -a
         # shellcheck source=/dev/null
@@ -32,7 +34,6 @@ elif [ -f restore-from ]; then
         runuser -u loglog -- loglog restore --config /etc/loglog/loglogd.toml "$@" \
             "$(cat restore-from)"
     )
-    rm restore-from
 fi
 systemctl restart --no-block loglogd
 echo "The node starts. See how with: journalctl -fu loglogd"

@@ -175,8 +175,9 @@ impl Args {
     fn next_steps(&self, cluster: ClusterId, hosts: &[String]) -> String {
         let dir = self.dir.display();
         let install = |host: &String| {
+            let flag = if self.restore.is_some() && *host == hosts[0] { " --restore" } else { "" };
             format!(
-                "  scp -r {dir}/{host} root@{}: && ssh root@{host} ./{host}/install\n",
+                "  scp -r {dir}/{host} root@{}: && ssh root@{host} ./{host}/install{flag}\n",
                 in_address(host)
             )
         };

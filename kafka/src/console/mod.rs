@@ -48,6 +48,7 @@ impl Console for Service {
 pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
     let ask = async || {
         let gateway = health::ready(service).await.map_err(Refused::unavailable)?;
+        question.check_cluster(gateway.log.cluster()).await?;
         Ok::<_, Refused>(Asked { service, gateway, question })
     };
     let found = match (question.is_change, question.path.as_str()) {
