@@ -139,7 +139,9 @@ pub(crate) async fn run(args: Args) -> Outcome {
             Some(_) => "start all nodes: this one passes the log to the others".to_owned(),
             None => format!(
                 "start it with data.dir = \"{dir}\", without cluster.nodes and cluster.id, and with \
-                 a new archive.url: see docs/operations/archives.md"
+                 a new archive.url\n\
+                 with a separate archiver, set no limits in [keep] until it is archived: see \
+                 docs/operations/archives.md"
             ),
         };
         output.line(format!(
