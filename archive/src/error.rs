@@ -27,8 +27,9 @@ pub enum ArchiveError {
     Gone { object: String },
     /// The archive belongs to another log. Give each log its own URL.
     #[error(
-        "{url} is the archive of cluster {found}, and this log is cluster {expected}: give each \
-         log an address of its own, also after a restore"
+        "{url} is the archive of cluster {found}, and this log is cluster {expected}: if this \
+         log has lost its data, stop it and run `loglog restore`. Otherwise give each log an address \
+         of its own, also after a restore"
     )]
     OtherCluster { url: String, expected: ClusterId, found: ClusterId },
     /// The log does not continue the archive, as after a restore. Begin a new archive.

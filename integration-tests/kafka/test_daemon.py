@@ -206,6 +206,7 @@ class QuickDaemon(Case):
             "archive.every=often": "archive.every",
             "archive.serve=true": "archive.serve",
             "archive.url=ftp://localhost/folder": "archive.url",
+            f"archive.url={cluster.nodes[0].data}/archive": "outside data.dir",
         }
         for setting, key in mistakes.items():
             with self.subTest(setting):
@@ -227,6 +228,14 @@ class QuickDaemon(Case):
         ask = ["curl", "-s", "-o/dev/null", "-w%{http_code}", f"http://{cluster.bootstrap}/topics"]
         self.assertEqual(run(*ask).stdout, "200")
         self.assertEqual(run(*ask, "-HHost: other.example").stdout, "403")
+
+    def test_all_is_not_well_before_the_archives_store_has_answered(self):
+        cluster = Daemons(settings=[ARCHIVE])
+        (cluster.folder / "archive").touch()
+        self.start(cluster)
+        self.assertIn("archive", trouble(cluster))
+        (cluster.folder / "archive").unlink()
+        until("all to be well", lambda: not trouble(cluster))
 
     def test_a_taken_port_fails_only_its_part_and_only_while_it_is_taken(self):
         self.start(cluster := Daemons())
@@ -421,7 +430,7 @@ class Failures(unittest.TestCase):
                 told = metrics(cluster)
                 (lag,) = [told[it] for it in told if it.startswith("loglog_archive_lag_bytes")]
                 self.assertGreater(lag, 0)
-                self.assertEqual(told[running], 0)
+                self.assertFalse(told.get(running))
             else:
                 self.assert_named(cluster, name)
             server.start()

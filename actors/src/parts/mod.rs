@@ -85,6 +85,12 @@ impl Host {
         self.view.consensus().is_some_and(|it| it.role == Role::Leader)
     }
 
+    /// Whether another node is known to lead.
+    #[must_use]
+    pub fn follows(&self) -> bool {
+        self.view.consensus().is_some_and(|it| it.role != Role::Leader && it.leader.is_some())
+    }
+
     pub fn note_started(&self) {
         self.hosted.is_starting.store(false, Relaxed);
     }
@@ -196,7 +202,7 @@ impl Parts {
 
     pub(crate) fn starting(&self) -> Option<(Severity, String)> {
         let name = self.all.iter().find(|it| it.is_starting.load(Relaxed))?.part.name();
-        Some((Severity::Warning, format!("the part '{name}' starts, and does not serve yet")))
+        Some((Severity::Warning, format!("the part '{name}' starts, and does not work yet")))
     }
 
     /// Each part's name, and its trouble.

@@ -4,6 +4,7 @@
 //! host's own, so every node fills it, with a cursor of its own.
 
 use std::cell::RefCell;
+use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -44,6 +45,11 @@ impl Archiving {
     pub(super) fn new(node: &NodeSettings, config: &ArchiveConfig) -> Result<Self, String> {
         let url = url_of(config)?;
         let is_folder = url.starts_with('/');
+        if std::path::absolute(&node.data.dir).is_ok_and(|dir| Path::new(&url).starts_with(dir)) {
+            return Err(
+                "archive.url: name a folder outside data.dir, or both are lost at once".into()
+            );
+        }
         let own = if is_folder { &format!("{url}@{}", node.node.id) } else { &url };
         let cursor = Archiver::cursor_for(own);
         Ok(Self { node: node.clone(), url, every: config.every, is_folder, cursor })
@@ -55,6 +61,9 @@ impl Archiving {
 
     async fn until_due_is(&self, wanted: bool, host: &Host) {
         while self.is_due(host) != wanted {
+            if wanted && host.follows() {
+                host.note_started();
+            }
             sleep(LEAD_POLL).await;
         }
     }
@@ -72,6 +81,7 @@ impl Archiving {
             }
         };
         let tell = |event| {
+            host.note_started();
             reporter.note(&event);
             crate::archive::warning(&event).into_iter().for_each(warn);
         };
@@ -86,7 +96,10 @@ impl Archiving {
                 .await
             };
             match reporter.watch(round).await {
-                Ok(_) => sleep_until(began + round_interval(self.every)).await,
+                Ok(_) => {
+                    host.note_started();
+                    sleep_until(began + round_interval(self.every)).await;
+                }
                 Err(error) => {
                     let Some(pause) = pause_after(&error) else { return error };
                     warn(format!("{error}; trying again"));
@@ -109,6 +122,10 @@ impl Archiving {
 impl Part for Archiving {
     fn name(&self) -> &'static str {
         "archive"
+    }
+
+    fn takes_time_to_start(&self) -> bool {
+        true
     }
 
     fn stops_last(&self) -> bool {

@@ -53,6 +53,11 @@ impl Part for Restored {
         "restore"
     }
 
+    /// Until its first report, one member would pass for a whole cluster.
+    fn takes_time_to_start(&self) -> bool {
+        true
+    }
+
     /// The old log's archivers would keep all of the new one. The new archiver prepares after this.
     fn prepare(&self, host: Host) -> LocalBoxFuture<'_, ()> {
         Box::pin(async move {
@@ -112,6 +117,7 @@ impl Part for Restored {
                 never = log.keep_reporting(report) => match never {},
             }
             log.report_stop(own).await;
+            host.note_started();
             info!(host.log, "the restore is complete: all nodes are members");
             std::fs::remove_file(&self.file)
                 .map_err(|it| format!("delete {}: {it}", self.file.display()))

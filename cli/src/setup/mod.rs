@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
@@ -121,12 +121,18 @@ impl Args {
         if distinct.len() < hosts.len() || distinct.contains("certs") {
             return usage("name each host once, and none 'certs'");
         }
+        if hosts.len().is_multiple_of(2) {
+            return usage("name an odd number of hosts: one more survives no further failure");
+        }
+        if hosts.iter().any(|it| it.parse::<IpAddr>().is_ok_and(|it| it.is_unspecified())) {
+            return usage("name the addresses at which others reach the hosts, not 0.0.0.0 or ::");
+        }
         let Some(url) = &self.archive else { return Ok(()) };
         let is_plain = |it: char| it.is_alphanumeric() || "/._-".contains(it);
         if !(url.contains("://") || url.starts_with('/') && url.chars().all(is_plain)) {
             return usage(
-                "give --archive the whole path that the folder has on the hosts, with only \
-                 letters, digits, dots, dashes and underscores in its names",
+                "give --archive a URL such as s3://BUCKET/PREFIX, or the whole path of a folder on \
+                 the hosts, with only letters, digits, dots, dashes and underscores in its names",
             );
         }
         if Some(normal_url(url)?) == self.restore.as_deref().map(normal_url).transpose()? {
