@@ -277,6 +277,24 @@ fn a_status_may_lack_and_have_more_names() {
 }
 
 #[test]
+fn reports_of_parts_may_lack_and_have_more_names() {
+    use crate::parts::{PartReport, PartStatus, PartsRequest};
+
+    let decode = |bytes: &'static [u8]| Request::decode(&Bytes::from_static(bytes)).unwrap().body;
+    let parts = |request| RequestBody::Parts(Box::new(request));
+    assert_eq!(decode(b"\x93\x0c\x09\xa4list"), parts(PartsRequest::List));
+    let report = PartReport { cursor: "c".into(), offset: Offset::new(5), ..PartReport::default() };
+    assert_eq!(
+        decode(b"\x93\x0c\x09\x81\xa6report\x83\xa6cursor\xa1c\xa3new\xc3\xa6offset\x05"),
+        parts(PartsRequest::Report(report.clone()))
+    );
+    let list = b"\x93\x4c\x09\x91\x82\xa6report\x82\xa6cursor\xa1c\xa6offset\x05\xa9is_silent\xc3";
+    let status = PartStatus { report, is_silent: true, ..PartStatus::default() };
+    let back = Response::decode(&Bytes::from_static(list)).unwrap();
+    assert_eq!(back.body, ResponseBody::Parts(vec![status]));
+}
+
+#[test]
 fn a_manage_may_lack_and_have_more_names() {
     let decode =
         |bytes: &[u8]| Request::decode(&Bytes::copy_from_slice(bytes)).map(|request| request.body);

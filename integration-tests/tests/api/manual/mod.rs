@@ -9,3 +9,4 @@ mod links;
 mod metrics;
 mod reference;
 mod sessions;
+mod votes;
