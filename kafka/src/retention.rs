@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 use crate::command::Command;
 use crate::error::{GatewayError, Verdict};
 use crate::gateway::{Gateway, timed_out};
+use crate::replica::Replica;
 use crate::state::State;
 use crate::state::topics::{PartitionId, Topic};
 use crate::{forgetting, legacy};
@@ -98,15 +99,18 @@ pub(crate) async fn follow_trims(
         known.archive_start = archived.map_or(Offset::ZERO, |it| it.start.min(ends.end));
     }
     let start = ends.start.max(known.archive_start);
-    // Rule 5: only a state as new as that start has the copies that have made way for it.
-    gateway.progress.reach(ends.end).await.map_err(|_| timed_out())?;
+    let lost_in = |replica: &Replica| -> Vec<_> {
+        let sequences = replica.state.sequences.iter();
+        sequences.filter_map(|(id, it)| Some((id, it.end_of_rows_before(start.get())?))).collect()
+    };
+    // Rule 5: the copies that have made way for that start lie far behind it. A follower may trim
+    // before it has them, so only the leader's end proves that the state knows them.
+    let is_in_doubt = !lost_in(&gateway.replica()).is_empty();
+    if is_in_doubt {
+        gateway.progress.catch_up().await.map_err(|_| timed_out())?;
+    }
     let mut replica = gateway.replica();
-    let lost = replica
-        .state
-        .sequences
-        .iter()
-        .filter_map(|(id, it)| Some((id, it.end_of_rows_before(start.get())?)));
-    let lost: Vec<_> = lost.collect();
+    let lost = if is_in_doubt { lost_in(&replica) } else { Vec::new() };
     if !lost.is_empty() && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
         return Ok(Err(GatewayError::NeedsArchive { start }));
     }
