@@ -47,6 +47,11 @@ def archived(folder, *flags):
     return run(*command, check=False, errors="replace").stdout
 
 
+def archive_lags(cluster):
+    told = metrics(cluster)
+    return [told[it] for it in told if it.startswith("loglog_archive_lag_bytes")]
+
+
 class QuickCommands(Case):
     """They share one daemon."""
 
@@ -427,10 +432,8 @@ class Failures(unittest.TestCase):
             if part == "archive":
                 # It might be one that runs now and then, so only the alerts' metrics show it.
                 cluster.loglog("append", "-m", "not archived")
-                told = metrics(cluster)
-                (lag,) = [told[it] for it in told if it.startswith("loglog_archive_lag_bytes")]
-                self.assertGreater(lag, 0)
-                self.assertFalse(told.get(running))
+                until("its lag", lambda: any(archive_lags(cluster)))
+                self.assertFalse(metrics(cluster).get(running))
             else:
                 self.assert_named(cluster, name)
             server.start()

@@ -256,7 +256,10 @@ class Manual(Hosts):
         self.follow("## Restore", 8)
         self.assert_serves_all(ADDRESSES)
         self.wait_for_archive("s3://backups/orders-2", entries)
-        self.assertEqual(self.out("loglog tail -n 1"), entries[-1001:])
+        # By now [keep] may have trimmed all of them from the nodes.
+        both = "env $(cat s3.env) loglog read --endpoints s3://backups/orders-2,$LOGLOG_ENDPOINTS"
+        self.shell("loglog append -q -m new")
+        self.assertEqual(self.out(both), entries + "new\n")
 
     def test_a_member_is_added_and_the_archive_outlives_its_store(self):
         self.install(*ADDRESSES)

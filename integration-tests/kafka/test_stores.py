@@ -19,12 +19,14 @@ class Trims(Case):
 
     def fill(self):
         """Appends foreign entries, so that a trim can remove all that came before."""
-        self.cluster.loglog("append", input=("x" * 1000 + "\n") * 200)
+        # One command may make one batch, which no segment's end divides.
+        for _ in range(2):
+            self.cluster.loglog("append", input=("x" * 1000 + "\n") * 100)
 
     def trim(self, before):
-        self.cluster.loglog("trim", "--before", before)
+        trim = self.cluster.loglog("trim", "--before", before)
         read = self.cluster.loglog("read", "--from=0", "--service-entries", "--hex", check=False)
-        self.assertIn("trimmed", read.stderr)
+        self.assertIn("trimmed", read.stderr, trim)
 
     def write_and_trim(self, gateway):
         user = User(gateway.address)
