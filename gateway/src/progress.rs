@@ -22,6 +22,8 @@ pub enum Behind {
     NoEnd(String),
     #[error("this gateway lags: try again")]
     Lags,
+    #[error("this gateway opens its store again: try again")]
+    Ended,
 }
 
 pub struct Progress {
@@ -33,6 +35,16 @@ pub struct Progress {
     is_asked: Notify,
     /// The furthest end for which a request has waited.
     wanted: watch::Sender<Offset>,
+    has_ended: watch::Sender<bool>,
+}
+
+/// Ends all waits when it is dropped. Requests outlive a gateway that replaces its store.
+struct Running(Arc<Progress>);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.has_ended.send_replace(true);
+    }
 }
 
 impl Progress {
@@ -44,6 +56,7 @@ impl Progress {
             askers: Mutex::default(),
             is_asked: Notify::new(),
             wanted: watch::Sender::new(applied),
+            has_ended: watch::Sender::new(false),
         })
     }
 
@@ -55,9 +68,22 @@ impl Progress {
         self.applied.send_modify(|applied| *applied = to.max(*applied));
     }
 
-    /// Serves [`Self::catch_up`], for ever.
-    pub async fn run(self: Arc<Self>) {
-        tokio::join!(self.ask_for_ends(), self.skip_own_entries());
+    /// Serves [`Self::catch_up`]. Once the future is dropped, every wait fails.
+    pub fn run(self: Arc<Self>) -> impl Future<Output = ()> {
+        let running = Running(self);
+        async move {
+            tokio::join!(running.0.ask_for_ends(), running.0.skip_own_entries());
+        }
+    }
+
+    /// The result of `wait`, unless [`Self::run`] ends before.
+    pub async fn unless_ended<T>(&self, wait: impl Future<Output = T>) -> Result<T, Behind> {
+        let mut has_ended = self.has_ended.subscribe();
+        tokio::select! {
+            biased;
+            result = wait => Ok(result),
+            _ = has_ended.wait_for(|it| *it) => Err(Behind::Ended),
+        }
     }
 
     /// Asks the log for its end, for ever. One question serves all requests that came before it, so
@@ -84,15 +110,15 @@ impl Progress {
         let (asker, end) = oneshot::channel();
         self.askers.lock().push(asker);
         self.is_asked.notify_one();
-        self.reach(end.await.map_err(|_| Behind::Lags)??).await
+        self.reach(self.unless_ended(end).await?.map_err(|_| Behind::Lags)??).await
     }
 
     /// Waits until the store has all commands before `end`, which is committed.
     pub async fn reach(&self, end: Offset) -> Result<(), Behind> {
         self.wanted.send_if_modified(|wanted| std::mem::replace(wanted, end.max(*wanted)) < end);
         let mut applied = self.applied.subscribe();
-        let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end)).await;
-        reached.map(drop).map_err(|_| Behind::Lags)
+        let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end));
+        self.unless_ended(reached).await?.map(drop).map_err(|_| Behind::Lags)
     }
 
     /// Passes entries of the cluster itself at the end of the log, for ever, since `follow` does
@@ -107,6 +133,26 @@ impl Progress {
             }
             let is_stuck = from == self.applied();
             delay = if is_stuck { (delay * 2).min(APPLY_DELAY_MAX) } else { APPLY_DELAY };
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use loglog_client::MemoryLog;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn waits_fail_at_once_when_the_gateway_has_ended() {
+        let progress = Progress::new(MemoryLog::new().client().clone(), Offset::ZERO);
+        let running = Arc::clone(&progress).run();
+        let mut waiting = Box::pin(progress.catch_up());
+        assert!((&mut waiting).now_or_never().is_none());
+        drop(running);
+        for wait in [waiting.boxed(), progress.reach(Offset::new(1)).boxed()] {
+            assert!(matches!(wait.now_or_never(), Some(Err(Behind::Ended))));
         }
     }
 }

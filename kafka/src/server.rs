@@ -281,9 +281,9 @@ impl Runner {
         let (gateway, inboxes) =
             Gateway::new(log, logger, presence, store, replica, self.options.cleaner_unit);
         applying.spawn(Arc::clone(&gateway).run(inboxes));
-        let progress = Arc::clone(&gateway.progress);
+        let progress = Arc::clone(&gateway.progress).run();
         applying.spawn(async {
-            progress.run().await;
+            progress.await;
             std::future::pending().await
         });
         tokio::select! {

@@ -327,7 +327,8 @@ impl Gateway {
         let outcome = self.outcomes.expect(command.request);
         let at = self.appender.append(command.encode(data), self.store.is_switched()).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
-        let outcome = timeout(APPLY_TIMEOUT, outcome.get()).await.ok().flatten();
+        let outcome = self.progress.unless_ended(timeout(APPLY_TIMEOUT, outcome.get())).await;
+        let outcome = outcome.ok().and_then(Result::ok).flatten();
         Ok((outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))?, at))
     }
 
@@ -345,7 +346,8 @@ impl Gateway {
         let until = Instant::now() + HOLD_MAX;
         self.appender.admit().await?;
         let late = |_| Failure::unavailable("this gateway still reads the log: try again");
-        timeout_at(until, self.settled()).await.map_err(late)?;
+        let settled = self.progress.unless_ended(timeout_at(until, self.settled())).await;
+        settled.map_err(Failure::unavailable)?.map_err(late)?;
         if !data.is_empty() {
             let loose_memory = || self.store.sequences(|it| it.loose_memory());
             let may_wait = || Instant::now() < until && !self.is_stopping();

@@ -198,12 +198,12 @@ impl Runner<'_> {
         let gateway = Gateway::new(&self.log, store, applied, self.options.cleaner_unit)?;
         self.current.send_replace(Some(Arc::clone(&gateway)));
         // In tasks of their own, so that no flood of connections delays them.
-        let (follower, keeper, progress) =
-            (Arc::clone(&gateway), Arc::clone(&gateway), Arc::clone(&gateway.progress));
+        let (follower, keeper) = (Arc::clone(&gateway), Arc::clone(&gateway));
+        let progress = Arc::clone(&gateway.progress).run();
         tasks.spawn(async move { follower.follow().await.unwrap_err() });
         tasks.spawn(upkeep::run(keeper));
         tasks.spawn(async {
-            progress.run().await;
+            progress.await;
             std::future::pending().await
         });
         let cleaning = Arc::clone(&gateway);
