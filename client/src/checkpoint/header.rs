@@ -9,6 +9,8 @@ const MAGIC: &[u8] = b"\xffLLserv\x01";
 
 /// The kind of a checkpoint's pieces. A service gives the other kinds their meaning.
 pub const PIECE: u8 = 0;
+/// The kind of entries that other services leave in the log, as they leave those of users.
+pub const HISTORY: u8 = 0xff;
 
 /// A service entry that begins with the common header.
 #[derive(Clone, Debug, PartialEq, Eq)]

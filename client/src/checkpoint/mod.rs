@@ -1,20 +1,26 @@
 //! Checkpoints: a service's state, kept in the log itself.
 //!
 //! A [`Writer`] cuts the state into [service entries](Client::as_service). The service then points
-//! the cursor of its [hold](Client::set_hold) at them. A new replica calls [`find`], loads the state
-//! with a [`Reader`], and applies the log from [`Checkpoint::at`] on. Neither side needs the whole
-//! state in memory.
+//! the cursor of its [hold](Client::set_hold) at them. A new replica calls [`find`], loads the
+//! state with a [`Reader`], and applies the log from [`Checkpoint::at`] on. Neither side needs the
+//! whole state in memory.
 //!
 //! Source: docs/reference/format.md#checkpoints.
 
 mod header;
+mod owners;
+mod trimmer;
 
 use std::ops::Range;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use loglog_proto::{Length, Offset};
 
-pub use self::header::{Named, PIECE};
+pub use self::header::{HISTORY, Named, PIECE};
+#[doc(hidden)]
+pub use self::owners::{KAFKA, Owners, STREAMS};
+#[doc(hidden)]
+pub use self::trimmer::Trimmer;
 use crate::append_error::AppendError;
 use crate::client::Client;
 use crate::error::Error;

@@ -11,7 +11,6 @@ mod runs;
 mod sightings;
 mod sizes;
 mod survey;
-mod trimmer;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -19,7 +18,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use loglog_client::checkpoint::Checkpoint;
+use loglog_client::checkpoint::{Checkpoint, Owners};
+pub use loglog_client::checkpoint::{KAFKA, STREAMS};
 use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset};
 use loglog_ingress::{Owner, Quota};
 use parking_lot::Mutex;
@@ -28,7 +28,6 @@ use tokio::time::sleep;
 
 pub use self::runs::Run;
 use self::sightings::Sightings;
-pub use self::sightings::{KAFKA, STREAMS};
 pub use self::sizes::Sizes;
 pub use self::worker::run;
 use crate::blocks::{
@@ -205,7 +204,7 @@ impl Cleaner {
             name,
             log,
             sightings: Mutex::new(Sightings {
-                owned_from: progress.applied(),
+                owners: Owners::since(progress.applied()),
                 ..Sightings::default()
             }),
             progress,

@@ -1,19 +1,18 @@
-//! The cleaner's rounds. Each looks at the log and the state, and then does what is due in the order
-//! copy, apply, hold, trim. So a crash anywhere only wastes a copy (rule 2).
+//! The cleaner's rounds. Each looks at the log and the state, and then does what is due in the
+//! order copy, apply, hold, trim. So a crash anywhere only wastes a copy (rule 2).
 
 use std::convert::Infallible;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader};
+use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader, Trimmer};
 use loglog_client::{HeldCursor, Holds, Length, Offset};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::plan::{Facts, Piece, Plan, plan};
 use super::sizes::Sizes;
 use super::survey::Survey;
-use super::trimmer::{self, Trimmer};
 use super::{Cleaner, Report, Service, Trouble, Wish, jobs};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
@@ -159,8 +158,8 @@ impl<S: Service> Worker<S> {
         let works = service.has_work(&mut self.jobs, &report);
         let writes = copies || merges || checkpoints || works || !survey.loose.is_empty();
         let saves = self.is_hold_due(&look);
-        let trims =
-            trimmer::target(holds, *sizes) > holds.start + Length::new(holds.segment_bytes_max);
+        let target = Trimmer::target(holds, Length::new(sizes.margin()));
+        let trims = target > holds.start + Length::new(holds.segment_bytes_max);
         let is_stuck = holds.free_bytes < sizes.round();
         if is_stuck {
             // What follows may wait for the disks.
@@ -173,9 +172,10 @@ impl<S: Service> Worker<S> {
 
         // None may keep the others from their turn: on full disks the nodes take only some.
         let saved = if saves { self.save_hold(&look).await } else { Ok(()) };
-        let trimmed = self.trimmer.step(cleaner, holds, *sizes).await;
+        let seen = cleaner.sightings.lock().owners.clone();
+        let trimmed = self.trimmer.step(&cleaner.log, cleaner.name, holds, target, &seen).await;
         let gathered = jobs::gather(&*service, &survey.loose, *sizes).await;
-        let has_trimmed = saved.and(gathered).and(trimmed)?;
+        let has_trimmed = saved.and(gathered).and(trimmed.map_err(Trouble::from))?;
         if checkpoints {
             self.write_checkpoint().await?;
         }
@@ -301,7 +301,8 @@ impl<S: Service> Worker<S> {
             || (moved > 0 && may_save)
     }
 
-    /// Adds to the plan what depends on earlier rounds: wishes, full disks and the nodes' retention.
+    /// Adds to the plan what depends on earlier rounds: wishes, full disks and the nodes'
+    /// retention.
     fn copy_before(&mut self, Look { holds, plan, sizes, survey, is_full, .. }: &Look) -> u64 {
         // What is left of a disk that another program has filled is for deleting.
         if survey.has_inherited || holds.free_bytes < sizes.round() {
@@ -448,6 +449,11 @@ impl<S: Service> Worker<S> {
         let matters = *is_full || plan.dead > sizes.dead();
         // The nodes' retention frees the space where the cleaner may not.
         let is_kept = holds.retention_start > Offset::ZERO && !is_full;
-        self.trimmer.obstacle.clone().filter(|_| !is_kept).or(other).filter(|_| matters)
+        self.trimmer
+            .obstacle()
+            .map(str::to_owned)
+            .filter(|_| !is_kept)
+            .or(other)
+            .filter(|_| matters)
     }
 }
