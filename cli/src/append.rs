@@ -8,6 +8,8 @@
 //! everything printed is in the log. Appending goes on even if nobody reads the offsets, but ends
 //! if they cannot be written: to a full disk, for instance.
 
+mod import;
+
 use std::path::PathBuf;
 use std::pin::pin;
 use std::task::Poll;
@@ -54,6 +56,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N")]
     expect_end: Option<u64>,
 
+    /// Let the log remember under this name how many lines it has. If the command runs again with
+    /// the same input, or one that has grown, it skips these
+    #[arg(long, value_name = "NAME", conflicts_with = "expect_end")]
+    writer: Option<String>,
+
     /// How long to keep trying while nothing is acknowledged. Large entries get more time
     #[arg(long, value_name = "TIME", default_value = "30 s", value_parser = parse_duration)]
     timeout: Duration,
@@ -99,6 +106,9 @@ async fn append_all(
     args: &Args,
     acknowledged: &mut Acknowledged,
 ) -> Outcome {
+    if let Some(name) = &args.writer {
+        return import::run(client, name, chunks, args.timeout, acknowledged).await;
+    }
     let mut first = None;
     if let Some(end) = args.expect_end {
         let Some(chunk) = chunks.recv().await else { return Ok(()) };

@@ -15,6 +15,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesOrdered;
 use loglog_proto::error::{Code, Detail};
 use loglog_proto::manage::{Change, Name, NameChange};
 use loglog_proto::request::{Append, OpenCursor, RequestBody, UNKNOWN_KIND};
@@ -31,6 +33,10 @@ use crate::read::Entry;
 
 /// How often one append asks for its name again: once for each change of leader meanwhile.
 const REOPENS_MAX: usize = 8;
+
+/// So much of a run is in flight at once. A node remembers four times as many appends of a writer.
+const RUN_ENTRIES_MAX: usize = 1024;
+const RUN_BYTES_MAX: usize = 4 << 20;
 
 /// A writer with a name. Any number of processes may append under one name, each entry at a
 /// position of its own, such as that in the source of a copy: it is in the log once, however often
@@ -103,8 +109,8 @@ impl Client {
     }
 
     /// The place that a reader has saved under this name. A new name is saved with the start of the
-    /// log, and holds retention back: to only look, use [`Client::find_cursor`]. The leader is asked
-    /// whether a place can be saved again, before the reader does anything that it could not
+    /// log, and holds retention back: to only look, use [`Client::find_cursor`]. The leader is
+    /// asked whether a place can be saved again, before the reader does anything that it could not
     /// remember.
     ///
     /// # Errors
@@ -273,6 +279,62 @@ impl NamedWriter {
         }
     }
 
+    /// Appends some of the first `payloads` at once, at the positions after [`NamedWriter::last`],
+    /// which begin at 1. Returns their places. There are none if another process was faster, and
+    /// `last` has grown. For the command line.
+    ///
+    /// # Errors
+    /// As [`NamedWriter::append_at`].
+    #[doc(hidden)]
+    pub async fn append_run(&mut self, payloads: &[Bytes]) -> Result<Vec<Appended>, AppendAtError> {
+        let (first, mut bytes) = (self.last.unwrap_or(0) + 1, 0);
+        let run = payloads.iter().take(RUN_ENTRIES_MAX).take_while(|payload| {
+            bytes += payload.len();
+            bytes <= RUN_BYTES_MAX
+        });
+        let (mut answers, mut places) = (FuturesOrdered::new(), Vec::new());
+        for (position, payload) in (first..).zip(run) {
+            let previous = if position == first { self.last } else { Some(position - 1) };
+            answers.push_back(self.ask(self.request(previous, position, payload.clone())));
+        }
+        while let Some(Ok(Answer { body: ResponseBody::Appended(place), .. })) =
+            answers.next().await
+        {
+            places.push(place);
+        }
+        drop(answers);
+        match payloads.first() {
+            // A single append finds the cause, or takes what is too large for a run.
+            Some(payload) if places.is_empty() => {
+                match self.append_at(first, payload.clone()).await {
+                    Err(AppendAtError::Overtaken { .. }) => {}
+                    place => places.extend(place?),
+                }
+            }
+            Some(_) => self.last = Some(first - 1 + places.len() as u64),
+            None => {}
+        }
+        Ok(places)
+    }
+
+    /// `false` if the entry at [`NamedWriter::last`] has another payload. The leader knows that of
+    /// the last 256 MiB of the log (S27). For the command line.
+    ///
+    /// # Errors
+    /// [`Error`] if no leader answers.
+    #[doc(hidden)]
+    pub async fn may_end_with(&self, payload: &[u8]) -> Result<bool, Error> {
+        let mut probe = self.request(self.last, self.last.unwrap_or(0) + 1, Bytes::new());
+        // No log ends there, so nothing is written. The leader checks the CRC before that (S28).
+        (probe.previous_crc, probe.expect_end) =
+            (Some(crc32c(payload)), Some(Offset::new(u64::MAX)));
+        match self.ask(probe).await {
+            Err(error) if error.is_retryable() => Err(error),
+            Err(Error::Refused(refusal)) => Ok(refusal.code != Code::SequenceTaken),
+            answer => answer.map(|_| true),
+        }
+    }
+
     /// Checks that the log's `last` position is no older than the one that this writer knows.
     fn check_not_behind(&self, last: Option<u64>) -> Result<(), AppendAtError> {
         match self.last {
@@ -303,8 +365,11 @@ impl NamedWriter {
     }
 
     async fn send(&self, position: u64, payload: &Bytes) -> Result<Answer, Error> {
-        let append = self.request(self.last, position, payload.clone());
-        let wait = time_to_send(payload.len());
+        self.ask(self.request(self.last, position, payload.clone())).await
+    }
+
+    async fn ask(&self, append: Append) -> Result<Answer, Error> {
+        let wait = time_to_send(append.payload.as_ref().map_or(0, Bytes::len));
         self.client.ask(Route::Leader, RequestBody::Append(append), wait).await
     }
 }

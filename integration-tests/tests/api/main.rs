@@ -24,6 +24,7 @@ mod forks;
 mod gateway;
 mod health;
 mod holding;
+mod import;
 mod input;
 mod life;
 mod limits;
