@@ -4,73 +4,61 @@
 //! cargo run --release --example bank
 //! ```
 //!
-//! Programs repeat a transfer until they know that it is in the log, so it may be there twice. The
-//! bank carries each out once, since it remembers their numbers. Can you see the mistake?
+//! Programs repeat a transfer until they get its output, so it may be in the log twice. The bank
+//! carries each out once, since it remembers their numbers. Can you see the mistake?
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::error::Error;
-use std::io::{self, Read, Write};
 
-use loglog::{ApplyError, Entry, StateMachine};
-use loglog_sim::{Host, check};
+use loglog::{ApplyError, Replicated, Service};
+use loglog_sim::{Host, check_service};
+use serde::{Deserialize, Serialize};
 
-const ACCOUNTS: [&str; 3] = ["anna", "bert", "cleo"];
-
-#[derive(Debug, PartialEq)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Bank {
-    accounts: BTreeMap<String, u64>,
+    accounts: [u64; 3],
     /// The numbers of all transfers that were carried out.
+    #[serde(skip)]
     done: BTreeSet<u64>,
 }
 
-impl Default for Bank {
-    fn default() -> Self {
-        let accounts = ACCOUNTS.map(|name| (name.to_owned(), 100)).into();
-        Self { accounts, done: BTreeSet::new() }
-    }
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Transfer {
+    number: u64,
+    from: usize,
+    to: usize,
 }
 
-/// Entries are lines: `transfer NUMBER FROM TO AMOUNT`.
-impl StateMachine for Bank {
-    fn apply(&mut self, entry: &Entry) -> Result<(), ApplyError> {
-        let text = std::str::from_utf8(&entry.payload).unwrap_or_default();
-        let ["transfer", number, from, to, amount] = text.split(' ').collect::<Vec<_>>()[..] else {
-            return Ok(());
-        };
-        let (Ok(number), Ok(amount)) = (number.parse(), amount.parse::<u64>()) else {
-            return Ok(());
-        };
-        if self.accounts.get(from).is_some_and(|money| *money >= amount) && self.done.insert(number)
-        {
-            *self.accounts.entry(from.to_owned()).or_default() -= amount;
-            *self.accounts.entry(to.to_owned()).or_default() += amount;
+impl Service for Bank {
+    type Command = Transfer;
+    type Output = ();
+
+    fn apply(&mut self, Transfer { number, from, to }: Transfer) -> Result<(), ApplyError> {
+        if self.accounts[from] > 0 && self.done.insert(number) {
+            self.accounts[from] -= 1;
+            self.accounts[to] += 1;
         }
         Ok(())
     }
+}
 
-    fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
-        Ok(serde_json::to_writer(to, &self.accounts)?)
-    }
-
-    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        self.accounts = serde_json::from_reader(from)?;
-        Ok(())
-    }
+fn new_bank() -> Bank {
+    Bank { accounts: [100; 3], done: BTreeSet::new() }
 }
 
 /// Moves a coin from one account to the next.
 async fn transfer(host: Host) -> Result<(), Box<dyn Error>> {
-    let at = rand::random_range(0..ACCOUNTS.len());
-    let (from, to) = (ACCOUNTS[at], ACCOUNTS[(at + 1) % ACCOUNTS.len()]);
-    let transfer = format!("transfer {} {from} {to} 1", rand::random::<u64>());
-    while host.log.append(transfer.clone()).await.is_err() {}
+    let bank = Replicated::open(&host.log, "bank", new_bank()).await?;
+    let from = rand::random_range(0..3);
+    let transfer = Transfer { number: rand::random(), from, to: (from + 1) % 3 };
+    while bank.propose(transfer).await.is_err_and(|error| error.cause.is_retryable()) {}
     Ok(())
 }
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let bank = check(Bank::default)
+    let bank = check_service("bank", new_bank)
         .program(transfer)
-        .invariant("there are 300 coins", |bank| bank.accounts.values().sum::<u64>() == 300);
+        .invariant("there are 300 coins", |bank| bank.accounts.iter().sum::<u64>() == 300);
     let report = bank.try_run(0..200).err().ok_or("the mistake was not found")?;
     println!("{report}\ndone");
     Ok(())

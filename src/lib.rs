@@ -49,5 +49,9 @@ struct Guide;
 struct StateMachines;
 
 #[cfg(doctest)]
+#[doc = include_str!("../docs/replicas.md")]
+struct Replicas;
+
+#[cfg(doctest)]
 #[doc = include_str!("../docs/simulation.md")]
 struct Simulation;

@@ -19,6 +19,8 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Form, Output, Shape, unread};
 use loglog_cli_common::signals;
+use loglog_client::ServiceError;
+use loglog_client::service::untyped::hold_name;
 pub(crate) use range::{From, Wanted};
 
 mod boundary;
@@ -72,7 +74,7 @@ pub(crate) struct Args {
 
     /// Print raw log bytes, as they are in the segment files without their headers. It may begin at
     /// any byte
-    #[arg(long, group = "form", conflicts_with = "events")]
+    #[arg(long, group = "form", conflicts_with_all = ["events", "service"])]
     raw: bool,
 }
 
@@ -104,12 +106,26 @@ pub(crate) struct FormArgs {
     /// Also print the entries that services such as the gateways append for themselves
     #[arg(long)]
     service_entries: bool,
+
+    /// Print only the commands of the replicated service with this name, each as JSON. An entry may
+    /// have several
+    #[arg(long, value_name = "NAME", value_parser = hold_of)]
+    #[arg(conflicts_with_all = ["events", "service_entries"])]
+    service: Option<&'static str>,
+}
+
+fn hold_of(service: &str) -> Result<&'static str, ServiceError> {
+    hold_name(service).map(|hold| &*hold.leak())
 }
 
 impl FormArgs {
     /// The client whose readers get the entries to print.
     pub(crate) fn reader(&self, client: Client) -> Client {
-        if self.service_entries { client.with_service_entries() } else { client }
+        if self.has_service_entries() { client.with_service_entries() } else { client }
+    }
+
+    const fn has_service_entries(&self) -> bool {
+        self.service_entries || self.service.is_some()
     }
 
     pub(crate) const fn form(&self) -> Form {
@@ -118,7 +134,7 @@ impl FormArgs {
             (_, true) => Shape::Json,
             _ => Shape::Payload,
         };
-        Form { shape, has_time: self.time, is_unpacked: self.events }
+        Form { shape, has_time: self.time, is_unpacked: self.events, service: self.service }
     }
 }
 
@@ -131,7 +147,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         max: args.max.unwrap_or(u64::MAX),
     };
     if let Some(path) = &args.path {
-        return files::run(path, args.from, wanted, args.form.service_entries);
+        return files::run(path, args.from, wanted, args.form.has_service_entries());
     }
     let start = async || {
         let client = args.form.reader(at.connect().await?);
@@ -203,7 +219,7 @@ pub(crate) async fn follow(
         if entry.offset >= wanted.to {
             break;
         }
-        (left, at) = (left - 1, entry.end);
+        (left, at) = (left - u64::from(wanted.form.shows(&entry)), entry.end);
         print(entry, wanted.form, &mut output, &mut checkpoint).await?;
     }
     save(&mut output, &mut checkpoint).await
@@ -276,6 +292,7 @@ pub(crate) async fn entries(
             Ok(entry) if wanted.is_late(output.time_of(&entry)) => break,
             Ok(entry) => {
                 first.get_or_insert(from);
+                left -= u64::from(wanted.form.shows(&entry));
                 print(entry, wanted.form, &mut output, &mut checkpoint).await?;
             }
             Err(error) => {
@@ -283,7 +300,6 @@ pub(crate) async fn entries(
                 return Err(explain(client, &error, checkpoint.as_ref()).await);
             }
         }
-        left -= 1;
     }
     save(&mut output, &mut checkpoint).await
 }

@@ -38,7 +38,7 @@ pub(crate) struct Args {
     /// LOGLOG_OFFSET and LOGLOG_END. If the command fails, loglog exits with 8, and with --cursor
     /// the next run begins at that entry. After a crash, the entries of the last second may be
     /// repeated, but none is skipped
-    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events"])]
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events", "service"])]
     each: Option<String>,
 
     /// Also print new entries as they come, until interrupted. Waits while no node answers

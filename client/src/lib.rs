@@ -2,7 +2,8 @@
 //!
 //! ```no_run
 //! # async fn tour() -> Result<(), Box<dyn std::error::Error>> {
-//! use loglog_client::{AppendOptions, Client, Compression, Offset, PackBuilder, PackOptions, PipelineOptions};
+//! use loglog_client::{AppendOptions, Client, Compression, Offset, PackBuilder, PackOptions,
+//! PipelineOptions};
 //!
 //! let client = Client::connect("127.0.0.1:19194").await?;
 //!
@@ -58,7 +59,8 @@
 //! | append fast and in order | [`Pipeline`] and [`Ticket`] |
 //! | read entries, and wait for new ones | [`Entries`], [`Follow`], [`Client::tail_start`] |
 //! | put many events into one entry | [`PackBuilder`], [`Entry::events`]; see [`pack`] |
-//! | replicate state | [`StateMachine`], [`Replica`]; see [`state_machine`] |
+//! | replicate state | [`Service`], [`Replicated`]; see [`service`] |
+//! | build state from plain entries | [`StateMachine`], [`Replica`]; see [`state_machine`] |
 //! | have one leader among programs | [`Lease`]; see [`lease`] |
 //! | copy one log into another | [`Copier`] |
 //! | share a log with other programs, as a service | [`Client::as_service`], [`Client::set_hold`]; see [`checkpoint`] |
@@ -114,6 +116,7 @@ mod patience;
 mod pipeline;
 mod read;
 mod runtime;
+pub mod service;
 pub mod state_machine;
 #[cfg(test)]
 mod testing;
@@ -139,6 +142,9 @@ pub use pipeline::{AppendOptions, Pipeline, PipelineOptions, Ticket};
 #[doc(hidden)]
 pub use read::Splitter;
 pub use read::{Entries, EntriesOptions, Entry, Follow, ReadOptions};
+pub use service::{
+    Effect, ProposeError, Replicated, Service, ServiceError, ServiceOptions, Snapshot,
+};
 pub use state_machine::{
     ApplyError, DecideError, Replica, ReplicaError, ReplicaOptions, SnapshotError, StateMachine,
 };

@@ -1,12 +1,16 @@
-//! Entries and segment headers in any bytes, forwards and backwards.
+//! Entries and segment headers in any bytes, forwards and backwards, and the entries of services.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
+use loglog_client::Entry;
+use loglog_client::checkpoint::Named;
+use loglog_client::service::untyped::commands_in;
 use loglog_fuzz::input::Input;
 use loglog_proto::entry::{EntryRef, Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
+use loglog_proto::service::{FIRST_SEQUENCE, marked};
 use loglog_proto::walk::{Entries, last_entry, whole_batches};
-use loglog_proto::{Offset, Term, TermTag};
+use loglog_proto::{Offset, Term, TermTag, WriterId};
 
 /// An entry that was read is written the same, and seen from behind it is the same.
 fn again(entry: &EntryRef<'_>, bytes: &[u8]) {
@@ -65,7 +69,26 @@ fn walk(at: Offset, bytes: &[u8]) {
     let _ = last_entry(Offset::new(at.get() + bytes.len() as u64), bytes);
 }
 
+/// The bytes as what follows the header of a replicated service's entry.
+fn service(kind: u8, body: &[u8]) {
+    let entry = Entry {
+        offset: Offset::new(1 << 20),
+        end: Offset::new(2 << 20),
+        term: TermTag::new(1),
+        writer: marked(WriterId::NONE),
+        sequence: FIRST_SEQUENCE,
+        time: None,
+        payload: [&Named::header("s", kind), body].concat().into(),
+    };
+    if let Ok(Some(commands)) = commands_in(&entry, "s") {
+        commands.for_each(drop);
+    }
+}
+
 fuzz_target!(|bytes: &[u8]| {
+    if let Some((kind, body)) = bytes.split_first() {
+        service(*kind, body);
+    }
     let mut input = Input(bytes);
     if let Some(at) = input.number(0) {
         // Where a log may reach: nobody has 2^62 bytes.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use loglog_integration_tests::storm::{
-    Counts, Detail, Fault, Options, Report, Verdict, run, run_services,
+    Counts, Detail, Fault, Options, Report, Verdict, run, run_replicated, run_services,
 };
 use parking_lot::Mutex;
 
@@ -42,6 +42,9 @@ struct Args {
     /// Runs the storm of holds and service entries, which has programs and faults of its own.
     #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink"])]
     services: bool,
+    /// Runs the storm of a replicated key-value service, which has faults of its own, too.
+    #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink", "services"])]
+    replicated: bool,
     /// Fails if fewer hours than these count.
     #[arg(long, default_value_t = 0.0)]
     at_least: f64,
@@ -145,13 +148,16 @@ fn main() -> ExitCode {
                         dials: args.dial.clone(),
                         detail,
                     };
-                    let verdict =
-                        if args.services { run_services(&options) } else { run(&options) };
+                    let (verdict, flag) = match (args.services, args.replicated) {
+                        (true, _) => (run_services(&options), Some("--services")),
+                        (_, true) => (run_replicated(&options), Some("--replicated")),
+                        _ => (run(&options), None),
+                    };
                     let mut total = total.lock();
                     total.time += verdict.time;
                     tell(&options, &verdict);
-                    if args.services && verdict.result.is_err() {
-                        println!("Add --services to that command.");
+                    if let Some(flag) = flag.filter(|_| verdict.result.is_err()) {
+                        println!("Add {flag} to that command.");
                     }
                     match &verdict.result {
                         Ok(report) => total.add(verdict.time, report),

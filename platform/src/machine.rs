@@ -57,6 +57,17 @@ where
     spawn_boxed(Box::pin(task))
 }
 
+/// Runs `work` where it may block. `None` if it has panicked, or the runtime or machine has ended.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    let (sender, result) = tokio::sync::oneshot::channel();
+    let work: BlockingWork = Box::new(move || drop(sender.send(work())));
+    match here() {
+        Some(machine) => machine.run_blocking(work),
+        None => drop(tokio::task::spawn_blocking(work)),
+    }
+    result.await.ok()
+}
+
 /// Tokio's code for a task is compiled for each type of future. Boxed, there is one type for each
 /// type of result.
 fn spawn_boxed<T: Send + 'static>(task: BoxFuture<'static, T>) -> JoinHandle<T> {

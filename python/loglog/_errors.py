@@ -10,6 +10,9 @@ class Error(Exception):
     may_have_happened: bool = False
     """Whether it may have been done all the same. Then a new append may double its entry."""
 
+    has_happened: bool = False
+    """Whether a proposed command is known to be in the log, so that only its output is missing."""
+
     _number: int = 0
 
     def __eq__(self, other: object) -> bool:

@@ -6,7 +6,7 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from . import _native, aio
 from ._common import (
@@ -15,6 +15,7 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run
+from ._service import ReplicatedBase, ServiceState
 
 _Log = TypeVar("_Log", bound="Log")
 _T = TypeVar("_T")
@@ -95,6 +96,23 @@ class Log(LogBase):
     def trim(self, before: int) -> int:
         """Removes the whole segments before an offset, and returns the log's new start."""
         return self._log.trim(before).wait()
+
+    def replicated(
+        self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
+        snapshot_every: int = 16 << 20, timeout: float | None = 30,
+    ) -> Replicated[ServiceState]:
+        """Opens the service with this name, and returns once its replica here has caught up.
+
+        `new` makes an empty state, and is usually its class. A snapshot is due after
+        `snapshot_every` bytes of log, and with `trim` the log is then trimmed. A proposal or a
+        linearizable read raises `Unavailable` after `timeout` seconds.
+        """
+        def start(steps: Steps[None]) -> None:
+            threading.Thread(target=run, args=[steps], name=f"loglog {name}", daemon=True).start()
+
+        service = Replicated(new)
+        run(service._open(self._log, name, trim, snapshot_every, timeout, start))
+        return service
 
     def replica(
         self, state: State, *, snapshot: Path | None = None, snapshot_every: int | None = None,
@@ -215,6 +233,39 @@ class Lease(LeaseBase):
     def release(self) -> None:
         """Lets another contender have the lease at once."""
         self._native.release().wait()
+
+
+class Replicated(ReplicatedBase[ServiceState]):
+    """A replica of a service, which a thread of its own keeps up to date. Threads may share it."""
+
+    def __enter__(self) -> Replicated[ServiceState]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def propose(self, command: Any) -> Any:
+        """Appends a command, and returns what `apply` has made of it here.
+
+        An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
+        If the call is interrupted or cancelled, it does so once or never.
+        """
+        return run(self._propose(command))
+
+    def read(self, look: Callable[[ServiceState], _T]) -> _T:
+        """As `read_local`, but the state has every command that was committed before this call."""
+        return run(self._read(look))
+
+    def wait_until(
+        self, holds: Callable[[ServiceState], object], timeout: float | None = None
+    ) -> None:
+        """Waits until the state here meets a condition, or raises `TimeoutError`."""
+        for change, seconds in self._changes_until(holds, timeout):
+            run(change, seconds)
+
+    def snapshot(self) -> int:
+        """Writes a snapshot now. Returns the offset before which the service needs no entry."""
+        return run(self._snapshot())
 
 
 class Replica(ReplicaBase[State]):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator, Iterable
+from contextlib import AbstractAsyncContextManager
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
@@ -14,10 +15,12 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run_async
+from ._service import ReplicatedBase, ServiceState
 from ._wait import take_turns, wait
 
 _Log = TypeVar("_Log", bound="Log")
 _T = TypeVar("_T")
+_Opened = TypeVar("_Opened", bound="AbstractAsyncContextManager[Any]")
 
 
 def connect(
@@ -100,6 +103,26 @@ class Log(LogBase):
     async def trim(self, before: int) -> int:
         """Removes the whole segments before an offset, and returns the log's new start."""
         return await wait(self._log.trim(before))
+
+    def replicated(
+        self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
+        snapshot_every: int = 16 << 20, timeout: float | None = 30,
+    ) -> Opening[Replicated[ServiceState]]:
+        """Opens the service with this name, and returns once its replica here has caught up.
+
+        `new` makes an empty state, and is usually its class. A snapshot is due after
+        `snapshot_every` bytes of log, and with `trim` the log is then trimmed. A proposal or a
+        linearizable read raises `Unavailable` after `timeout` seconds.
+
+        Use it with `await` or `async with`.
+        """
+        async def open_service() -> Replicated[ServiceState]:
+            service = Replicated(new)
+            opening = service._open(self._log, name, trim, snapshot_every, timeout, service._start)
+            await run_async(opening)
+            return service
+
+        return Opening(open_service())
 
     def replica(
         self, state: State, *, snapshot: Path | None = None, snapshot_every: int | None = None,
@@ -230,6 +253,43 @@ class Lease(LeaseBase):
         await wait(self._native.release())
 
 
+class Replicated(ReplicatedBase[ServiceState]):
+    """A replica of a service, which a task of the opening loop keeps up to date."""
+
+    async def __aenter__(self) -> Replicated[ServiceState]:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+        await asyncio.wait([self._task])
+
+    def _start(self, steps: Steps[None]) -> None:
+        self._task = asyncio.create_task(run_async(steps))
+
+    async def propose(self, command: Any) -> Any:
+        """Appends a command, and returns what `apply` has made of it here.
+
+        An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
+        If the call is interrupted or cancelled, it does so once or never.
+        """
+        return await run_async(self._propose(command))
+
+    async def read(self, look: Callable[[ServiceState], _T]) -> _T:
+        """As `read_local`, but the state has every command that was committed before this call."""
+        return await run_async(self._read(look))
+
+    async def wait_until(
+        self, holds: Callable[[ServiceState], object], timeout: float | None = None
+    ) -> None:
+        """Waits until the state here meets a condition, or raises `TimeoutError`."""
+        for change, seconds in self._changes_until(holds, timeout):
+            await run_async(change, seconds)
+
+    async def snapshot(self) -> int:
+        """Writes a snapshot now. Returns the offset before which the service needs no entry."""
+        return await run_async(self._snapshot())
+
+
 class Replica(ReplicaBase[State]):
     """A state machine that follows a log. The tasks of one loop may share it."""
 
@@ -281,13 +341,13 @@ class Replica(ReplicaBase[State]):
             return await run_async(steps, timeout)
 
 
-class OpeningReplica(Coroutine[Any, Any, Replica[State]], Generic[State]):
-    """A replica that is not open yet. It is a coroutine, so that `create_task` takes it."""
+class Opening(Coroutine[Any, Any, _Opened], Generic[_Opened]):
+    """Something that is not open yet. It is a coroutine, so that `create_task` takes it."""
 
-    def __init__(self, opening: Coroutine[Any, Any, Replica[State]]) -> None:
+    def __init__(self, opening: Coroutine[Any, Any, _Opened]) -> None:
         self._opening = opening
 
-    def __await__(self) -> Generator[Any, None, Replica[State]]:
+    def __await__(self) -> Generator[Any, None, _Opened]:
         return self._opening.__await__()
 
     def send(self, value: Any) -> Any:
@@ -299,12 +359,16 @@ class OpeningReplica(Coroutine[Any, Any, Replica[State]], Generic[State]):
     def close(self) -> None:
         self._opening.close()
 
-    async def __aenter__(self) -> Replica[State]:
-        self._replica = await self._opening
-        return self._replica
+    async def __aenter__(self) -> _Opened:
+        self._opened = await self._opening
+        return self._opened
 
     async def __aexit__(self, *_: object) -> None:
-        await self._replica.close()
+        await self._opened.__aexit__(None, None, None)
+
+
+class OpeningReplica(Opening[Replica[State]], Generic[State]):
+    """A replica that is not open yet."""
 
 
 class Entries(EntriesBase):

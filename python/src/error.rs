@@ -2,7 +2,10 @@
 
 use std::fmt::Display;
 
-use loglog::{AppendAtError, AppendError, Code, Error, LeaseError, ReplicaError};
+use loglog::{
+    AppendAtError, AppendError, Code, Effect, Error, LeaseError, ProposeError, ReplicaError,
+    ServiceError,
+};
 use loglog_archive::ArchiveError;
 use pyo3::prelude::*;
 
@@ -12,6 +15,7 @@ pub(crate) struct Failure {
     message: String,
     is_retryable: bool,
     may_have_happened: bool,
+    has_happened: bool,
     /// The start, end or position that the class names.
     number: u64,
 }
@@ -28,6 +32,7 @@ impl Failure {
             message: message.to_string(),
             is_retryable: false,
             may_have_happened: false,
+            has_happened: false,
             number,
         }
     }
@@ -108,6 +113,27 @@ impl From<ReplicaError> for Failure {
     }
 }
 
+impl From<ServiceError> for Failure {
+    fn from(error: ServiceError) -> Self {
+        match error {
+            ServiceError::Log(error) => error.into(),
+            ServiceError::Append(error) => error.into(),
+            error => Self::retryable_if(error.is_retryable(), error),
+        }
+    }
+}
+
+impl From<ProposeError> for Failure {
+    fn from(error: ProposeError) -> Self {
+        Self {
+            message: error.to_string(),
+            may_have_happened: error.may_have_happened(),
+            has_happened: error.effect == Effect::Once,
+            ..error.cause.into()
+        }
+    }
+}
+
 impl From<ArchiveError> for Failure {
     fn from(error: ArchiveError) -> Self {
         match error {
@@ -119,12 +145,14 @@ impl From<ArchiveError> for Failure {
 
 impl From<Failure> for PyErr {
     fn from(failure: Failure) -> Self {
-        let Failure { class, message, is_retryable, may_have_happened, number } = failure;
+        let Failure { class, message, is_retryable, may_have_happened, has_happened, number } =
+            failure;
         let raised = Python::attach(|py| {
             let class = py.import("loglog._errors")?.getattr(class)?;
             let error = class.call1((message,))?;
             error.setattr("retryable", is_retryable)?;
             error.setattr("may_have_happened", may_have_happened)?;
+            error.setattr("has_happened", has_happened)?;
             error.setattr("_number", number)?;
             Ok(Self::from_value(error))
         });

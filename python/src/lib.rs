@@ -12,8 +12,10 @@ mod error;
 mod fork;
 mod handles;
 mod log;
+mod message_pack;
 mod process;
 mod replica;
+mod service;
 mod values;
 
 #[pyo3::pymodule]
@@ -28,6 +30,8 @@ mod _native {
     use crate::log::{Log, Memory, Node, connect, start_node};
     #[pymodule_export]
     use crate::replica::Replica;
+    #[pymodule_export]
+    use crate::service::{Command, Feed, Link, round_trip};
     #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::UNIX_EPOCH;
 
-use loglog::{AppendOptions, Client, MemoryLog, Offset, PipelineOptions};
+use loglog::{AppendOptions, Client, Length, MemoryLog, Offset, PipelineOptions, ServiceOptions};
 use pyo3::prelude::*;
 
 use crate::call::{Call, duration, lock};
@@ -14,6 +14,7 @@ use crate::error::Failure;
 use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Reader, Writer};
 use crate::process::Owned;
 use crate::replica::Replica;
+use crate::service;
 use crate::values::{Appended, payload};
 
 #[pyclass(frozen, module = "loglog._native")]
@@ -107,6 +108,19 @@ impl Log {
 
     fn replica(&self, snapshot: Option<PathBuf>, at: u64) -> PyResult<Call> {
         self.call(|log| Replica::restore(log, snapshot, Offset::new(at)))
+    }
+
+    fn replicated(
+        &self,
+        name: String,
+        first: &Bound<'_, PyAny>,
+        trim: bool,
+        snapshot_every: u64,
+        timeout: Option<f64>,
+    ) -> PyResult<Call> {
+        let (first, timeout) = (service::saved(first)?, timeout.map(duration).transpose()?);
+        let options = ServiceOptions::default().snapshot_every(Length::new(snapshot_every));
+        self.call(|log| service::open(log, name, first, options.trim(trim).timeout(timeout)))
     }
 
     fn ends(&self) -> PyResult<Call> {

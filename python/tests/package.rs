@@ -19,6 +19,11 @@ fn values_positions_and_replicas_work() {
 }
 
 #[test]
+fn replicated_services_work() {
+    run("tests/test_service.py");
+}
+
+#[test]
 fn forked_workers_of_uwsgi_and_gunicorn_append_exactly_once() {
     run("tests/test_servers.py");
 }

@@ -84,7 +84,7 @@ class Package(unittest.TestCase):
     def test_the_guide_runs(self):
         said = run(sys.executable, "-c", code_of(PAGE).replace("127.0.0.1:19194", self.node()))
         self.assertIn("[b'deposited 5', b'withdrew 3']\nbalance: 30\n", said.stdout)
-        self.assertIn("b'resize cat.png'\nstill the leader: True", said.stdout)
+        self.assertIn("balance: 30\nstill the leader: True", said.stdout)
         self.assertEqual(said.stderr, "")
 
     @unittest.skipUnless(importlib.util.find_spec("mypy"), "needs mypy")

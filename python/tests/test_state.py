@@ -13,7 +13,6 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 from unittest.mock import patch
 
 import loglog
@@ -251,19 +250,6 @@ class Replicas(WithNode):
             self.assertEqual((await log.replica(Count(), snapshot="state")).state.count, 3000)
 
         asyncio.run(main(self.node.aio))
-
-    def test_the_manuals_workers_share_jobs_and_replace_a_dead_one(self) -> None:
-        blocks = re.findall(r"(?s)```python\n(.*?)```", (ROOT / "docs/python.md").read_text())
-        manual: dict[str, Any] = {"loglog": loglog, "log": self.log, "re": re, "print": len}
-        exec(next(block for block in blocks if "class Jobs" in block), manual)  # noqa: S102
-        tasks = [b"task %02d" % number for number in range(20)]
-        for task in tasks:
-            self.log.append(b"job " + task)
-        self.assertRaises(ValueError, manual["work"], self.log, int, seconds=1)
-        done: list[bytes] = []
-        with ThreadPoolExecutor(3) as pool:
-            list(pool.map(lambda _: manual["work"](self.log, done.append), range(3)))
-        self.assertEqual(sorted(done), tasks)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 //! A simulator that runs LogLog itself: nodes and clients as in production, on simulated machines,
 //! in one thread, from one seed.
 //!
-//! [`check`] tests your own state machine (docs/simulation.md). All else is for tests of LogLog.
+//! [`check_service`] and [`check`] test your own state machine (docs/simulation.md). All else is
+//! for tests of LogLog.
 //!
 //! ```text
 //!     story ─► machines: threads, disk, clock, power ─┐
@@ -23,7 +24,7 @@ mod simulation;
 mod transcript;
 
 pub use chance::Seed;
-pub use check::{Check, Host, check};
+pub use check::{Check, Host, ServiceCheck, check, check_service};
 pub use machine::{Machine, Process};
 pub use network::{Ear, Network, Quality, Said};
 pub use os::elapsed;

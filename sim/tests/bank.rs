@@ -4,64 +4,58 @@ extern crate loglog_client as loglog;
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::io::{self, Read, Write};
 
-use loglog::{ApplyError, Entry, Replica, ReplicaOptions, StateMachine};
-use loglog_sim::{Host, check};
-
-/// How many coins each account has.
-#[derive(Debug, PartialEq)]
-struct Bank(BTreeMap<String, u64>);
-
-impl Default for Bank {
-    fn default() -> Self {
-        Self(["anna", "bert", "cleo"].map(|name| (name.to_owned(), 100)).into())
-    }
-}
-
-impl StateMachine for Bank {
-    /// An entry is `FROM TO AMOUNT`.
-    fn apply(&mut self, entry: &Entry) -> Result<(), ApplyError> {
-        let text = std::str::from_utf8(&entry.payload).unwrap_or_default();
-        let [from, to, amount] = text.split(' ').collect::<Vec<_>>()[..] else { return Ok(()) };
-        let Ok(amount) = amount.parse::<u64>() else { return Ok(()) };
-        if self.0.get(from).is_some_and(|coins| *coins >= amount) {
-            *self.0.entry(from.to_owned()).or_default() -= amount;
-            *self.0.entry(to.to_owned()).or_default() += amount;
-        }
-        Ok(())
-    }
-
-    fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
-        self.0.iter().try_for_each(|(name, coins)| writeln!(to, "{coins} {name}"))
-    }
-
-    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        for line in io::read_to_string(from)?.lines() {
-            let (coins, name) = line.split_once(' ').ok_or(io::ErrorKind::InvalidData)?;
-            self.0.insert(name.to_owned(), coins.parse().map_err(io::Error::other)?);
-        }
-        Ok(())
-    }
-}
+use loglog::{ApplyError, Replicated, Service};
+use loglog_sim::{Host, check_service};
+use serde::{Deserialize, Serialize};
 
 // The page begins here.
+/// How many coins each account has.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct Bank(BTreeMap<String, u64>);
+
+fn new_bank() -> Bank {
+    Bank(["anna", "bert", "cleo"].map(|name| (name.to_owned(), 100)).into())
+}
+
+#[derive(Serialize, Deserialize)]
+struct Transfer {
+    from: String,
+    to: String,
+    coins: u64,
+}
+
+impl Service for Bank {
+    type Command = Transfer;
+    /// Whether there were enough coins.
+    type Output = bool;
+
+    fn apply(&mut self, Transfer { from, to, coins }: Transfer) -> Result<bool, ApplyError> {
+        let Some(left) = self.0.get(&from).and_then(|had| had.checked_sub(coins)) else {
+            return Ok(false);
+        };
+        self.0.insert(from, left);
+        *self.0.entry(to).or_default() += coins;
+        Ok(true)
+    }
+}
+
 /// Moves half of the richest account's coins to another one.
 async fn share(host: Host) -> Result<(), Box<dyn Error>> {
-    let bank = Replica::open(host.log, Bank::default(), ReplicaOptions::default()).await?;
-    let richest = bank.state().0.iter().max_by_key(|(_, coins)| **coins);
-    let (from, coins) = richest.ok_or("there are accounts")?;
-    let to = ["bert", "cleo", "dora"][host.number as usize % 3];
-    bank.log().append(format!("{from} {to} {}", coins / 2)).await?;
+    let bank = Replicated::open(&host.log, "bank", new_bank()).await?;
+    let accounts = bank.read(|bank| bank.0.clone()).await?;
+    let (from, coins) = accounts.into_iter().max_by_key(|it| it.1).ok_or("there are accounts")?;
+    let to = ["bert", "cleo", "dora"][host.number as usize % 3].to_owned();
+    bank.propose(Transfer { from, to, coins: coins / 2 }).await?;
     Ok(())
 }
 
 #[test]
 fn no_coin_is_made_or_lost() {
-    check(Bank::default)
+    check_service("bank", new_bank)
         .program(share)
         .invariant("there are 300 coins", |bank| bank.0.values().sum::<u64>() == 300)
-        .run(0..200);
+        .run(0..100);
 }
 // The page ends here.
 

@@ -5,6 +5,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::SystemTime;
 
 use loglog::logging::rfc3339;
+use loglog_client::service::untyped::commands_in;
 use loglog_client::{Entry, PackError};
 use serde::Serialize;
 use tokio::io::Interest;
@@ -25,6 +26,15 @@ pub struct Form {
     pub has_time: bool,
     /// Whether to print each event of a pack in place of the pack.
     pub is_unpacked: bool,
+    /// The hold of the replicated service whose commands are printed, in place of all entries.
+    pub service: Option<&'static str>,
+}
+
+impl Form {
+    /// Whether anything is printed for this entry.
+    pub fn shows(self, entry: &Entry) -> bool {
+        self.service.is_none_or(|hold| !matches!(commands_in(entry, hold), Ok(None)))
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +76,14 @@ impl Output {
             write_entry(&mut self.to, entry, event, payload, time, form)
                 .map_err(|error| Stop::output(&error))
         };
+        if let Some(hold) = form.service {
+            let commands = commands_in(entry, hold).map_err(|it| Stop::failed(it.to_string()))?;
+            let mut commands = commands.into_iter().flatten();
+            return commands.try_for_each(|(at, it)| match form.shape {
+                Shape::Hex => write(Some(at.number), &it),
+                Shape::Payload | Shape::Json => write(Some(at.number), &as_json(&it)),
+            });
+        }
         match form.is_unpacked.then(|| entry.events()) {
             None | Some(Err(PackError::NotAPack)) => write(None, &entry.payload),
             Some(Ok(mut events)) => events.try_for_each(|(at, it)| write(Some(at.number), &it)),
@@ -104,6 +122,17 @@ impl Output {
     pub fn flush(&mut self) -> Outcome {
         self.to.flush().map_err(|error| Stop::output(&error))
     }
+}
+
+/// A command that JSON cannot express, such as a map with lists as keys, becomes a string of hex.
+fn as_json(command: &[u8]) -> Vec<u8> {
+    let (mut from, mut json) = (rmp_serde::Deserializer::from_read_ref(command), Vec::new());
+    if serde_transcode::transcode(&mut from, &mut serde_json::Serializer::new(&mut json)).is_err() {
+        json = b"\"".to_vec();
+        write_hex(&mut json, command).expect("writing to memory does not fail");
+        json.push(b'"');
+    }
+    json
 }
 
 /// The outcome of a command that has changed something and has `shown` the result. The change
@@ -212,7 +241,7 @@ mod tests {
     use std::time::{Duration, UNIX_EPOCH};
 
     fn written(payload: &'static [u8], shape: Shape) -> String {
-        written_with(payload, Form { shape, has_time: false, is_unpacked: false })
+        written_with(payload, Form { shape, has_time: false, is_unpacked: false, service: None })
     }
 
     fn written_with(payload: &'static [u8], form: Form) -> String {
@@ -238,7 +267,9 @@ mod tests {
         assert_eq!(written(b"a\n", Shape::Json), format!("{head}\"payload\":\"a\\n\"}}\n"));
         assert_eq!(written(b"\xff\0", Shape::Json), format!("{head}\"payload_hex\":\"ff00\"}}\n"));
         assert_eq!(written(b"", Shape::Json), format!("{head}\"payload\":\"\"}}\n"));
-        let timed = |shape| written_with(b"a", Form { shape, has_time: true, is_unpacked: false });
+        let timed = |shape| {
+            written_with(b"a", Form { shape, has_time: true, is_unpacked: false, service: None })
+        };
         assert_eq!(timed(Shape::Payload), "2001-09-09T01:46:40.000Z  a\n");
         assert!(timed(Shape::Json).contains(r#""time":"2001-09-09T01:46:40.000Z""#));
     }

@@ -127,7 +127,7 @@ impl Found {
         if self.is_over {
             return Ok(());
         }
-        self.wanted.number -= 1;
+        self.wanted.number -= u64::from(self.wanted.form.shows(&entry));
         self.output.entry(&entry, self.wanted.form)
     }
 

@@ -42,7 +42,7 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
     /// ```
     ///
     /// In a log that others append to all the time, another append nearly always comes first. Then
-    /// let each entry name the offset on which it was decided (`examples/work_queue.rs`).
+    /// use a [`Service`](crate::Service), whose proposals never conflict.
     ///
     /// Cancelling the call does not undo the append, as with
     /// [`Client::append`](crate::Client::append).

@@ -1,7 +1,8 @@
 //! Storm: production nodes and clients in simulated time, while everything around them fails.
 //!
 //! ```text
-//!     seed ─► dials ─► rounds: faults strike ─► calm, all must converge and go on ─► … ─► history ─► checker
+//!     seed ─► dials ─► rounds: faults strike ─► calm, all must converge and go on ─► … ─► history
+//! ─► checker
 //! ```
 //!
 //! A new fault takes three steps: a name in `dials`; what it does, in the file of
@@ -15,6 +16,7 @@ mod judge;
 mod names;
 mod operator;
 mod promises;
+mod replicated;
 mod services;
 mod state;
 mod strokes;
@@ -40,6 +42,7 @@ use self::dials::Dials;
 pub use self::dials::{Counts, Fault};
 use self::disk::GROUP;
 use self::promises::Promises;
+pub use self::replicated::run_replicated;
 pub use self::services::run_services;
 pub use self::state::Report;
 use self::state::{Operator, Storm};

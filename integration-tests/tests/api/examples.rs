@@ -1,42 +1,35 @@
 //! The quick examples.
 
-use loglog_sim::{Host, check};
+use std::error::Error;
+use std::time::Duration;
+
+use loglog::Replicated;
+use loglog_sim::{Host, check_service};
 use rand::seq::IndexedRandom as _;
 
-use crate::kit::examples::{has, key_value_tells, run};
+use self::work_queue::{Command, Queue};
+use crate::kit::examples::{has, run};
 
-// Only their state machines are used. That of `bank` has a mistake on purpose.
+// Only its service is used.
 #[allow(dead_code)]
-#[path = "../../../examples/key_value.rs"]
-mod key_value;
-#[allow(dead_code, clippy::duplicate_mod)]
 #[path = "../../../examples/work_queue.rs"]
 mod work_queue;
 
-/// Appends commands of both examples, with arbitrary bytes as their arguments.
-async fn arbitrary_commands(host: Host) -> Result<(), Box<dyn std::error::Error>> {
-    let pieces = [&b"\n"[..], b"\r", b" ", b"\"", b"\\", b"\0", b"\xff", b"\xc3\xa9", b"7", b"a"];
-    let text = || -> Vec<u8> {
-        let piece = |_| pieces.choose(&mut rand::rng()).unwrap().iter().copied();
-        (0..rand::random_range(0..5)).flat_map(piece).collect()
-    };
-    host.log.append([&b"kv set "[..], &text(), b" ", &text()].concat()).await?;
-    let job = host.log.append([&b"queue job "[..], &text()].concat()).await?.offset;
-    let claim = host.log.append(format!("queue claim {job} 0")).await?.offset;
-    host.log.append(format!("queue done {job} {claim}")).await?;
-    host.log.append(text()).await?;
+/// Adds a job with an arbitrary text, takes one, and perhaps ends another.
+async fn arbitrary_commands(host: Host) -> Result<(), Box<dyn Error>> {
+    let pieces = ["\n", "\r", " ", "\"", "\\", "\0", "é", "7", "a"];
+    let task = pieces.choose_multiple(&mut rand::rng(), 3).copied().collect();
+    let queue = Replicated::open(&host.log, "jobs", Queue::default()).await?;
+    queue.propose(Command::Add(task)).await?;
+    let (done, now) =
+        (Some(rand::random_range(0..20)), Duration::from_secs(rand::random_range(0..9)));
+    queue.propose(Command::Next { done, now }).await?;
     Ok(())
 }
 
 #[test]
-fn snapshots_of_the_examples_hold_any_payload() {
-    check(key_value::Pairs::default).program(arbitrary_commands).run(0..1);
-    check(work_queue::Queue::default).program(arbitrary_commands).run(0..1);
-}
-
-#[test]
-fn key_value() {
-    key_value_tells(&run("key_value", None));
+fn the_work_queue_is_the_same_on_all_replicas_and_in_its_snapshots() {
+    check_service("jobs", Queue::default).program(arbitrary_commands).run(0..1);
 }
 
 #[test]

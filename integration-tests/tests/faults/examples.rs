@@ -3,15 +3,16 @@
 use loglog_integration_tests::Cluster;
 
 use crate::kit::LOGLOGD;
-use crate::kit::examples::{has, key_value_tells, run};
+use crate::kit::examples::{has, run};
 
 fn work_queue_tells(said: &str) {
     has(
         said,
         &[
             "worker 1 dies during its job",
-            "because its worker was silent for too long",
-            "recorded as done 12 times",
+            "resize picture 1, attempt 2",
+            "11 done, dead letters: [Job { id: ",
+            "task: \"divide by zero\", attempts: 3 }]",
         ],
     );
 }
@@ -53,7 +54,6 @@ fn examples_on_a_cluster_of_daemons() {
     let cluster = Cluster::start(LOGLOGD, 3);
     let endpoints = cluster.clients().join(",");
     for _ in 0..2 {
-        key_value_tells(&run("key_value", Some(&endpoints)));
         work_queue_tells(&run("work_queue", Some(&endpoints)));
         leader_lease_tells(&run("leader_lease", Some(&endpoints)));
     }

@@ -33,6 +33,7 @@ mod health;
 mod histories;
 mod holding;
 mod integrity;
+mod key_value;
 mod leases;
 mod life;
 mod limits;

@@ -10,7 +10,7 @@ use loglog_integration_tests::wait::within;
 const DEADLINE: Duration = Duration::from_secs(100);
 
 /// `cargo test` builds the examples, beside the folder of the test's own program.
-fn program(name: &str) -> PathBuf {
+pub(crate) fn program(name: &str) -> PathBuf {
     let own = std::env::current_exe().unwrap();
     let path = own.parent().and_then(Path::parent).unwrap().join("examples").join(name);
     assert!(path.exists(), "{} is not there: cargo build --examples", path.display());
@@ -53,17 +53,4 @@ pub(crate) fn has(said: &str, lines: &[&str]) {
     for line in lines {
         assert!(said.contains(line), "'{line}' is missing in:\n{said}");
     }
-}
-
-pub(crate) fn key_value_tells(said: &str) {
-    has(
-        said,
-        &[
-            "replica 1 reads its own write: Some(\"red\")",
-            "replica 2, linearizable:       Some(\"red\")",
-            "replica 1 says Some(\"3\"), replica 2 says Some(\"3\")",
-            "starts from its snapshot",
-            "colour = None",
-        ],
-    );
 }

@@ -15,6 +15,7 @@ mod program;
 mod replica;
 mod report;
 mod seed;
+mod service;
 mod states;
 
 use std::error::Error;
@@ -28,6 +29,7 @@ use parking_lot::Mutex;
 pub use self::plan::Host;
 use self::plan::{Invariant, Plan};
 use self::report::{SEED_VARIABLE, Total};
+pub use self::service::{ServiceCheck, check_service};
 
 /// A state machine, the programs that use it, and what must hold. [`Check::run`] runs it.
 #[must_use = "nothing is checked until it runs"]
@@ -38,7 +40,7 @@ pub fn check<S>(new: impl Fn() -> S + Send + Sync + 'static) -> Check<S>
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {
-    Check(Plan { new: Box::new(new), programs: Vec::new(), invariants: Vec::new() })
+    Check(Plan { new: Box::new(new), programs: Vec::new(), invariants: Vec::new(), service: None })
 }
 
 impl<S> Check<S>

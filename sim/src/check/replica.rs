@@ -15,7 +15,7 @@ use super::place::{ProgramHost, connect, draw_clock_error, draw_time};
 use super::states::{Origin, States};
 
 /// How long a replica runs before it is killed.
-const LIFE: (Duration, Duration) = (Duration::from_millis(300), Duration::from_secs(15));
+pub(super) const LIFE: (Duration, Duration) = (Duration::from_millis(300), Duration::from_secs(15));
 /// Of so many entries one is followed by a snapshot.
 const SNAPSHOT: u32 = 5;
 

@@ -16,7 +16,7 @@ use super::place::{NODES, ProgramHost, connect, draw_time};
 use super::plan::Plan;
 use super::report::{Events, Story};
 use super::states::States;
-use super::{program, replica};
+use super::{program, replica, service};
 use crate::chance::Seed;
 use crate::cluster::SimulatedNode;
 use crate::faults::Cluster;
@@ -84,8 +84,13 @@ where
         let dir = dirs.join(number.to_string());
         program::supervise(Rc::clone(place), kind.clone(), number, dir)
     });
-    let replicas = (1..=REPLICAS)
-        .map(|number| replica::supervise(Rc::clone(place), Rc::clone(states), number));
+    let replicas = (1..=REPLICAS).map(|number| async move {
+        let (place, states) = (Rc::clone(place), Rc::clone(states));
+        match states.plan.service {
+            Some(_) => service::supervise(place, states, number).await,
+            None => replica::supervise(place, states, number).await,
+        }
+    });
     let (programs, replicas) = (join_all(programs), join_all(replicas));
     let story = async {
         rage(place, &mut cluster).await?;
@@ -175,6 +180,10 @@ async fn rest<S>(states: &States<S>) -> Result<(), String>
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {
+    if states.plan.service.is_some() {
+        let started = timeout(CALM_MAX, service::watch(states, REPLICAS + 1, true)).await;
+        return started.map_err(|_| "a new replica does not get to the end of the log")?;
+    }
     let log = connect(Duration::from_secs(1)).await;
     let arrive = async {
         loop {

@@ -10,6 +10,7 @@ const TYPES: &[(&str, &str)] = &[
     ("Error", "client/src/error.rs"),
     ("AppendError", "client/src/append_error.rs"),
     ("AppendAtError", "client/src/names.rs"),
+    ("ServiceError", "client/src/service/error.rs"),
     ("ReplicaError", "client/src/state_machine/error.rs"),
     ("DecideError", "client/src/state_machine/error.rs"),
     ("SnapshotError", "client/src/state_machine/error.rs"),

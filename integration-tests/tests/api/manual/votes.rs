@@ -1,4 +1,4 @@
-//! The state machine with which docs/state-machines.md begins, and which its readers will copy.
+//! The state machine with which docs/replicas.md begins, and which its readers will copy.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -34,7 +34,7 @@ impl StateMachine for Votes {
 fn it_is_the_manuals() {
     let own = include_str!("votes.rs").split_once("manual:\n").unwrap().1;
     let own = own.split_once("\n#[test]").unwrap().0;
-    let page = std::fs::read_to_string(crate::kit::root().join("docs/state-machines.md")).unwrap();
+    let page = std::fs::read_to_string(crate::kit::root().join("docs/replicas.md")).unwrap();
     assert!(own.contains("fn restore") && page.contains(own));
 }
 

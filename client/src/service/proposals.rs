@@ -1,0 +1,175 @@
+//! Proposals between their callers and `apply`. Those that wait together share an entry.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesOrdered;
+use tokio::sync::{Notify, oneshot};
+
+use super::error::{Effect, ProposeError, ServiceError};
+use super::feed::Notice;
+use super::format::{BatchId, encode_commands};
+use super::link::Shared;
+use crate::pack::PackBuilder;
+
+/// One entry is synced while the next one travels. Later proposals wait, so that they share
+/// entries, and so that an outage leaves few with an unknown effect.
+const ENTRIES_IN_FLIGHT_MAX: usize = 2;
+/// An entry takes no further command beyond this.
+const ENTRY_BYTES_MAX: usize = 1 << 20;
+
+pub(super) struct Proposals<O> {
+    waiting: Mutex<Unanswered<O>>,
+    has_new: Notify,
+}
+
+struct Unanswered<O> {
+    last_number: u64,
+    queued: BTreeMap<u64, (Bytes, Caller<O>)>,
+    /// By the number of their batch, which is that of its first proposal.
+    sent: BTreeMap<u64, Vec<Caller<O>>>,
+}
+
+/// Somebody who waits for the output of a command.
+pub(super) struct Caller<O> {
+    answer: oneshot::Sender<Result<O, ProposeError>>,
+    is_committed: Arc<AtomicBool>,
+}
+
+/// The caller's side. Dropping it withdraws a proposal that was not sent.
+pub(super) struct Proposal<'a, O> {
+    among: &'a Proposals<O>,
+    number: u64,
+    answer: oneshot::Receiver<Result<O, ProposeError>>,
+    is_committed: Arc<AtomicBool>,
+}
+
+impl<O> Caller<O> {
+    pub(super) fn answer(self, output: O) {
+        // The caller may have given up.
+        drop(self.answer.send(Ok(output)));
+    }
+
+    fn note_commit(&self) {
+        self.is_committed.store(true, Ordering::Relaxed);
+    }
+}
+
+impl<O> Proposal<'_, O> {
+    /// `None` if the command is committed, and `apply` will not get it.
+    pub(super) async fn answer(&mut self) -> Option<Result<O, ProposeError>> {
+        (&mut self.answer).await.ok()
+    }
+
+    pub(super) fn give_up(self, cause: ServiceError) -> ProposeError {
+        let effect = if self.withdraw() {
+            Effect::Never
+        } else if self.is_committed.load(Ordering::Relaxed) {
+            Effect::Once
+        } else {
+            Effect::Unknown
+        };
+        ProposeError { effect, cause }
+    }
+
+    fn withdraw(&self) -> bool {
+        self.among.lock().queued.remove(&self.number).is_some()
+    }
+}
+
+impl<O> Drop for Proposal<'_, O> {
+    fn drop(&mut self) {
+        if !self.is_committed.load(Ordering::Relaxed) {
+            self.withdraw();
+        }
+    }
+}
+
+impl<O> Proposals<O> {
+    pub(super) fn new() -> Self {
+        let waiting = Unanswered { last_number: 0, queued: BTreeMap::new(), sent: BTreeMap::new() };
+        Self { waiting: Mutex::new(waiting), has_new: Notify::new() }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Unanswered<O>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn add(&self, command: Bytes) -> Proposal<'_, O> {
+        let ((sender, answer), is_committed) = (oneshot::channel(), Arc::<AtomicBool>::default());
+        let caller = Caller { answer: sender, is_committed: Arc::clone(&is_committed) };
+        let mut waiting = self.lock();
+        waiting.last_number += 1;
+        let number = waiting.last_number;
+        waiting.queued.insert(number, (command, caller));
+        drop(waiting);
+        self.has_new.notify_one();
+        Proposal { among: self, number, answer, is_committed }
+    }
+
+    /// The callers of a committed batch, in its order. Only the first call gets them.
+    pub(super) fn take_committed(&self, batch: u64) -> Vec<Caller<O>> {
+        let callers = self.lock().sent.remove(&batch).unwrap_or_default();
+        callers.iter().for_each(Caller::note_commit);
+        callers
+    }
+
+    fn next_batch(&self) -> Option<(u64, PackBuilder)> {
+        let mut waiting = self.lock();
+        let batch = *waiting.queued.first_key_value()?.0;
+        let (mut pack, mut callers) = (PackBuilder::new(), Vec::new());
+        while let Some(next) = waiting.queued.first_entry()
+            && (pack.is_empty() || pack.byte_len() + next.get().0.len() <= ENTRY_BYTES_MAX)
+        {
+            let (command, caller) = next.remove();
+            pack.push(&command).expect("the limit of a command is below that of a pack");
+            callers.push(caller);
+        }
+        waiting.sent.insert(batch, callers);
+        Some((batch, pack))
+    }
+}
+
+/// Appends the proposals, for ever. The client repeats an append, and the log takes it once.
+pub(super) async fn send<O>(shared: &Shared<O>) {
+    let Shared { log, hold, replica, options, proposals, .. } = shared;
+    let mut in_flight = FuturesOrdered::new();
+    loop {
+        while in_flight.len() < ENTRIES_IN_FLIGHT_MAX
+            && let Some((number, pack)) = proposals.next_batch()
+        {
+            let id = BatchId { replica: *replica, number };
+            let payload = encode_commands(hold, options.trims, id, pack);
+            in_flight
+                .push_back(async move { (number, log.append(payload.clone()).await, payload) });
+        }
+        let has_room = in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
+        let (batch, outcome, payload) = tokio::select! {
+            biased;
+            Some(ended) = in_flight.next() => ended,
+            () = proposals.has_new.notified(), if has_room => continue,
+        };
+        match outcome {
+            Ok(appended) => {
+                proposals
+                    .lock()
+                    .sent
+                    .get(&batch)
+                    .into_iter()
+                    .flatten()
+                    .for_each(Caller::note_commit);
+                shared.tell(Notice::Committed { batch, appended, payload });
+            }
+            Err(error) => {
+                let effect =
+                    if error.may_have_happened() { Effect::Unknown } else { Effect::Never };
+                let error = ProposeError { effect, cause: error.into() };
+                let callers = proposals.lock().sent.remove(&batch).unwrap_or_default();
+                callers.into_iter().for_each(|it| drop(it.answer.send(Err(error.clone()))));
+            }
+        }
+    }
+}
