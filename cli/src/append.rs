@@ -89,8 +89,15 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect_to_append(args.timeout).await?;
     let mut acknowledged = Acknowledged::new(progress(size, !args.quiet), !args.quiet);
     signals::listen();
+    let appending = async {
+        let Some(name) = &args.writer else {
+            return append_all(&client, chunks, &args, &mut acknowledged).await;
+        };
+        let may_be_cut = shape == Shape::Lines && size.is_none() && args.message.is_none();
+        import::run(&client, name, chunks, may_be_cut, args.timeout, &mut acknowledged).await
+    };
     let outcome = tokio::select! {
-        outcome = append_all(&client, chunks, &args, &mut acknowledged) => outcome,
+        outcome = appending => outcome,
         () = signals::asked() => {
             let message = "interrupted: some of the next entries may be in the log, too";
             Err(Stop::new(Exit::Unknown, message))
@@ -106,9 +113,6 @@ async fn append_all(
     args: &Args,
     acknowledged: &mut Acknowledged,
 ) -> Outcome {
-    if let Some(name) = &args.writer {
-        return import::run(client, name, chunks, args.timeout, acknowledged).await;
-    }
     let mut first = None;
     if let Some(end) = args.expect_end {
         let Some(chunk) = chunks.recv().await else { return Ok(()) };

@@ -28,17 +28,21 @@ struct Import<'a> {
     acknowledged: &'a mut Acknowledged,
 }
 
+/// With `may_be_cut`, the input is lines from a program that may have died in the middle of one.
 pub(super) async fn run(
     client: &Client,
     name: &str,
     mut chunks: mpsc::Receiver<Result<Chunk, String>>,
+    may_be_cut: bool,
     timeout: Duration,
     acknowledged: &mut Acknowledged,
 ) -> Outcome {
     let writer = client.writer(name).await.map_err(|error| stop(&error))?;
     let mut import = Import { name, writer, lines: 0, skipped: 0, acknowledged };
     while let Some(chunk) = chunks.recv().await {
-        let payloads = chunk.map_err(Stop::failed)?.payloads;
+        let Chunk { mut payloads, input_bytes } = chunk.map_err(Stop::failed)?;
+        let is_cut = may_be_cut && with_newlines(&payloads) > input_bytes;
+        payloads.truncate(payloads.len() - usize::from(is_cut));
         let (mut rest, mut moved_at) = (&payloads[..], Instant::now());
         while !rest.is_empty() {
             match import.step(rest).await {
@@ -52,11 +56,22 @@ pub(super) async fn run(
                 Err(error) => return Err(failed(&error)),
             }
         }
+        if is_cut {
+            return Err(Stop::failed(format!(
+                "line {} has no newline, and was left out, since the input may have broken off. \
+                 Run the command again with the whole input, or add the newline",
+                grouped(import.lines + 1)
+            )));
+        }
     }
     match import.writer.last().filter(|last| *last > import.lines) {
         Some(last) => Err(import.other_input(&format!("{} lines", grouped(last)))),
         None => Ok(()),
     }
+}
+
+fn with_newlines(lines: &[Bytes]) -> u64 {
+    lines.iter().map(|it| it.len() as u64 + 1).sum()
 }
 
 fn failed(error: &AppendAtError) -> Stop {
@@ -88,9 +103,16 @@ impl Import<'_> {
         }
         let count = payloads.len().min(usize::try_from(known).unwrap_or(usize::MAX));
         let is_last = count as u64 == known;
-        let is_same = !is_last || self.writer.may_end_with(&payloads[count - 1]).await?;
+        let is_same = match is_last {
+            true => self.writer.may_end_with(&payloads[count - 1]).await?,
+            false => Some(true),
+        };
+        let Some(is_same) = is_same else {
+            sleep(RETRY_WAIT).await;
+            return Ok(Some(0));
+        };
         (self.lines, self.skipped) = (self.lines + count as u64, self.skipped + count as u64);
-        self.acknowledged.bar.inc(payloads[..count].iter().map(|it| it.len() as u64 + 1).sum());
+        self.acknowledged.bar.inc(with_newlines(&payloads[..count]));
         if is_last && is_same {
             let lines = counted(std::mem::take(&mut self.skipped), "line", "lines");
             let name = quoted(self.name);
@@ -103,7 +125,8 @@ impl Import<'_> {
     fn other_input(&self, found: &str) -> Stop {
         Stop::failed(format!(
             "stopped after line {} of the input, since writer {} has appended {found}. A name is \
-             for one input, which may only grow: choose a new name for this one",
+             for one input, which may only grow: choose a new name for another input, or \
+             give this one the lines that the log has",
             grouped(self.lines),
             quoted(self.name)
         ))

@@ -1,6 +1,6 @@
 //! `loglog append --writer`: an import that is repeated doubles no line.
 
-use std::io::{BufRead as _, BufReader};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -36,6 +36,17 @@ fn an_import_skips_what_the_log_has_and_refuses_another_input() {
         assert!((code, printed) == (1, 0) && said.contains("choose a new name"), "{said}");
     }
     assert_eq!(loglog(node.address(), &["read"], b""), "a\n\nb\nanother's\nc\n");
+}
+
+#[test]
+fn a_pipe_that_breaks_in_a_line_leaves_no_part_of_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let mut broken = command(node.address(), Path::new("-")).stdin(Stdio::piped()).spawn().unwrap();
+    broken.stdin.take().unwrap().write_all(b"one\ntw").unwrap();
+    assert_eq!(broken.wait().unwrap().code(), Some(1));
+    loglog(node.address(), &["append", "--writer", "rows"], b"one\ntwo\n");
+    assert_eq!(loglog(node.address(), &["read"], b""), "one\ntwo\n");
 }
 
 #[test]
