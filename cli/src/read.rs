@@ -7,7 +7,8 @@ use std::task::Poll;
 use std::time::SystemTime;
 
 use futures_util::{StreamExt, poll};
-use loglog_client::{Client, Entry, Error};
+use loglog_client::service::untyped::hold_name;
+use loglog_client::{Client, Ends, Entry, Error, ServiceError};
 use loglog_proto::limits::{ENTRY_BYTES_MAX, READ_BYTES_MAX};
 use loglog_proto::{Length, Offset};
 
@@ -18,9 +19,7 @@ use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Form, Output, Shape, unread};
-use loglog_cli_common::signals;
-use loglog_client::ServiceError;
-use loglog_client::service::untyped::hold_name;
+use loglog_cli_common::{signals, tell};
 pub(crate) use range::{From, Wanted};
 
 mod boundary;
@@ -124,6 +123,33 @@ impl FormArgs {
         if self.has_service_entries() { client.with_service_entries() } else { client }
     }
 
+    /// Where reading begins. The last entries of a service may lie far before the log's last ones.
+    pub(crate) async fn find(&self, from: From, client: &Client, ends: Ends) -> Outcome<Offset> {
+        let Some(hold) = self.service else { return from.find(client, ends).await };
+        if client.holds().await.is_ok_and(|holds| holds.get(hold).is_none()) {
+            tell!("loglog: no service has the hold {hold:?}: `loglog names list` shows all");
+        }
+        let From::Last(wanted @ 1..) = from else { return from.find(client, ends).await };
+        let (mut looked_at, mut end, mut missing) = (wanted, ends.end, wanted);
+        loop {
+            let begin = From::Last(looked_at).find(client, ends).await?.min(end);
+            let (mut entries, mut found) = (client.entries(begin..end), Vec::new());
+            while let Some(entry) = entries.next().await.transpose().map_err(|it| stop(&it))? {
+                found.extend(self.form().shows(&entry).then_some(entry.offset));
+            }
+            for offset in found.into_iter().rev() {
+                missing -= 1;
+                if missing == 0 {
+                    return Ok(offset);
+                }
+            }
+            if begin == end {
+                return Ok(begin);
+            }
+            (looked_at, end) = (looked_at.saturating_mul(16), begin);
+        }
+    }
+
     const fn has_service_entries(&self) -> bool {
         self.service_entries || self.service.is_some()
     }
@@ -154,7 +180,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         // Linearizable, so that it includes entries that were just appended.
         let ends = if args.stale { client.known_ends().await } else { client.ends().await };
         let ends = ends.map_err(|error| no_leader(stop(&error)))?;
-        Ok((args.from.find(&client, ends).await?, ends, client))
+        Ok((args.form.find(args.from, &client, ends).await?, ends, client))
     };
     // A read that has an end is not done when a signal comes.
     let started = if args.follow && args.number.is_none() && args.to.is_none() {

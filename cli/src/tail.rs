@@ -74,7 +74,7 @@ async fn start(args: &Args, at: &Endpoints) -> Outcome<Start> {
         Some(checkpoint) => From::At(checkpoint.at()),
         None => args.from.unwrap_or(From::Last(args.last.unwrap_or(args.number))),
     };
-    let from = from.find(&client, ends).await?;
+    let from = args.form.find(from, &client, ends).await?;
     Ok(Start { client, checkpoint, from, ends })
 }
 

@@ -7,7 +7,8 @@
 //! curl 127.0.0.1:19323/colour
 //! ```
 //!
-//! If a process has lost its folder, start it with `JOIN=1`, and run `loglog members replace ID`.
+//! If a process has lost its folder, start it with `JOIN=1`. Then name another member, as in
+//! `loglog --endpoints 127.0.0.1:19301 members replace 3`.
 
 mod http;
 
@@ -62,6 +63,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         node = node.join(cluster);
     }
     let node = node.start().await?;
+    while node.log().end().await.is_err_and(|error| error.is_retryable()) {
+        eprintln!("waiting for the other members");
+    }
 
     let options = ServiceOptions::default().trim(true);
     let pairs = Replicated::open_with(&node.log(), "pairs", Pairs::default(), options).await?;

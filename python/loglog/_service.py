@@ -40,12 +40,15 @@ class Service(Protocol):
 ServiceState = TypeVar("ServiceState", bound=Service)
 _T = TypeVar("_T")
 
+# A snapshot up to this size is read once before it replaces the last one, as in Rust.
+_CHECKED_BYTES_MAX = 16 << 20
+
 
 class _Commands:
     """Turns dataclasses into plain values and back, in the form of Rust's enums."""
 
     def __init__(self, classes: Iterable[type]) -> None:
-        self._classes: dict[str, type] = {}
+        self._classes: dict[str, Any] = {}
         for kind in classes:
             if not (isinstance(kind, type) and dataclasses.is_dataclass(kind)):
                 raise TypeError(f"`commands` lists dataclasses, and {kind!r} is none")
@@ -64,10 +67,21 @@ class _Commands:
     def from_plain(self, value: Any) -> Any:
         if not self._classes:
             return value
-        [(name, fields)] = value.items() if isinstance(value, dict) else [(value, {})]
+        [(name, fields)] = (value if isinstance(value, dict) else {value: {}}).items()
         if name not in self._classes:
             raise ValueError(f"`commands` has no class {name!r}")
-        return self._classes[name](**fields)
+        # Not by `__init__`, since `__post_init__` has changed the fields already. As in serde, a
+        # field that this version does not know is left out.
+        command: object = object.__new__(self._classes[name])
+        for field in dataclasses.fields(self._classes[name]):
+            if field.name in fields:
+                value = fields[field.name]
+            elif field.default_factory is not dataclasses.MISSING:
+                value = field.default_factory()
+            elif (value := field.default) is dataclasses.MISSING:
+                raise ValueError(f"{name} lacks `{field.name}`: give that field a default")
+            object.__setattr__(command, field.name, value)
+        return command
 
 
 class _Follower(Generic[ServiceState]):
@@ -106,21 +120,33 @@ class _Follower(Generic[ServiceState]):
         finally:
             feed.close()
 
+    def snapshot(self) -> bytes:
+        data = self.state.snapshot()
+        if not isinstance(data, (bytes, bytearray, memoryview)):
+            raise TypeError(f"`snapshot` must return bytes, not {type(data).__name__}: encode it")
+        if len(data) <= _CHECKED_BYTES_MAX:
+            self._restored(bytes(data))
+        return data
+
+    def _restored(self, data: bytes) -> ServiceState:
+        state = self._new()
+        restore: Callable[[bytes], object] = state.restore
+        if (returned := restore(data)) is not None and returned is not state:
+            raise TypeError("`restore` must change `self`, and not return a new state")
+        return state
+
     def _save(self, feed: _native.Feed) -> None:
         try:
-            feed.save(self.state.snapshot())
+            feed.save(self.snapshot())
         except Exception as error:  # noqa: BLE001 (it becomes the replica's trouble)
             feed.fail_to_save(repr(error))
 
     def _restore(self, feed: _native.Feed, at: int, data: bytes) -> None:
         try:
-            state = self._new()
-            state.restore(data)
+            self.state = self._restored(data)
         except Exception as error:  # noqa: BLE001 (every caller gets it)
             self.cause = error
             feed.fail_to_restore(at, repr(error))
-        else:
-            self.state = state
 
     def _apply(self, feed: _native.Feed, commands: list[_native.Command]) -> None:
         with self.lock:
@@ -147,7 +173,7 @@ class ReplicatedBase(Generic[ServiceState]):
 
     @property
     def trouble(self) -> str | None:
-        """Why this replica's last snapshot or trim has failed, if it has. The log grows then."""
+        """Why the last snapshot or its trim has failed, if this replica has tried it."""
         return self._link.trouble()
 
     def read_local(self, look: Callable[[ServiceState], _T]) -> _T:
@@ -184,7 +210,7 @@ class ReplicatedBase(Generic[ServiceState]):
     ) -> Steps[None]:
         if snapshot_every < 1:
             raise ValueError("`snapshot_every` needs at least 1 byte")
-        first = self._follower.state.snapshot()
+        first = self._follower.snapshot()
         self._link, feed = yield log.replicated(name, first, trim, snapshot_every, timeout)
         try:
             start(self._follower.follow(feed))

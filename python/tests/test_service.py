@@ -17,7 +17,7 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, make_dataclass
 from pathlib import Path
 
 import loglog
@@ -123,6 +123,28 @@ class InMemory(WithTimeLimit):
         with loglog.MemoryLog().replicated("shop", Shop) as shop:
             self.assertRaisesRegex(TypeError, "one of Order, Crash", shop.propose, {"Order": {}})
         self.assertRaisesRegex(TypeError, "the class", loglog.MemoryLog().replicated, "a", Shop())
+
+    def test_dataclasses_arrive_unchanged_and_may_gain_fields(self):
+        def version(kind):
+            return type("Version", (Echo,), {"commands": [kind]})
+
+        def to_cents(self):
+            self.amount *= 100
+
+        old = make_dataclass("Pay", ["amount"], namespace={"__post_init__": to_cents})
+        new = make_dataclass("Pay", ["amount", ("note", str, "none")], frozen=True)
+        log = loglog.MemoryLog()
+        here, there = log.replicated("pay", version(old)), log.replicated("pay", version(new))
+        self.assertEqual(here.propose(old(1)).amount, 100)
+        self.assertEqual(there.propose(new(2)), new(2, "none"))
+        self.assertTrue(here.read(id))
+        strict = version(make_dataclass("Pay", ["amount", "note"]))
+        self.assertRaisesRegex(loglog.Error, "lacks `note`", log.replicated, "pay", strict)
+
+    def test_a_restore_that_leaves_its_object_empty_is_refused(self):
+        wrong = type("Wrong", (Shop,), {"restore": lambda self, data: Shop()})
+        with self.assertRaisesRegex(TypeError, "change `self`"):
+            loglog.MemoryLog().replicated("shop", wrong)
 
     def test_an_exception_in_apply_reaches_every_caller(self):
         log = loglog.MemoryLog()

@@ -97,8 +97,8 @@ impl Trimmer {
             let its_base = base_of(log, *at).await?;
             if its_base == *at {
                 self.obstacle = Some(format!(
-                    "cursor {name:?} keeps the log from offset {at} on: let its reader catch up, or \
-                     run `loglog names release`"
+                    "cursor {name:?} keeps the log from offset {at} on: let its reader catch up, \
+                     or run `loglog names release`"
                 ));
                 return Ok(*at);
             }
@@ -144,11 +144,14 @@ impl Trimmer {
             let stopped_at = self.foreign.as_ref().map(|(at, _)| *at);
             self.checked_end = stopped_at.or(entries.at()).unwrap_or(self.checked_end);
         }
-        if let Some((at, _)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
+        if let Some((at, service)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
+            let owner = service.as_ref().map(|it| format!(" (its hold {it:?} was released)"));
+            let owner = owner.unwrap_or_default();
             self.obstacle = Some(format!(
-                "the entry at offset {at} is another program's, and only you may remove it. \
-                 `loglog trim --before {end}` removes all such entries before that offset. Limits \
-                 in the nodes' [keep] do so regularly, and also apply to topics without a retention"
+                "the entry at offset {at} is another program's{owner}, and only you may remove \
+                 it. `loglog trim --before {end}` removes all such entries before that offset. \
+                 Limits in the nodes' [keep] do so regularly, and also apply to topics without a \
+                 retention"
             ));
         }
         Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })

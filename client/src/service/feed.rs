@@ -339,6 +339,9 @@ impl<O> Feed<O> {
                     return Err(ServiceError::Deleted);
                 }
                 self.turns.note_piece(entry.offset, &piece);
+                if piece.is_last {
+                    self.shared.end_trouble_before(piece.of.at);
+                }
             }
             None => {}
         }

@@ -55,6 +55,10 @@ pub fn hold_name(service: &str) -> Result<String, ServiceError> {
     }
 }
 
+pub(super) fn is_hold_name(name: &str) -> bool {
+    name.ends_with(HOLD_SUFFIX)
+}
+
 /// The commands that `entry` has for the service with this `hold`.
 ///
 /// # Errors

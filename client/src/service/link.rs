@@ -36,7 +36,8 @@ pub(super) struct Shared<O> {
     /// Counts the changes of the state.
     pub(super) version: watch::Sender<u64>,
     notices: mpsc::UnboundedSender<Notice>,
-    trouble: Mutex<Option<String>>,
+    /// With the offset of the snapshot that has met it.
+    trouble: Mutex<Option<(Offset, String)>>,
     failure: OnceLock<ServiceError>,
     has_stopped: CancellationToken,
 }
@@ -47,8 +48,13 @@ impl<O> Shared<O> {
         drop(self.notices.send(notice));
     }
 
-    pub(super) fn set_trouble(&self, trouble: Option<String>) {
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble;
+    pub(super) fn set_trouble(&self, at: Offset, trouble: Option<String>) {
+        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble.map(|why| (at, why));
+    }
+
+    /// The writer of a later snapshot knows better.
+    pub(super) fn end_trouble_before(&self, at: Offset) {
+        self.trouble.lock().unwrap_or_else(PoisonError::into_inner).take_if(|it| it.0 < at);
     }
 
     /// Stops the replica. Every call gets the first reason from now on.
@@ -216,10 +222,11 @@ impl<O: Send + 'static> Link<O> {
         self.wish_snapshot(false).await
     }
 
-    /// Why the last snapshot or trim of this replica has failed, if it has.
+    /// Why the last snapshot or its trim has failed, if this replica has tried it.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        self.0.shared.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        let trouble = self.0.shared.trouble.lock().unwrap_or_else(PoisonError::into_inner);
+        trouble.as_ref().map(|(_, why)| why.clone())
     }
 
     /// # Errors

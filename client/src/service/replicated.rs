@@ -20,6 +20,9 @@ use crate::client::Client;
 
 /// After a step with so many commands, the runtime's other tasks get a turn.
 const LONG_STEP: usize = 64;
+/// A snapshot up to this size is read once before it replaces the last one. A larger one would
+/// double the memory, and most states were small before.
+const CHECKED_BYTES_MAX: usize = 16 << 20;
 
 /// A handle of one replica of a [`Service`]. Clones share the replica, which follows the log in the
 /// background until the last one is dropped. That happens in the runtime that has opened it, or
@@ -125,8 +128,8 @@ impl<S: Service> Replicated<S> {
         self.link.snapshot().await
     }
 
-    /// Why this replica's last snapshot or trim has failed, if it has. The service goes on, but
-    /// the log grows. Show this in your health check.
+    /// Why the last snapshot or its trim has failed, if this replica has tried it. The service goes
+    /// on, but the log grows. Show this in your health check.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
         self.link.trouble()
@@ -140,14 +143,20 @@ impl<S: Service> Replicated<S> {
 
 /// A command that cannot be read again would stop every replica, so it is refused here.
 fn encode_command<S: Service>(command: &S::Command) -> Result<Bytes, String> {
-    let bytes = rmp_serde::to_vec_named(command).map_err(|error| error.to_string())?;
+    let mut bytes = Vec::with_capacity(256);
+    rmp_serde::encode::write_named(&mut bytes, command).map_err(|error| error.to_string())?;
     rmp_serde::from_slice::<S::Command>(&bytes).map_err(|error| error.to_string())?;
     Ok(bytes.into())
 }
 
 fn encode_state<S: Service>(state: &S) -> Result<SavedState, String> {
     let mut saved = SavedState::default();
-    caught(|| state.snapshot(&mut saved)).map(|()| saved)
+    caught(|| state.snapshot(&mut saved))?;
+    if saved.unread() <= CHECKED_BYTES_MAX {
+        let restored = caught(|| S::restore(&mut saved.clone()));
+        restored.map_err(|why| format!("its bytes cannot be read again: {why}"))?;
+    }
+    Ok(saved)
 }
 
 /// Runs the user's code, and turns its panic into an error.

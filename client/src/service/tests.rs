@@ -57,7 +57,8 @@ impl Snapshot for Count {
 
     fn restore(from: &mut dyn Read) -> io::Result<Self> {
         let mut byte = [0];
-        from.read_exact(&mut byte).map(|()| Self(byte[0]))
+        from.read_exact(&mut byte)?;
+        if byte[0] == 17 { Err(io::Error::other("unlucky")) } else { Ok(Self(byte[0])) }
     }
 }
 
@@ -157,6 +158,25 @@ async fn services_and_users_share_a_log_and_get_only_their_own() {
     // The first state is that of whoever has created the service.
     let other = Replicated::open(log.client(), "count", Count(0)).await.unwrap();
     assert_eq!(other.read_local(|it| it.0), Ok(7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn programs_that_create_a_service_at_once_agree_on_its_first_state() {
+    for head_start in 0..60 {
+        let log = MemoryLog::new();
+        let create = async |number: u8| {
+            for _ in 0..usize::from(number) * head_start {
+                tokio::task::yield_now().await;
+            }
+            Replicated::open(log.client(), "count", Count(number)).await.unwrap()
+        };
+        let mut replicas = join_all((0..3).map(&create)).await;
+        replicas.push(create(3).await);
+        let sum = replicas[0].propose(100).await.unwrap();
+        for replica in replicas {
+            assert_eq!(replica.read(|it| it.0).await, Ok(sum), "{head_start}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -260,7 +280,7 @@ async fn another_programs_snapshot_or_command_is_an_error() {
     assert!(matches!(count.stopped().await, ServiceError::Decode { .. }));
 
     let end = log.client().end().await.unwrap();
-    log.client().set_hold(HeldCursor::new("bare/snapshot", end, end, 0)).await.unwrap();
+    log.client().set_hold(HeldCursor::new("bare/snapshot", end, end, 1)).await.unwrap();
     let opened = Replicated::open(log.client(), "bare", List::default()).await;
     assert!(matches!(opened, Err(ServiceError::Restore { .. })), "{opened:?}");
 }
@@ -365,14 +385,31 @@ async fn a_trim_spares_users_entries_and_the_history_of_other_services() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_service_without_replicas_is_named_while_its_hold_stops_trims() {
+    let log = MemoryLog::new();
+    let count = async || Replicated::open_with(log.client(), "count", Count(0), often()).await;
+    drop(count().await.unwrap());
+    let list = open(log.client(), often().trim(true)).await;
+    churn(&list).await;
+    assert!(list.trouble().unwrap().contains("count/snapshot"));
+    let _running = count().await.unwrap();
+    churn(&list).await;
+    assert_eq!(list.trouble(), None);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_failed_snapshot_is_trouble_and_the_service_goes_on() {
     let log = MemoryLog::new();
     let count = Replicated::open(log.client(), "count", Count(0)).await.unwrap();
     count.propose(13).await.unwrap();
     assert_eq!(count.snapshot().await, Err(ServiceError::Snapshot { why: "unlucky".to_owned() }));
     assert!(count.trouble().unwrap().contains("unlucky"));
-    assert_eq!(count.propose(1).await, Ok(14));
-    count.snapshot().await.unwrap();
+    assert_eq!(count.propose(4).await, Ok(17));
+    assert!(count.snapshot().await.unwrap_err().to_string().contains("cannot be read again"));
+    let other = Replicated::open(log.client(), "count", Count(0)).await.unwrap();
+    assert_eq!(other.propose(1).await, Ok(18));
+    other.snapshot().await.unwrap();
+    settle().await;
     assert_eq!(count.trouble(), None);
 }
 

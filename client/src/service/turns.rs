@@ -18,6 +18,15 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// They wait a second more for so many bytes, since the first piece follows the whole encoding.
 const BYTES_PER_SECOND_MIN: u64 = 32 << 20;
 
+/// Whether a service has missed several snapshots, since its hold lies so far back.
+pub(super) fn is_idle(distance: u64, every: Length, snapshot_bytes: u64) -> bool {
+    distance / 4 > due_after(every, snapshot_bytes)
+}
+
+fn due_after(every: Length, snapshot_bytes: u64) -> u64 {
+    every.get().max(snapshot_bytes.saturating_mul(DISTANCE_PER_BYTE))
+}
+
 #[derive(Debug)]
 pub(super) struct Turns {
     every: Length,
@@ -80,7 +89,7 @@ impl Turns {
     }
 
     fn due_after(&self) -> u64 {
-        self.every.get().max(self.snapshot_bytes.saturating_mul(DISTANCE_PER_BYTE))
+        due_after(self.every, self.snapshot_bytes)
     }
 
     fn wait(&mut self) {

@@ -223,7 +223,7 @@ async fn serve(
     let options = options.trim(chances[0].random()).timeout(timeout);
     let log = connect(append_timeout).await;
     let store = loop {
-        match Replicated::open_with(&log, "store", Store::default(), options).await {
+        match Replicated::open_with(&log, "store", Store::new(chances[0].random()), options).await {
             Err(error) if error.is_retryable() => sleep(Duration::from_millis(100)).await,
             store => break store?,
         }

@@ -68,9 +68,9 @@ fn swaps_are_atomic_and_a_member_that_loses_its_disk_after_a_trim_comes_back() {
     assert_eq!(http::get(&address(3), "/count").body, "60");
     assert!(http::get(&address(3), "/large").body == large);
 
-    let end = block_on(log.end()).unwrap().to_string();
     assert_eq!(http::request(&address(3), "DELETE", "/count", &[], "").status, 204);
     assert_eq!(http::get(&address(2), "/count").status, 404);
-    let read = loglog(&node, &["read", "--service", "pairs", "--from", &end], b"");
+    loglog(&node, &["append"], &b"another's\n".repeat(40));
+    let read = loglog(&node, &["tail", "--service", "pairs", "-n", "1"], b"");
     assert_eq!(read, "{\"Set\":{\"key\":\"count\",\"value\":null}}\n");
 }

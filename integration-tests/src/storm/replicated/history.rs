@@ -16,6 +16,8 @@ type Value = Option<usize>;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Store {
+    /// Each program would create the store with another one.
+    salt: u64,
     values: BTreeMap<u8, usize>,
     order: Vec<usize>,
 }
@@ -28,6 +30,10 @@ pub(super) struct Command {
 }
 
 impl Store {
+    pub(super) fn new(salt: u64) -> Self {
+        Self { salt, ..Self::default() }
+    }
+
     pub(super) const fn version(&self) -> usize {
         self.order.len()
     }
