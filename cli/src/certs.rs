@@ -1,7 +1,7 @@
 //! `loglog certs`: makes the certificates of a cluster and its clients.
 
 use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Read as _, Write as _};
 use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
@@ -9,8 +9,9 @@ use std::time::{Duration, SystemTime};
 
 use chrono::{DateTime, Local};
 use clap::Subcommand;
-use loglog_platform::FileError;
+use loglog_ingress::scram::{Mechanism, Verifier};
 use loglog_platform::tls::{Certificate, is_host, pem};
+use loglog_platform::{FileError, text};
 use loglog_proto::certificates::{NODE_NAME, is_of_a_node, member_name};
 use loglog_proto::{ClusterId, NodeId};
 use rcgen::{
@@ -30,6 +31,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// How long a certificate is valid by default.
 pub(crate) const DAYS: u32 = 365;
 const CA_DAYS: u32 = 3650;
+const PASSWORD_BYTES_MAX: usize = 4096;
 /// Clocks differ, and a certificate should work at once.
 const BEFORE: Duration = Duration::from_secs(3600);
 
@@ -78,6 +80,11 @@ pub(crate) enum Certs {
         /// The client's name in the access file
         name: String,
     },
+    /// Let a client of Kafka log in with SCRAM, by the password on standard input
+    ///
+    /// It prints the lines for the client's section of the access file. The client's user name is
+    /// the name of that section.
+    Scram,
     /// Show all certificates, and until when they are valid
     List {
         #[command(flatten)]
@@ -117,6 +124,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
             tell!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
             token
         }),
+        Certs::Scram => read_password().map(|password| scram_lines(&password)),
         Certs::List { at } => return list(&at.dir),
         Certs::Show { file } => return show(vec![file.clone()]),
     };
@@ -276,6 +284,33 @@ pub(crate) fn draw_token(name: &str) -> String {
 /// What an access file says of a token.
 pub(crate) fn token_line(token: &str) -> String {
     format!("token = \"sha256:{}\"", hex(&Sha256::digest(token.as_bytes())))
+}
+
+/// The only line of standard input. Its blanks count.
+fn read_password() -> Outcome<String> {
+    let mut bytes = Vec::new();
+    if io::stdin().is_terminal() {
+        return Err(Stop::failed("give the password by a file or a pipe: `… scram <password`"));
+    }
+    let read = io::stdin().take(PASSWORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
+    read.map_err(|error| Stop::failed(format!("cannot read standard input: {error}")))?;
+    let text = text::decode(&bytes).ok().filter(|_| bytes.len() <= PASSWORD_BYTES_MAX);
+    let password = text.as_deref().unwrap_or_default().trim_matches(['\r', '\n']);
+    if password.is_empty() || password.contains(char::is_control) {
+        return Err(Stop::failed(format!(
+            "standard input must be one line of text with the password, of at most \
+             {PASSWORD_BYTES_MAX} bytes"
+        )));
+    }
+    Ok(password.to_owned())
+}
+
+/// What an access file says of a password.
+fn scram_lines(password: &str) -> String {
+    let line = |mechanism| {
+        format!("    \"{}\",\n", Verifier::new(mechanism, password, &rand::random::<[u8; 24]>()))
+    };
+    format!("scram = [\n{}]", Mechanism::ALL.map(line).concat())
 }
 
 /// A key for P-256. A handshake with the library's default, P-384, takes ten times as long.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use loglog_ingress::rights::{AccessFile, Rights};
-use loglog_platform::tls::{Certificate, Credentials, CredentialsDir};
+use loglog_ingress::scram::{Mechanism, Verifier};
+use loglog_platform::tls::{Certificate, Credentials, CredentialsDir, Oldest};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::owner;
 use parking_lot::Mutex;
@@ -18,16 +19,30 @@ pub struct Gate {
     file_error: Mutex<Option<FileError>>,
 }
 
+/// What a caller has shown beside a certificate.
+pub enum Secret {
+    Token(String),
+    /// It has proven that it knows the password of this verifier.
+    Password {
+        client: String,
+        verifier: Verifier,
+    },
+}
+
 /// The token in the value of HTTP's header `Authorization`.
-pub fn bearer_token(header: &str) -> Option<&str> {
+pub fn bearer_token(header: &str) -> Option<Secret> {
     let (scheme, token) = header.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+    scheme.eq_ignore_ascii_case("bearer").then(|| Secret::Token(token.trim().to_owned()))
 }
 
 impl Gate {
-    pub fn open(tls_dir: Option<&Path>, access_file: Option<&Path>) -> Result<Self, FileError> {
+    pub fn open(
+        tls_dir: Option<&Path>,
+        oldest: Oldest,
+        access_file: Option<&Path>,
+    ) -> Result<Self, FileError> {
         let gate = Self {
-            tls: tls_dir.map(CredentialsDir::open_to_serve).transpose()?,
+            tls: tls_dir.map(|it| CredentialsDir::open_to_serve(it, oldest)).transpose()?,
             rights: access_file.map(|it| Watched::open(it, &[], AccessFile::read)).transpose()?,
             file_error: Mutex::default(),
         };
@@ -46,12 +61,12 @@ impl Gate {
         self.tls.is_none() && self.rights.is_none()
     }
 
-    /// A caller's name and permissions, or `None` if it is not known. A token counts before a
+    /// A caller's name and permissions, or `None` if it is not known. A secret counts before a
     /// certificate. The name is empty if the gate [admits all](Self::admits_all).
     pub fn identify(
         &self,
         certificate: Option<&Certificate>,
-        token: Option<&str>,
+        secret: Option<&Secret>,
     ) -> Option<(String, Rights)> {
         if self.admits_all() {
             return Some((String::new(), Rights::ALL));
@@ -61,8 +76,19 @@ impl Gate {
         let Some(rights) = self.rights.as_ref().map(Watched::current) else {
             return Some((certified?.to_owned(), Rights::ALL));
         };
-        let name = token.map_or(certified, |token| rights.holder_of(token))?;
+        let name = match secret {
+            None => certified?,
+            Some(Secret::Token(token)) => rights.holder_of(token)?,
+            Some(Secret::Password { client, verifier }) => {
+                // The client may have another password by now.
+                (rights.verifier(client, verifier.mechanism)? == verifier).then_some(&**client)?
+            }
+        };
         Some((name.to_owned(), rights.of(name)?))
+    }
+
+    pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<Verifier> {
+        self.rights.as_ref()?.current().verifier(client, mechanism).cloned()
     }
 
     /// Checks that callers have a way to say who they are.

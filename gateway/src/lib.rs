@@ -18,7 +18,7 @@ pub mod rows;
 pub mod runner;
 mod waiters;
 
-pub use access::{Gate, bearer_token};
+pub use access::{Gate, Secret, bearer_token};
 pub use error::{Damage, StoreError, contained};
 pub use folder::{DraftFile, Folder};
 pub use follow::{LastEntry, ready_entries, resume_at};

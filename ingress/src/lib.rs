@@ -13,6 +13,7 @@ mod owner;
 mod quota;
 pub mod rights;
 mod scheduler;
+pub mod scram;
 
 pub use accept::{ConnectionTasks, Incoming};
 pub use connections::{ConnectionTable, Slot};

@@ -15,6 +15,8 @@ use sha2::{Digest as _, Sha256};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::scram::{Mechanism, Verifier};
+
 /// Limits an access file, which then has room for 100,000 clients with tokens.
 const FILE_BYTES_MAX: usize = 16 << 20;
 
@@ -39,6 +41,8 @@ pub struct AccessFile(BTreeMap<String, Client>);
 struct Client {
     may: Rights,
     token: Option<TokenHash>,
+    /// Of its password for Kafka's clients.
+    verifiers: Vec<Verifier>,
     /// Its writers and cursors, beside the one of its own name.
     names: Vec<String>,
 }
@@ -164,13 +168,13 @@ impl Rights {
 type Mistake = (usize, &'static str);
 
 const EXPECTED: &str =
-    "not as expected: [client], then may = [\"read\"], and perhaps token and names";
+    "not as expected: [client], then may = [\"read\"], and perhaps token, scram and names";
 const TWICE: &str = "this client or key is there twice: keep one";
 
 impl Client {
     /// Reads the keys of the table that begins at the byte `at`.
     fn parse(table: &DeTable<'_>, at: usize) -> Result<Self, Mistake> {
-        let (mut may, mut token, mut names) = (None, None, Vec::new());
+        let (mut may, mut token, mut names, mut verifiers) = (None, None, Vec::new(), Vec::new());
         for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
             match &**key.get_ref() {
                 "may" => {
@@ -186,12 +190,18 @@ impl Client {
                     let hash = value.get_ref().as_str().and_then(from_hex);
                     token = Some(hash.ok_or((value.span().start, why))?);
                 }
+                "scram" => {
+                    let why = "no verifier of a password: `loglog certs scram` prints the lines";
+                    for (at, text) in texts(value).map_err(|(at, _)| (at, why))? {
+                        verifiers.push(Verifier::parse(text).ok_or((at, why))?);
+                    }
+                }
                 "names" => names.extend(texts(value)?.into_iter().map(|(_, it)| it.to_owned())),
                 _ => return Err((key.span().start, EXPECTED)),
             }
         }
         let why = "this client has no permissions: add for example may = [\"read\"], or may = []";
-        Ok(Self { may: may.ok_or((at, why))?, token, names })
+        Ok(Self { may: may.ok_or((at, why))?, token, verifiers, names })
     }
 }
 
@@ -304,6 +314,10 @@ impl AccessFile {
             }
         }
         holder
+    }
+
+    pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<&Verifier> {
+        self.0.get(client)?.verifiers.iter().find(|it| it.mechanism == mechanism)
     }
 
     /// Whether clients may come without a certificate.

@@ -5,13 +5,13 @@ import { json } from "node:stream/consumers";
 import kafkajs from "kafkajs";
 
 const { CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = kafkajs;
-const { bootstrap, authority, token, epoch, step, values } = await json(process.stdin);
+const { bootstrap, authority, sasl, epoch, step, values } = await json(process.stdin);
 const kafka = new Kafka({
   brokers: bootstrap.split(","),
   connectionTimeout: 30_000,
   logLevel: logLevel.ERROR,
   ssl: authority && { ca: [readFileSync(authority)] },
-  sasl: token && { mechanism: "plain", username: "any", password: token },
+  sasl,
 });
 
 const clients = [];

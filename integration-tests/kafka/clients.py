@@ -41,20 +41,21 @@ def decoded(message):
 
 
 class Client:
-    """`login` is the path of ca.crt and a token, for SASL/PLAIN in TLS."""
+    """`login` is the path of ca.crt and a password, and for SCRAM its mechanism and a name."""
 
     def __init__(self, bootstrap, login=None):
         self.bootstrap = bootstrap
         self.security = self.secure(*map(str, login)) if login else {}
 
 
-def librdkafka_login(authority, token):
-    sasl = {"sasl.mechanism": "PLAIN", "sasl.username": "any", "sasl.password": token}
+def librdkafka_login(authority, password, mechanism="PLAIN", name="any"):
+    sasl = {"sasl.mechanism": mechanism, "sasl.username": name, "sasl.password": password}
     return {"security.protocol": "SASL_SSL", "ssl.ca.location": str(authority), **sasl}
 
 
-def python_login(authority, token):
-    sasl = {"sasl_mechanism": "PLAIN", "sasl_plain_username": "any", "sasl_plain_password": token}
+def python_login(authority, password, mechanism="PLAIN", name="any"):
+    sasl = {"sasl_mechanism": mechanism, "sasl_plain_username": name}
+    sasl |= {"sasl_plain_password": password}
     context = aiokafka.helpers.create_ssl_context(cafile=authority)
     return {"security_protocol": "SASL_SSL", "ssl_context": context, **sasl}
 
@@ -217,8 +218,9 @@ class Kafkajs(Client):
     """Of the compressions it has only gzip."""
 
     @staticmethod
-    def secure(authority, token):
-        return {"authority": authority, "token": token}
+    def secure(authority, password, mechanism="PLAIN", name="any"):
+        sasl = {"mechanism": mechanism.lower(), "username": name, "password": password}
+        return {"authority": authority, "sasl": sasl}
 
     def run(self, step, *values):
         order = {"bootstrap": self.bootstrap, "epoch": EPOCH_MS, "step": step, "values": values}

@@ -70,8 +70,8 @@ async fn choose_protocol(
         match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
             _ => Close::because(format!(
-                "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.3. It must \
-             trust the gateway's certificate, and connect to a host that this names"
+                "{error}. A client needs security.protocol SSL or SASL_SSL, and TLS 1.2 or 1.3. \
+                 It must trust the gateway's certificate, and connect to a host that this names"
             )),
         }
     })?;

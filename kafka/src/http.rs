@@ -174,7 +174,8 @@ fn permit(
             "send a token or certificate that --access knows".to_owned(),
         )
     };
-    let (name, rights) = gate.identify(client.certificate.as_ref(), token).ok_or_else(unknown)?;
+    let (name, rights) =
+        gate.identify(client.certificate.as_ref(), token.as_ref()).ok_or_else(unknown)?;
     let caller = Caller { name, rights, owner: client.slot.owner(), from: client.host.to_owned() };
     needs.map_or(Ok(()), |right| caller.may(right))?;
     Ok(caller)

@@ -40,6 +40,7 @@ mod reports;
 mod requests;
 mod retention;
 mod rows;
+mod sasl;
 mod server;
 mod service;
 mod session;

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use loglog_gateway::Gate;
+use loglog_platform::tls::Oldest;
 
 use crate::error::GatewayError;
 use crate::options::{Address, Listener, Options};
@@ -44,7 +45,7 @@ pub(crate) fn plan(options: &Options) -> Result<Vec<(Listener, Entrance)>, Gatew
         let mut gates = planned.iter().map(|(_, it)| &it.gate);
         let gate = match gates.find(|it| it.tls().is_some() == tls.is_some()) {
             Some(gate) => Arc::clone(gate),
-            None => Arc::new(Gate::open(tls, options.access.as_deref())?),
+            None => Arc::new(Gate::open(tls, Oldest::Tls12, options.access.as_deref())?),
         };
         planned.push((listener, Entrance { number, gate }));
     }

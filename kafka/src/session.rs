@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use loglog_gateway::Secret;
 use loglog_ingress::limits::kafka::UNUSED_MAX;
 use loglog_ingress::rights::Rights;
 use loglog_ingress::{Owner, Slot};
@@ -20,6 +21,7 @@ use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::listeners::Entrance;
 use crate::log_reads::Asker;
+use crate::sasl::{self, Awaited, Next};
 use crate::service::{Current, Service};
 use crate::state::Outcome;
 use crate::state::brokers::Brokers;
@@ -59,7 +61,10 @@ pub(crate) struct Session {
 
 #[derive(Default)]
 struct Memory {
-    token: Option<String>,
+    secret: Option<Secret>,
+    login: Awaited,
+    /// Whether the messages of the login come bare, and not in requests.
+    is_login_bare: bool,
     /// Ids that new members have got, and with which they will join.
     offered_ids: VecDeque<String>,
     /// The entry with which this connection last added to a transaction.
@@ -224,14 +229,38 @@ impl Session {
     /// The client's name and permissions by the files as they are now, if it is known.
     pub(crate) fn caller(&self) -> Option<(String, Rights)> {
         let (gate, memory) = (&self.entrance.gate, self.memory.lock());
-        let (name, rights) = gate.identify(self.certificate.as_ref(), memory.token.as_deref())?;
+        let (name, rights) = gate.identify(self.certificate.as_ref(), memory.secret.as_ref())?;
         self.slot.identify(if name.is_empty() { self.owner() } else { Owner::name(&name) });
         self.slot.note_use(now_us());
         Some((name, rights))
     }
 
-    pub(crate) fn note_token(&self, token: &str) {
-        self.memory.lock().token = Some(token.to_owned());
+    pub(crate) fn begin_login(&self, awaited: Awaited, is_bare: bool) {
+        let mut memory = self.memory.lock();
+        (memory.login, memory.is_login_bare) = (awaited, is_bare);
+    }
+
+    pub(crate) fn is_login_bare(&self) -> bool {
+        self.memory.lock().is_login_bare
+    }
+
+    /// Answers a message of the login. After a refusal the connection must end.
+    pub(crate) fn log_in(&self, message: &[u8]) -> Verdict<String> {
+        let awaited = std::mem::take(&mut self.memory.lock().login);
+        let (answer, next) = awaited.take(message, &self.entrance.gate)?;
+        match next {
+            Next::Awaits(awaited) => self.memory.lock().login = awaited,
+            Next::Shown(secret) => {
+                let why = match secret {
+                    Secret::Token(_) => sasl::NO_TOKEN,
+                    Secret::Password { .. } => sasl::NO_PASSWORD,
+                };
+                self.memory.lock().secret = Some(secret);
+                self.begin_login(Awaited::default(), false);
+                self.caller().ok_or_else(|| sasl::failed(why))?;
+            }
+        }
+        Ok(answer)
     }
 
     pub(crate) fn offer_id(&self, id: String) {

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use hyper::{HeaderMap, StatusCode};
-use loglog_gateway::{Gate, bearer_token};
+use loglog_gateway::{Gate, Secret, bearer_token};
 use loglog_ingress::console::Caller;
 use loglog_ingress::rights::{Right, Rights, names_an_address};
-use loglog_platform::tls::Certificate;
+use loglog_platform::tls::{Certificate, Oldest};
 
 use crate::connections::Connection;
 use crate::error::GatewayError;
@@ -25,7 +25,7 @@ pub(crate) struct Permit {
     access: Arc<Access>,
     needs: Option<Right>,
     certificate: Option<Arc<Certificate>>,
-    token: Option<String>,
+    token: Option<Secret>,
     pub(crate) connection: Arc<Connection>,
 }
 
@@ -34,7 +34,8 @@ impl Access {
         if !options.listen.ip().is_loopback() && options.serve_tls.is_none() && !options.open {
             return Err(GatewayError::Unprotected { address: options.listen });
         }
-        let gate = Gate::open(options.serve_tls.as_deref(), options.access.as_deref())?;
+        let gate =
+            Gate::open(options.serve_tls.as_deref(), Oldest::Tls13, options.access.as_deref())?;
         Ok(Self {
             gate: Arc::new(gate),
             origins: options.allow_origin.clone(),
@@ -74,7 +75,7 @@ impl Access {
         connection: &Arc<Connection>,
     ) -> Result<Permit, Failure> {
         let header = headers::text(headers, "authorization").ok().flatten();
-        let token = header.and_then(bearer_token).map(str::to_owned);
+        let token = header.and_then(bearer_token);
         // A browser shows its certificate for any page, so '*' must not let all pages use it.
         let is_any_page = headers.contains_key("origin") && self.origins.iter().any(|it| it == "*");
         let certificate = certificate.filter(|_| !is_any_page);
@@ -98,7 +99,7 @@ impl Permit {
     fn check_rights(&self) -> Result<(String, Rights), Failure> {
         let unknown =
             || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
-        let caller = self.access.gate.identify(self.certificate.as_deref(), self.token.as_deref());
+        let caller = self.access.gate.identify(self.certificate.as_deref(), self.token.as_ref());
         let (name, rights) = caller.ok_or_else(unknown)?;
         let checked = self.needs.map_or(Ok(()), |right| rights.check_right(&name, right));
         checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))?;

@@ -2,18 +2,17 @@
 
 use std::ops::RangeInclusive;
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use kafka_protocol::messages::*;
-use loglog_ingress::limits::kafka::OWN_BYTES;
 
 use super::{Answer, Call, OFFERED, why};
-use crate::error::{Code, Refusal};
-use crate::session::Close;
+use crate::error::Code;
+use crate::sasl::{Awaited, MECHANISMS};
+use crate::session::{Close, Session};
 
-const MECHANISM: &str = "PLAIN";
 /// At level 2, clients add partitions by producing to them, and each end raises the epoch.
 const TRANSACTIONS: &str = "transaction.version";
 
@@ -22,10 +21,8 @@ pub(super) fn versions(
     supported: &RangeInclusive<i16>,
 ) -> Result<Answer, Close> {
     let offered = OFFERED.iter().map(|(key, _, versions)| {
-        // librdkafka looks for version 0 of these before it compresses or logs in, and then uses a
-        // later one.
-        let is_probed = matches!(key, ApiKey::Produce | ApiKey::SaslHandshake);
-        let first = if is_probed { 0 } else { *versions.start() };
+        // librdkafka looks for version 0 before it compresses, and then uses a later one.
+        let first = if *key == ApiKey::Produce { 0 } else { *versions.start() };
         message!(ApiVersion {
             api_key: *key as i16,
             min_version: first,
@@ -52,29 +49,30 @@ pub(super) fn versions(
 
 pub(super) async fn handshake(call: &Call<'_>, body: &Bytes) -> Result<Answer, Close> {
     let (request, _permit) = call.decode::<SaslHandshakeRequest>(body).await?;
-    let verdict = match request.mechanism.as_str() {
-        MECHANISM => Ok(()),
-        _ => Err(Refusal::new(Code::UnsupportedSaslMechanism, "set sasl.mechanism to PLAIN")),
-    };
+    let verdict = Awaited::first_of(&request.mechanism)
+        .map(|awaited| call.session.begin_login(awaited, call.version == 0));
     call.answer(&message!(SaslHandshakeResponse {
         error_code: call.code(&verdict),
-        mechanisms: vec![MECHANISM.into()]
+        mechanisms: MECHANISMS.map(Into::into).into()
     }))
 }
 
 pub(super) async fn authenticate(call: &Call<'_>, body: &Bytes) -> Result<Answer, Close> {
     let (request, _permit) = call.decode::<SaslAuthenticateRequest>(body).await?;
-    // Two names and the password (RFC 4616). The token alone says who the client is.
-    let login = str::from_utf8(&request.auth_bytes).ok().filter(|it| it.len() <= OWN_BYTES);
-    let caller = login.and_then(|it| it.splitn(3, '\0').nth(2)).and_then(|token| {
-        call.session.note_token(token.trim_start_matches('\u{feff}').trim());
-        call.session.caller()
-    });
-    let wrong = "the password is no token of the gateway's access file: see `loglog certs token`";
-    let verdict = caller.ok_or_else(|| Refusal::new(Code::SaslAuthenticationFailed, wrong));
+    let verdict = call.session.log_in(&request.auth_bytes);
     let response = message!(SaslAuthenticateResponse {
         error_code: call.code(&verdict),
-        error_message: why(&verdict)
+        error_message: why(&verdict),
+        auth_bytes: verdict.clone().unwrap_or_default().into()
     });
     Ok(Answer { is_last: verdict.is_err(), ..call.answer(&response)? })
+}
+
+/// After version 0 of the handshake, messages have only a length, and no room for an error.
+pub(super) fn bare(session: &Session, message: &[u8]) -> Result<Answer, Close> {
+    let answer = session.log_in(message).map_err(Close::because)?;
+    let mut frame = BytesMut::new();
+    frame.put_uint(answer.len() as u64, 4);
+    frame.put(answer.as_bytes());
+    Ok(Answer { pieces: vec![frame.freeze()], ..Answer::default() })
 }

@@ -65,7 +65,7 @@ const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     SyncGroup 0..=5,
     DescribeGroups 0..=5,
     ListGroups 0..=4,
-    SaslHandshake 1..=1,
+    SaslHandshake 0..=1,
     ApiVersions 0..=4,
     CreateTopics 2..=7,
     DeleteTopics 1..=5,
@@ -103,6 +103,9 @@ impl<'a> Begun<'a> {
 }
 
 pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'_>, Close> {
+    if session.is_login_bare() {
+        return login::bare(session, &frame).map(Begun::answered);
+    }
     let mut call = read_header(session, &mut frame)?;
     let Some((_, name, versions)) = OFFERED.iter().find(|it| it.0 == call.key) else {
         return Err(call.close("this request is not supported"));
@@ -121,7 +124,7 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
         _ => {}
     }
     let unknown =
-        || call.close("show a known certificate, or a token as the password of SASL/PLAIN");
+        || call.close("show a known certificate, or a token with SASL/PLAIN, or use SCRAM");
     (call.name, call.rights) = session.caller().ok_or_else(unknown)?;
     session.note_use();
     match call.key {

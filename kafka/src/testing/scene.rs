@@ -35,7 +35,7 @@ pub(crate) fn offered(connection: &mut Connection) -> Vec<(ApiKey, i16)> {
     let all = keys.iter().flat_map(|it| {
         (it.min_version..=it.max_version).map(|version| (it.api_key.try_into().unwrap(), version))
     });
-    all.filter(|it| !matches!(it, (ApiKey::Produce, ..3) | (ApiKey::SaslHandshake, 0))).collect()
+    all.filter(|it| !matches!(it, (ApiKey::Produce, ..3))).collect()
 }
 
 pub(crate) fn login(token: &str) -> SaslAuthenticateRequest {

@@ -14,8 +14,9 @@ use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use rustls::server::danger::ClientCertVerifier as _;
-use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use rustls::server::{NoServerSessionStorage, VerifierBuilderError, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
+use rustls::version::{TLS12, TLS13};
 use rustls::{CipherSuite, ClientConfig, NamedGroup, RootCertStore, ServerConfig};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
@@ -40,6 +41,13 @@ pub enum ClientAuth {
     Optional,
 }
 
+/// The oldest version of TLS that a port speaks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Oldest {
+    Tls12,
+    Tls13,
+}
+
 /// What lay in the folder when it was read.
 #[derive(Debug)]
 pub struct Credentials {
@@ -49,6 +57,7 @@ pub struct Credentials {
     own: Option<Arc<CertifiedKey>>,
     says: Option<Certificate>,
     ends: Ends,
+    oldest: Oldest,
     /// What [`Credentials::server`] has made: thousands may knock in a second.
     servers: Mutex<Vec<(ClientAuth, Arc<ServerConfig>)>>,
 }
@@ -69,8 +78,12 @@ impl CredentialsDir {
     ///
     /// # Errors
     /// Which file is at fault, and why.
-    pub fn open_to_serve(path: &Path) -> Result<Self, FileError> {
-        Watched::open(path, FILES, Credentials::read_to_serve).map(Self)
+    pub fn open_to_serve(path: &Path, oldest: Oldest) -> Result<Self, FileError> {
+        let read: fn(&Path) -> _ = match oldest {
+            Oldest::Tls12 => |dir| Credentials::read_to_serve(dir, Oldest::Tls12),
+            Oldest::Tls13 => |dir| Credentials::read_to_serve(dir, Oldest::Tls13),
+        };
+        Watched::open(path, FILES, read).map(Self)
     }
 }
 
@@ -94,12 +107,12 @@ impl Credentials {
         Ok(Self { says: Some(says), ..Self::assemble(dir, &authorities, Some(own))? })
     }
 
-    fn read_to_serve(dir: &Path) -> Result<Self, FileError> {
+    fn read_to_serve(dir: &Path, oldest: Oldest) -> Result<Self, FileError> {
         let file = dir.join(AUTHORITIES);
         // For a public issuer, cert-manager may write an empty file.
         let has_authorities = file.exists() && !pem::text(&file)?.is_empty();
         let authorities = if has_authorities { pem::certificates(&file)? } else { Vec::new() };
-        Self::assemble(dir, &authorities, Some(read_own(dir)?))
+        Ok(Self { oldest, ..Self::assemble(dir, &authorities, Some(read_own(dir)?))? })
     }
 
     fn assemble(
@@ -126,6 +139,7 @@ impl Credentials {
             ends: Ends::of(chain, authorities),
             own: own.map(Arc::new),
             says: None,
+            oldest: Oldest::Tls13,
             servers: Mutex::default(),
         };
         match credentials.verifier(ClientAuth::Optional) {
@@ -196,14 +210,19 @@ impl Credentials {
             return Ok(Arc::clone(config));
         }
         let key = self.own.as_ref().ok_or_else(no_certificate)?;
+        let versions: &[_] = match self.oldest {
+            Oldest::Tls12 => &[&TLS13, &TLS12],
+            Oldest::Tls13 => &[&TLS13],
+        };
         let mut config = ServerConfig::builder_with_provider(provider())
-            .with_protocol_versions(&[&rustls::version::TLS13])
+            .with_protocol_versions(versions)
             .map_err(io::Error::other)?
             .with_client_cert_verifier(Arc::new(self.verifier(callers).map_err(io::Error::other)?))
             .with_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(Arc::clone(key))));
         config.alpn_protocols = vec![protocol.to_vec()];
-        // Without tickets each connection is judged by the files of its time.
+        // Without resumption each connection is judged by the files of its time.
         config.send_tls13_tickets = 0;
+        config.session_storage = Arc::new(NoServerSessionStorage {});
         let config = Arc::new(config);
         servers.push((callers, Arc::clone(&config)));
         Ok(config)
@@ -221,7 +240,7 @@ impl Credentials {
                 .build()
                 .map_err(io::Error::other)?;
         let config = ClientConfig::builder_with_provider(provider())
-            .with_protocol_versions(&[&rustls::version::TLS13])
+            .with_protocol_versions(&[&TLS13])
             .map_err(io::Error::other)?
             .with_webpki_verifier(verifier);
         let mut config = match &self.own {

@@ -11,8 +11,8 @@ use rcgen::{
 };
 use tempfile::TempDir;
 
-use super::{CredentialsDir, pem};
-use crate::read_token;
+use super::{CredentialsDir, Oldest, pem};
+use crate::{FileError, read_token};
 
 const DAY: Duration = Duration::from_secs(86_400);
 const SERIAL: u64 = 42;
@@ -87,10 +87,14 @@ impl Folder {
         CredentialsDir::open(self.0.path()).unwrap()
     }
 
+    fn open_to_serve(&self) -> Result<CredentialsDir, FileError> {
+        CredentialsDir::open_to_serve(self.0.path(), Oldest::Tls13)
+    }
+
     #[track_caller]
     fn assert_refused(&self, words: &str) {
-        for open in [CredentialsDir::open, CredentialsDir::open_to_serve] {
-            let why = open(self.0.path()).unwrap_err().to_string();
+        for opened in [CredentialsDir::open(self.0.path()), self.open_to_serve()] {
+            let why = opened.unwrap_err().to_string();
             assert!(why.contains(words), "'{words}' is not in: {why}");
         }
     }
@@ -238,8 +242,7 @@ fn a_list_that_would_refuse_everybody_is_not_taken() {
 #[test]
 fn only_a_web_server_does_without_authorities_and_without_a_dns_name() {
     let folder = Folder::new(&root("root", 9), "127.0.0.1", 9);
-    let has_authorities =
-        || CredentialsDir::open_to_serve(folder.0.path()).unwrap().current().has_authorities();
+    let has_authorities = || folder.open_to_serve().unwrap().current().has_authorities();
     let why = || CredentialsDir::open(folder.0.path()).unwrap_err().to_string();
     assert!(has_authorities() && why().contains("no DNS name"), "{}", why());
     let file = folder.write("ca.crt", "");

@@ -1,6 +1,6 @@
 //! TLS under a connection: whoever uses a [`Socket`] sees no difference, but for the certificate of
-//! the other side. TLS 1.3 only, and each port has a protocol name (ALPN) of its own, so that a
-//! connection cannot be led to another port.
+//! the other side. TLS 1.3 only, except for Kafka's clients. Each port has a protocol name (ALPN)
+//! of its own, so that a connection cannot be led to another port.
 
 pub(crate) mod certificate;
 mod credentials;
@@ -25,7 +25,7 @@ use tokio::io::Interest;
 use tokio::net::TcpStream;
 
 pub use certificate::{Certificate, is_host};
-pub use credentials::{ClientAuth, Credentials, CredentialsDir};
+pub use credentials::{ClientAuth, Credentials, CredentialsDir, Oldest};
 pub use ends::{Ending, Ends};
 use records::Records;
 use session::Wire;

@@ -80,6 +80,8 @@ fn send_round(
     seed: u64,
 ) -> usize {
     let (random, mut open, mut answered) = (&mut StdRng::seed_from_u64(seed), None, 0);
+    // After the first version of the handshake, a request counts as a message of the login.
+    let mut follows_handshake = false;
     for _ in 0..REQUESTS_PER_ROUND {
         let request = if random.random_bool(0.2) {
             let request = scene.produce(random.random_range(0..2), mutated_batch(random, scene));
@@ -94,7 +96,10 @@ fn send_round(
         let joins = request.get(1) == Some(&(ApiKey::JoinGroup as u8));
         connection.0.set_read_timeout(Some(if joins { JOIN_PATIENCE } else { PATIENCE })).unwrap();
         if let Ok(answer) = connection.exchange(&request) {
-            assert_eq!(answer[..4], request[4..8], "the answer to {request:?}");
+            if !(follows_handshake && answer.is_empty()) {
+                assert_eq!(answer[..4], request[4..8], "the answer to {request:?}");
+            }
+            follows_handshake = request.get(1) == Some(&(ApiKey::SaslHandshake as u8));
             (open, answered) = (Some(connection), answered + 1);
         }
     }

@@ -1,0 +1,141 @@
+//! The steps of a login: PLAIN (RFC 4616) and SCRAM (RFC 5802).
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use loglog_gateway::{Gate, Secret};
+use loglog_ingress::limits::kafka::OWN_BYTES;
+use loglog_ingress::scram::{Mechanism, Verifier};
+
+use crate::error::{Code, Refusal, Verdict};
+
+const PLAIN: &str = "PLAIN";
+pub(crate) const MECHANISMS: [&str; 3] =
+    [PLAIN, Mechanism::Sha256.name(), Mechanism::Sha512.name()];
+pub(crate) const NO_TOKEN: &str =
+    "the password is no token of the gateway's access file: see `loglog certs token`";
+pub(crate) const NO_PASSWORD: &str =
+    "the name and password are not in the gateway's access file: see `loglog certs scram`";
+
+/// The message that the client must send next.
+#[derive(Default)]
+pub(crate) enum Awaited {
+    #[default]
+    Token,
+    Name(Mechanism),
+    Proof(Box<Challenge>),
+}
+
+pub(crate) struct Challenge {
+    client: String,
+    verifier: Verifier,
+    /// The start of the client's first message, in base64, which its second one repeats.
+    binding: String,
+    nonce: String,
+    /// The messages so far, as both sides sign them.
+    exchange: String,
+}
+
+pub(crate) enum Next {
+    Awaits(Awaited),
+    Shown(Secret),
+}
+
+pub(crate) fn failed(why: &str) -> Refusal {
+    Refusal::new(Code::SaslAuthenticationFailed, why)
+}
+
+fn malformed() -> Refusal {
+    failed("the message is not one of SCRAM without channel binding")
+}
+
+impl Awaited {
+    pub(crate) fn first_of(mechanism: &str) -> Verdict<Self> {
+        match Mechanism::named(mechanism) {
+            Some(mechanism) => Ok(Self::Name(mechanism)),
+            None if mechanism == PLAIN => Ok(Self::Token),
+            None => Err(Refusal::new(
+                Code::UnsupportedSaslMechanism,
+                format!("set sasl.mechanism to one of {}", MECHANISMS.join(", ")),
+            )),
+        }
+    }
+
+    /// Takes the client's message, and returns the answer to it.
+    pub(crate) fn take(self, message: &[u8], gate: &Gate) -> Verdict<(String, Next)> {
+        let message = str::from_utf8(message).ok().filter(|it| it.len() <= OWN_BYTES);
+        match self {
+            // Two names and the password. The token alone says who the client is.
+            Self::Token => {
+                let token = message.and_then(|it| it.splitn(3, '\0').nth(2));
+                let token = token.ok_or_else(|| failed(NO_TOKEN))?;
+                let token = token.trim_start_matches('\u{feff}').trim().to_owned();
+                Ok((String::new(), Next::Shown(Secret::Token(token))))
+            }
+            Self::Name(mechanism) => {
+                let hello = message.and_then(Hello::parse).ok_or_else(malformed)?;
+                let verifier = gate.verifier(&hello.client, mechanism);
+                Ok(hello.challenge(verifier.ok_or_else(|| failed(NO_PASSWORD))?))
+            }
+            Self::Proof(challenge) => challenge.check(message.ok_or_else(malformed)?),
+        }
+    }
+}
+
+/// The client's first message of SCRAM.
+struct Hello<'a> {
+    header: &'a str,
+    rest: &'a str,
+    client: String,
+    nonce: &'a str,
+}
+
+impl<'a> Hello<'a> {
+    fn parse(message: &'a str) -> Option<Self> {
+        let mut parts = message.splitn(3, ',');
+        let (binding, acts_as, rest) = (parts.next()?, parts.next()?, parts.next()?);
+        let mut attributes = rest.split(',');
+        let name = attributes.next()?.strip_prefix("n=")?;
+        let nonce = attributes.next()?.strip_prefix("r=").filter(|it| !it.is_empty())?;
+        let is_itself = acts_as.is_empty() || acts_as.strip_prefix("a=") == Some(name);
+        (matches!(binding, "n" | "y") && is_itself).then(|| Self {
+            header: &message[..message.len() - rest.len()],
+            rest,
+            client: name.replace("=2C", ",").replace("=3D", "="),
+            nonce,
+        })
+    }
+
+    fn challenge(self, verifier: Verifier) -> (String, Next) {
+        let nonce = format!("{}{:032x}", self.nonce, rand::random::<u128>());
+        let salt = BASE64_STANDARD.encode(&verifier.salt);
+        let answer = format!("r={nonce},s={salt},i={}", verifier.iterations);
+        let challenge = Challenge {
+            client: self.client,
+            verifier,
+            binding: BASE64_STANDARD.encode(self.header),
+            nonce,
+            exchange: format!("{},{answer}", self.rest),
+        };
+        (answer, Next::Awaits(Awaited::Proof(Box::new(challenge))))
+    }
+}
+
+impl Challenge {
+    fn check(self, message: &str) -> Verdict<(String, Next)> {
+        let (signed, proof) = self.split(message).ok_or_else(malformed)?;
+        let signature = self.verifier.verify(&format!("{},{signed}", self.exchange), &proof);
+        let signature = BASE64_STANDARD.encode(signature.ok_or_else(|| failed(NO_PASSWORD))?);
+        let secret = Secret::Password { client: self.client, verifier: self.verifier };
+        Ok((format!("v={signature}"), Next::Shown(secret)))
+    }
+
+    /// The signed part of the client's second message, and its proof.
+    fn split<'a>(&self, message: &'a str) -> Option<(&'a str, Vec<u8>)> {
+        let (signed, proof) = message.rsplit_once(",p=")?;
+        let mut attributes = signed.split(',');
+        let binding = attributes.next()?.strip_prefix("c=")?;
+        // librdkafka before 2.6.1 puts its own nonce in front once more, which Kafka allows.
+        let is_fresh = attributes.next()?.strip_prefix("r=")?.ends_with(&self.nonce);
+        (binding == self.binding && is_fresh)
+            .then_some((signed, BASE64_STANDARD.decode(proof).ok()?))
+    }
+}
