@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::{AccessFile, Rights};
 use loglog_ingress::scram::{Mechanism, Verifier};
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir, Oldest};
@@ -56,6 +57,14 @@ impl Gate {
         self.tls.as_ref().map(|tls| tls.current())
     }
 
+    pub fn access_file(&self) -> Option<Arc<AccessFile>> {
+        self.rights.as_ref().map(Watched::current)
+    }
+
+    pub fn access_path(&self) -> Option<&Path> {
+        self.rights.as_ref().map(Watched::path)
+    }
+
     /// Whether callers need not say who they are.
     pub const fn admits_all(&self) -> bool {
         self.tls.is_none() && self.rights.is_none()
@@ -67,14 +76,14 @@ impl Gate {
         &self,
         certificate: Option<&Certificate>,
         secret: Option<&Secret>,
-    ) -> Option<(String, Rights)> {
+    ) -> Option<(String, Permissions)> {
         if self.admits_all() {
-            return Some((String::new(), Rights::ALL));
+            return Some((String::new(), Rights::ALL.into()));
         }
         let certificate = certificate.filter(|it| SystemTime::now() < it.not_after);
         let certified = certificate.map(|certificate| owner(&certificate.names));
-        let Some(rights) = self.rights.as_ref().map(Watched::current) else {
-            return Some((certified?.to_owned(), Rights::ALL));
+        let Some(rights) = self.access_file() else {
+            return Some((certified?.to_owned(), Rights::ALL.into()));
         };
         let name = match secret {
             None => certified?,
@@ -84,11 +93,11 @@ impl Gate {
                 (rights.verifier(client, verifier.mechanism)? == verifier).then_some(&**client)?
             }
         };
-        Some((name.to_owned(), rights.of(name)?))
+        Some((name.to_owned(), rights.permissions(name)?.clone()))
     }
 
     pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<Verifier> {
-        self.rights.as_ref()?.current().verifier(client, mechanism).cloned()
+        self.access_file()?.verifier(client, mechanism).cloned()
     }
 
     /// Checks that callers have a way to say who they are.

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use loglog_proto::ClusterId;
 
 use crate::Owner;
-use crate::rights::{Right, Rights};
+use crate::permissions::{Kind, Permissions};
+use crate::rights::Right;
 
 /// JSON, or why there is none.
 pub type Answer = Result<String, Refused>;
@@ -18,8 +19,8 @@ pub type Answer = Result<String, Refused>;
 pub trait Console: Send + Sync {
     fn answer(self: Arc<Self>, question: Question) -> Pin<Box<dyn Future<Output = Answer> + Send>>;
 
-    /// In the format of OpenMetrics.
-    fn metrics(&self) -> String;
+    /// In the format of OpenMetrics, without the names that a caller may not see.
+    fn metrics(&self, permissions: &Permissions) -> String;
 }
 
 /// Who asks.
@@ -27,7 +28,7 @@ pub trait Console: Send + Sync {
 pub struct Caller {
     /// Empty if callers need not say who they are.
     pub name: String,
-    pub rights: Rights,
+    pub permissions: Permissions,
     pub owner: Owner,
     /// Its address, for the audit log.
     pub from: String,
@@ -67,8 +68,22 @@ impl Caller {
     /// # Errors
     /// It lacks this permission.
     pub fn may(&self, right: Right) -> Result<(), Refused> {
-        let checked = self.rights.check_right(&self.name, right);
+        let checked = self.permissions.rights.check_right(&self.name, right);
         checked.map_err(|refusal| Refused { status: 403, why: refusal.message })
+    }
+
+    /// # Errors
+    /// It lacks this permission for this name.
+    pub fn may_use(&self, right: Right, kind: Kind, name: &str) -> Result<(), Refused> {
+        let checked = self.permissions.check(&self.name, right, kind, name);
+        checked.map_err(|why| Refused { status: 403, why })
+    }
+
+    /// # Errors
+    /// It may not know of this topic.
+    pub fn may_see_topic(&self, name: &str) -> Result<(), Refused> {
+        let checked = self.permissions.check_sees_topic(&self.name, name);
+        checked.map_err(|why| Refused { status: 403, why })
     }
 
     /// Its name in the audit log.

@@ -10,6 +10,7 @@ mod counters;
 mod handshake;
 pub mod limits;
 mod owner;
+pub mod permissions;
 mod quota;
 pub mod rights;
 mod scheduler;

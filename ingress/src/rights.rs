@@ -15,6 +15,7 @@ use sha2::{Digest as _, Sha256};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::permissions::{Grant, Permissions};
 use crate::scram::{Mechanism, Verifier};
 
 /// Limits an access file, which then has room for 100,000 clients with tokens.
@@ -39,7 +40,7 @@ pub struct AccessFile(BTreeMap<String, Client>);
 
 #[derive(Debug)]
 struct Client {
-    may: Rights,
+    may: Permissions,
     token: Option<TokenHash>,
     /// Of its password for Kafka's clients.
     verifiers: Vec<Verifier>,
@@ -61,15 +62,19 @@ pub fn writer_prefix(client: &str) -> u16 {
 }
 
 impl Right {
-    const ALL: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
+    pub const ALL: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
 
-    const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
             Self::Append => "append",
             Self::Trim => "trim",
             Self::Manage => "manage",
         }
+    }
+
+    fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.name() == name)
     }
 
     const fn activity(self) -> &'static str {
@@ -175,14 +180,14 @@ impl Client {
     /// Reads the keys of the table that begins at the byte `at`.
     fn parse(table: &DeTable<'_>, at: usize) -> Result<Self, Mistake> {
         let (mut may, mut token, mut names, mut verifiers) = (None, None, Vec::new(), Vec::new());
+        let mut grants = None::<Vec<_>>;
         for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
             match &**key.get_ref() {
                 "may" => {
                     let rights = may.insert(Rights::NONE);
                     for (at, right) in texts(value)? {
-                        let found = Right::ALL.into_iter().find(|it| it.name() == right);
                         let why = "no such permission; there are read, append, trim, manage";
-                        rights.0 |= found.ok_or((at, why))? as u8;
+                        rights.0 |= Right::named(right).ok_or((at, why))? as u8;
                     }
                 }
                 "token" => {
@@ -197,11 +202,23 @@ impl Client {
                     }
                 }
                 "names" => names.extend(texts(value)?.into_iter().map(|(_, it)| it.to_owned())),
-                _ => return Err((key.span().start, EXPECTED)),
+                other => {
+                    let right = Right::named(other).ok_or((key.span().start, EXPECTED))?;
+                    let (grants, why) = (grants.get_or_insert_default(), "write [\"topic:NAME\"]");
+                    for (at, text) in texts(value).map_err(|(at, _)| (at, why))? {
+                        grants.push(Grant::parse(right, text).map_err(|why| (at, why))?);
+                    }
+                }
             }
         }
         let why = "this client has no permissions: add for example may = [\"read\"], or may = []";
-        Ok(Self { may: may.ok_or((at, why))?, token, verifiers, names })
+        let rights = may.or(grants.as_ref().map(|_| Rights::NONE)).ok_or((at, why))?;
+        Ok(Self {
+            may: Permissions { rights, grants: grants.map(Into::into) },
+            token,
+            verifiers,
+            names,
+        })
     }
 }
 
@@ -292,7 +309,16 @@ impl AccessFile {
 
     /// What a client may do. `None` if it is not known.
     pub fn of(&self, name: &str) -> Option<Rights> {
-        self.0.get(name).map(|client| client.may)
+        self.permissions(name).map(|it| it.rights)
+    }
+
+    /// The same with what it may do to Kafka's names.
+    pub fn permissions(&self, name: &str) -> Option<&Permissions> {
+        self.0.get(name).map(|client| &client.may)
+    }
+
+    pub fn clients(&self) -> impl Iterator<Item = (&str, &Permissions)> {
+        self.0.iter().map(|(name, client)| (name.as_str(), &client.may))
     }
 
     /// The client that has this token.

@@ -18,8 +18,12 @@ use crate::{Listener, Options, console};
 fn ask_as(served: &Served, rights: Rights, request: &str) -> Value {
     let (method, target) = request.split_once(' ').unwrap();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let caller =
-        Caller { name: "tester".into(), rights, owner: Owner::SERVER, from: "here".into() };
+    let caller = Caller {
+        name: "tester".into(),
+        permissions: rights.into(),
+        owner: Owner::SERVER,
+        from: "here".into(),
+    };
     let (question, service) =
         (Question::new(caller, method == "POST", path, Some(query)), served.service.clone());
     let answering = served.runtime.spawn(async move { console::answer(&service, &question).await });

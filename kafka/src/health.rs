@@ -6,6 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use loglog_client::{Client, PartReport};
 use loglog_gateway::reporting::{self, Health};
+use loglog_ingress::rights::Rights;
 use loglog_proto::marks::millis;
 use tokio::time::timeout;
 
@@ -33,7 +34,7 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     let trouble = gateway.trouble().or_else(|| service.port.gate.trouble());
     let trouble = trouble.or(clock_ahead(&gateway).await);
     let replica = gateway.replica();
-    let groups = reports::groups(&replica);
+    let groups = reports::groups(&replica, &Rights::ALL.into());
     let lags = groups.iter().map(|it| it.lag.values().sum::<u64>());
     let lag = lags.max().map(|lag| format!(", largest lag {lag}")).unwrap_or_default();
     Ok(Health {

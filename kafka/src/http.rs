@@ -116,8 +116,7 @@ async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<C
             Ok((TEXT, health.map_err(|why| unavailable(&why))?.text() + "\n"))
         }
         ("GET" | "HEAD", "/metrics") => {
-            permit(None)?;
-            Ok((metrics::CONTENT_TYPE, Console::metrics(service)))
+            Ok((metrics::CONTENT_TYPE, Console::metrics(service, &permit(None)?.permissions)))
         }
         ("GET", "/state") => {
             permit(Some(Right::Manage))?;
@@ -174,9 +173,10 @@ fn permit(
             "send a token or certificate that --access knows".to_owned(),
         )
     };
-    let (name, rights) =
+    let (name, permissions) =
         gate.identify(client.certificate.as_ref(), token.as_ref()).ok_or_else(unknown)?;
-    let caller = Caller { name, rights, owner: client.slot.owner(), from: client.host.to_owned() };
+    let caller =
+        Caller { name, permissions, owner: client.slot.owner(), from: client.host.to_owned() };
     needs.map_or(Ok(()), |right| caller.may(right))?;
     Ok(caller)
 }

@@ -71,6 +71,8 @@ mod groups_test;
 #[cfg(test)]
 mod outages_test;
 #[cfg(test)]
+mod permissions_test;
+#[cfg(test)]
 mod presence_test;
 #[cfg(test)]
 mod producers_test;

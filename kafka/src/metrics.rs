@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use loglog_client::Offset;
 use loglog_gateway::Port;
+use loglog_ingress::permissions::Permissions;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
@@ -34,7 +35,12 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn text(&self, port: &Port, gateway: Option<&Gateway>) -> String {
+    pub(crate) fn text(
+        &self,
+        port: &Port,
+        gateway: Option<&Gateway>,
+        seen: &Permissions,
+    ) -> String {
         let mut all = Registry::with_prefix("loglog_kafka");
         all.register("requests", "Requests by their kind", self.requests.clone());
         all.register("errors", "Kafka's error codes in answers", self.errors.clone());
@@ -54,7 +60,7 @@ impl Metrics {
             self.fetched_bytes.clone(),
         );
         if let Some(gateway) = gateway {
-            add_state(&mut all, gateway);
+            add_state(&mut all, gateway, seen);
         }
         loglog_gateway::metrics::text(
             all,
@@ -64,7 +70,7 @@ impl Metrics {
     }
 }
 
-fn add_state(all: &mut Registry, gateway: &Gateway) {
+fn add_state(all: &mut Registry, gateway: &Gateway, seen: &Permissions) {
     let replica = gateway.replica();
     let state = &replica.state;
     let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
@@ -83,7 +89,7 @@ fn add_state(all: &mut Registry, gateway: &Gateway) {
     loglog_gateway::metrics::add_cleaner(all, &gateway.cleaner);
     let (members, lags) = (Gauges::<1>::default(), Gauges::<2>::default());
     let losses = Gauges::<2>::default();
-    for group in reports::groups(&replica) {
+    for group in reports::groups(&replica, seen) {
         members.get_or_create(&[("group", group.name.clone())]).set(group.members as u64);
         for (topic, lag) in group.lag {
             lags.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lag);

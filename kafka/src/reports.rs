@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use loglog_gateway::blocks::{Block, Row, Sequence};
+use loglog_ingress::permissions::{Kind, Permissions};
+use loglog_ingress::rights::Right;
 use serde::Serialize;
 
 use crate::replica::{Bounds, Replica};
@@ -91,8 +93,15 @@ pub(crate) fn topic(replica: &Replica, name: &str, topic: &Topic) -> TopicReport
     }
 }
 
+/// The names of the topics that a caller sees, by their ids.
+pub(crate) fn topic_names<'a>(replica: &'a Replica, seen: &Permissions) -> BTreeMap<u64, &'a str> {
+    let mut names = replica.state.topics.names_by_id();
+    names.retain(|_, name| seen.sees_topic(name));
+    names
+}
+
 /// All partitions of the topics in which the group has committed, or to which its members
-/// subscribe. `names` are those of the topics, by their ids.
+/// subscribe. Only those among the [`topic_names`] count.
 pub(crate) fn places(
     replica: &Replica,
     names: &BTreeMap<u64, &str>,
@@ -129,7 +138,10 @@ pub(crate) fn group(
     GroupReport { name: name.to_owned(), state, members: group.members().len(), lag, lost }
 }
 
-pub(crate) fn groups(replica: &Replica) -> Vec<GroupReport> {
-    let names = replica.state.topics.names_by_id();
-    replica.state.groups.all().iter().map(|(name, it)| group(replica, &names, name, it)).collect()
+/// Metrics show all groups to a caller that is not limited to names, even if it may not read.
+pub(crate) fn groups(replica: &Replica, seen: &Permissions) -> Vec<GroupReport> {
+    let (names, all) = (topic_names(replica, seen), replica.state.groups.all().iter());
+    all.filter(|(name, _)| !seen.is_limited() || seen.has(Right::Read, Kind::Group, name))
+        .map(|(name, it)| group(replica, &names, name, it))
+        .collect()
 }

@@ -31,6 +31,7 @@ const fn needs(key: ApiKey) -> &'static [(&'static str, Code)] {
     match key {
         ApiVersions | SaslHandshake | SaslAuthenticate => &[],
         Metadata | FindCoordinator | DescribeCluster | DescribeConfigs => &[],
+        DescribeAcls | CreateAcls | DeleteAcls => &[],
         Fetch | ListOffsets => &[("read", Topic)],
         Produce | CreateTopics | CreatePartitions => &[("append", Topic)],
         DeleteTopics | DeleteRecords | IncrementalAlterConfigs => &[("trim", Topic)],
@@ -55,6 +56,12 @@ fn every_offered_version_succeeds_with_just_its_permission() {
         let token = if let [(it, _)] = needs(key) { format!("only-{it}") } else { "all".into() };
         let answer = answer(&mut served.connect(&token), &scene, (key, version));
         let content = match key {
+            CreateAcls | DeleteAcls => {
+                assert_eq!(errors(&answer), [Code::PolicyViolation.code()]);
+                assert!(answer.contains("access.toml: change that file"), "{answer}");
+                continue;
+            }
+            DescribeAcls => "User:limited",
             Produce => "base_offset: 3",
             Fetch => "early",
             ListOffsets => "timestamp: 1000, offset: 1",
@@ -160,7 +167,7 @@ fn a_bad_request_closes_its_connection_and_the_log_says_why() {
     let too_long = u32::try_from(REQUEST_BYTES_MAX + 1).unwrap().to_be_bytes();
     for (next, (bytes, cause)) in (3..).zip([
         (headed([0, 0, 0, 2]), "Produce version 2 of client 'tester': only versions 3 to 12"),
-        (headed([0, 29, 0, 1]), "DescribeAcls version 1 of client 'tester': this request is not"),
+        (headed([0, 38, 0, 1]), "CreateDelegationToken version 1 of client 'tester': this request"),
         (headed([3, 0, 0, 0]), "request 768 of client 'tester' is not known"),
         (with_length(&[]), "a request has no header"),
         (with_length(&valid[..9]), "the header of request 0"),

@@ -5,9 +5,9 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use loglog_gateway::Secret;
+use loglog_gateway::{Gate, Secret};
 use loglog_ingress::limits::kafka::UNUSED_MAX;
-use loglog_ingress::rights::Rights;
+use loglog_ingress::permissions::Permissions;
 use loglog_ingress::{Owner, Slot};
 use loglog_platform::clock::now_us;
 use loglog_platform::tls::Certificate;
@@ -222,17 +222,22 @@ impl Session {
         self.memory.lock().announced_offsets = announced;
     }
 
+    pub(crate) fn gate(&self) -> &Gate {
+        &self.entrance.gate
+    }
+
     pub(crate) fn owner(&self) -> Owner {
         self.slot.owner()
     }
 
     /// The client's name and permissions by the files as they are now, if it is known.
-    pub(crate) fn caller(&self) -> Option<(String, Rights)> {
+    pub(crate) fn caller(&self) -> Option<(String, Permissions)> {
         let (gate, memory) = (&self.entrance.gate, self.memory.lock());
-        let (name, rights) = gate.identify(self.certificate.as_ref(), memory.secret.as_ref())?;
+        let (name, permissions) =
+            gate.identify(self.certificate.as_ref(), memory.secret.as_ref())?;
         self.slot.identify(if name.is_empty() { self.owner() } else { Owner::name(&name) });
         self.slot.note_use(now_us());
-        Some((name, rights))
+        Some((name, permissions))
     }
 
     pub(crate) fn begin_login(&self, awaited: Awaited, is_bare: bool) {

@@ -78,6 +78,10 @@ impl<T> Watched<T> {
         Ok(Self { path: path.to_owned(), files, read, state: Mutex::new(state) })
     }
 
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
     /// The newest content that held together. Touches no file.
     pub fn current(&self) -> Arc<T> {
         Arc::clone(&self.lock().content)

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use hyper::{HeaderMap, StatusCode};
 use loglog_gateway::{Gate, Secret, bearer_token};
 use loglog_ingress::console::Caller;
-use loglog_ingress::rights::{Right, Rights, names_an_address};
+use loglog_ingress::permissions::Permissions;
+use loglog_ingress::rights::{Right, names_an_address};
 use loglog_platform::tls::{Certificate, Oldest};
 
 use crate::connections::Connection;
@@ -92,17 +93,23 @@ impl Permit {
 
     /// Who asks, by the files as they are now.
     pub(crate) fn caller(&self) -> Result<Caller, Failure> {
-        let (name, rights) = self.check_rights()?;
-        Ok(Caller { name, rights, owner: self.connection.owner(), from: self.connection.host() })
+        let (name, permissions) = self.check_rights()?;
+        Ok(Caller {
+            name,
+            permissions,
+            owner: self.connection.owner(),
+            from: self.connection.host(),
+        })
     }
 
-    fn check_rights(&self) -> Result<(String, Rights), Failure> {
+    fn check_rights(&self) -> Result<(String, Permissions), Failure> {
         let unknown =
             || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
         let caller = self.access.gate.identify(self.certificate.as_deref(), self.token.as_ref());
-        let (name, rights) = caller.ok_or_else(unknown)?;
-        let checked = self.needs.map_or(Ok(()), |right| rights.check_right(&name, right));
+        let (name, permissions) = caller.ok_or_else(unknown)?;
+        let checked =
+            self.needs.map_or(Ok(()), |right| permissions.rights.check_right(&name, right));
         checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))?;
-        Ok((name, rights))
+        Ok((name, permissions))
     }
 }

@@ -22,6 +22,7 @@ use loglog_gateway::{Folder, Port, metrics, runner};
 use loglog_ingress::console::{Answer, Console, Question};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
+use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::Right;
 use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections, Slot};
 use loglog_platform::Socket;
@@ -193,7 +194,7 @@ impl Console for Routes {
         Box::pin(async move { console::answer(self.gateway(), &question).await })
     }
 
-    fn metrics(&self) -> String {
+    fn metrics(&self, _: &Permissions) -> String {
         self.metrics()
     }
 }

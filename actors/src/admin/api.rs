@@ -139,7 +139,8 @@ impl Api {
             }
             "/metrics" => {
                 takes(LOOK)?;
-                let of_parts = self.state.parts.metrics().await;
+                let permissions = self.state.access.permissions_of(&caller.who);
+                let of_parts = self.state.parts.metrics(&permissions).await;
                 let _listing = self.wait_to_list(from).await;
                 Ok(text(metrics::CONTENT_TYPE, self.metrics.text(&of_parts)))
             }
@@ -236,7 +237,7 @@ impl Api {
         let access = &self.state.access;
         let asker = console::Caller {
             name: access.name(&caller.who).unwrap_or_default(),
-            rights: access.rights_of(&caller.who).unwrap_or(Rights::NONE),
+            permissions: access.permissions_of(&caller.who),
             owner: Owner::address(from.ip()),
             from: caller.from.clone(),
         };

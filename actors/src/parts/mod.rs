@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::{BoxFuture, LocalBoxFuture, join_all};
 use loglog_core::Role;
 use loglog_ingress::console::{Answer, Console, Question, Refused};
+use loglog_ingress::permissions::Permissions;
 use loglog_proto::response::Severity;
 use loglog_proto::{ClusterId, NodeId};
 use loglog_runtime::supervisor::Supervisor;
@@ -230,10 +231,11 @@ impl Parts {
     }
 
     /// The metrics of each part that has some, and answers.
-    pub(crate) async fn metrics(&self) -> Vec<String> {
+    pub(crate) async fn metrics(&self, permissions: &Permissions) -> Vec<String> {
         let each = self.all.iter().map(async |hosted| {
             let (console, runtime) = hosted.console.lock().clone()?;
-            timeout(METRICS_TIMEOUT, runtime.spawn(async move { console.metrics() }))
+            let permissions = permissions.clone();
+            timeout(METRICS_TIMEOUT, runtime.spawn(async move { console.metrics(&permissions) }))
                 .await
                 .ok()?
                 .ok()

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use loglog_ingress::console::Refused;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
@@ -34,10 +35,20 @@ impl FromStr for Target {
     }
 }
 
+/// The parameter `name`, if the caller has this permission for that group.
+fn permitted_name(asked: &Asked<'_>, right: Right) -> Result<String, Refused> {
+    let name: String = asked.question.required("name")?;
+    asked.question.caller.may_use(right, Kind::Group, &name)?;
+    Ok(name)
+}
+
 pub(super) fn list(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Read)?;
-    let replica = asked.gateway.replica();
-    let (groups, names) = (replica.state.groups.all().iter(), replica.state.topics.names_by_id());
+    let (own, replica) = (asked.permissions(), asked.gateway.replica());
+    if !own.is_limited() {
+        asked.question.caller.may(Right::Read)?;
+    }
+    let (all, names) = (replica.state.groups.all().iter(), reports::topic_names(&replica, own));
+    let groups = all.filter(|(name, _)| own.has(Right::Read, Kind::Group, name));
     Ok(asked
         .page(groups)?
         .map(|(name, it)| json!(reports::group(&replica, &names, name, it)))
@@ -45,12 +56,11 @@ pub(super) fn list(asked: &Asked<'_>) -> Found {
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Read)?;
-    let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
+    let (name, replica) = (permitted_name(asked, Right::Read)?, asked.gateway.replica());
     let missing =
         || Refused::not_found(format!("there is no group {name:?}: see `loglog groups list`"));
-    let (group, names) =
-        (replica.state.groups.get(&name).ok_or_else(missing)?, replica.state.topics.names_by_id());
+    let group = replica.state.groups.get(&name).ok_or_else(missing)?;
+    let names = reports::topic_names(&replica, asked.permissions());
     let mut described = json!(reports::group(&replica, &names, &name, group));
     described["positions"] = json!(reports::places(&replica, &names, &name, group));
     let members = group.members().iter().map(|(id, member)| {
@@ -74,7 +84,7 @@ fn check_empty(asked: &Asked<'_>, name: &str) -> Result<(), Refused> {
 /// The partitions to reset: those of the parameter `topic`, or else of all topics of the group.
 fn places(asked: &Asked<'_>, name: &str) -> Result<Vec<Place>, Refused> {
     let (replica, only) = (asked.gateway.replica(), asked.question.optional::<i32>("partition")?);
-    let (state, names) = (&replica.state, replica.state.topics.names_by_id());
+    let (state, names) = (&replica.state, reports::topic_names(&replica, asked.permissions()));
     let mut topics: BTreeSet<&str> = asked.question.all("topic").collect();
     if topics.is_empty() {
         topics.extend(state.offsets.of(name).filter_map(|(id, _)| names.get(&id.topic)));
@@ -82,6 +92,7 @@ fn places(asked: &Asked<'_>, name: &str) -> Result<Vec<Place>, Refused> {
     let committed: std::collections::BTreeMap<_, _> = state.offsets.of(name).collect();
     let mut places = Vec::new();
     for topic in topics {
+        asked.question.caller.may_use(Right::Read, Kind::Topic, topic)?;
         let ids = state.topics.get(topic).map_err(|_| no_topic(topic))?.partition_ids();
         for id in ids.filter(|id| only.is_none_or(|it| it == id.index)) {
             places.extend(Place::new(&replica, topic, id, committed.get(&id).map(|it| it.offset)));
@@ -94,9 +105,7 @@ fn places(asked: &Asked<'_>, name: &str) -> Result<Vec<Place>, Refused> {
 
 /// Any reader may commit offsets, so this needs no more.
 pub(super) async fn reset(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Read)?;
-    let (name, target) =
-        (asked.question.required::<String>("name")?, asked.question.required("to")?);
+    let (name, target) = (permitted_name(asked, Right::Read)?, asked.question.required("to")?);
     check_empty(asked, &name)?;
     let (mut moves, mut offsets) = (Vec::new(), ByTopic::new());
     for Place { id, topic, partition, committed, start, end, .. } in places(asked, &name)? {
@@ -127,8 +136,7 @@ pub(super) async fn reset(asked: &Asked<'_>) -> Found {
 }
 
 pub(super) async fn delete(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Trim)?;
-    let (mut described, group) = (describe(asked)?, asked.question.required::<String>("name")?);
+    let (group, mut described) = (permitted_name(asked, Right::Trim)?, describe(asked)?);
     check_empty(asked, &group)?;
     if !asked.is_dry_run()? {
         described["offset"] =

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use loglog_ingress::console::{Answer, Console, Question, Refused};
+use loglog_ingress::permissions::Permissions;
 use serde_json::Value;
 
 use crate::audit;
@@ -39,9 +40,9 @@ impl Console for Service {
         Box::pin(async move { answer(&self, &question).await })
     }
 
-    fn metrics(&self) -> String {
+    fn metrics(&self, permissions: &Permissions) -> String {
         let gateway = self.gateway.borrow().clone();
-        self.metrics.text(&self.port, gateway.as_deref())
+        self.metrics.text(&self.port, gateway.as_deref(), permissions)
     }
 }
 
@@ -68,6 +69,10 @@ pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
 }
 
 impl Asked<'_> {
+    const fn permissions(&self) -> &Permissions {
+        &self.question.caller.permissions
+    }
+
     fn asker(&self) -> Asker<'_> {
         Asker { gateway: &self.gateway, service: self.service, owner: self.question.caller.owner }
     }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use loglog_ingress::console::Refused;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use loglog_proto::shown::{PAGE_BYTES, PAGE_ROWS, Shown};
 use serde::Serialize;
@@ -41,8 +42,8 @@ struct Page {
 /// It begins at the offset `from` or the time `time`, and without these shortly before the end.
 pub(super) async fn page(asked: &Asked<'_>) -> Found {
     let (question, asker) = (asked.question, asked.asker());
-    question.caller.may(Right::Read)?;
     let (topic, index) = (question.required::<String>("topic")?, question.optional("partition")?);
+    question.caller.may_use(Right::Read, Kind::Topic, &topic)?;
     asked.gateway.replica().state.topics.get(&topic).map_err(|_| no_topic(&topic))?;
     let found = asked.gateway.replica().find(&topic, index.unwrap_or(0));
     let (id, bounds) = found.map_err(|_| Refused::not_found("the topic has no such partition"))?;

@@ -1,6 +1,7 @@
 //! Lists, describes, creates, changes and deletes topics.
 
 use loglog_ingress::console::Refused;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use serde_json::json;
 
@@ -11,12 +12,14 @@ use crate::settings::Settings;
 
 pub(super) fn list(asked: &Asked<'_>) -> Found {
     let replica = asked.gateway.replica();
-    let topics = asked.page(replica.state.topics.all().iter())?;
+    let all = replica.state.topics.all().iter();
+    let topics = asked.page(all.filter(|(name, _)| asked.permissions().sees_topic(name)))?;
     Ok(topics.map(|(name, topic)| json!(reports::topic(&replica, name, topic))).collect())
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
     let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
+    asked.question.caller.may_see_topic(&name)?;
     let topic = replica.state.topics.get(&name).map_err(|_| no_topic(&name))?;
     let mut described = json!(reports::topic(&replica, &name, topic));
     let ranges = topic.partition_ids().filter_map(|id| {
@@ -36,8 +39,8 @@ fn edit(asked: &Asked<'_>, mut settings: Settings) -> Result<Settings, Refused> 
 }
 
 pub(super) async fn create(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Append)?;
     let (name, defaults) = (asked.question.required::<String>("name")?, &asked.service.new_topics);
+    asked.question.caller.may_use(Right::Append, Kind::Topic, &name)?;
     let partitions = asked.question.optional("partitions")?.unwrap_or(defaults.partitions);
     let settings = edit(asked, defaults.settings.clone())?;
     asked.gateway.submit(Command::CreateTopic { name, partitions, settings }).await?;
@@ -47,6 +50,7 @@ pub(super) async fn create(asked: &Asked<'_>) -> Found {
 /// The answer's `shortens` tells whether records may go earlier than before.
 pub(super) async fn set(asked: &Asked<'_>) -> Found {
     let (name, caller) = (asked.question.required::<String>("name")?, &asked.question.caller);
+    caller.may_see_topic(&name)?;
     let topic =
         asked.gateway.replica().state.topics.get(&name).cloned().map_err(|_| no_topic(&name))?;
     let settings = edit(asked, topic.settings.clone())?;
@@ -54,12 +58,14 @@ pub(super) async fn set(asked: &Asked<'_>) -> Found {
     let mut changes = Vec::new();
     if let Some(total) = asked.question.optional("partitions")?.filter(|it| *it != topic.partitions)
     {
-        caller.may(Right::Append)?;
+        caller.may_use(Right::Append, Kind::Topic, &name)?;
         asked.gateway.replica().state.topics.check_growth(&name, total)?;
         changes.push(Command::AddPartitions { name: name.clone(), total });
     }
     if settings != topic.settings {
-        settings.rights_to_replace(&topic.settings).try_for_each(|right| caller.may(right))?;
+        settings
+            .rights_to_replace(&topic.settings)
+            .try_for_each(|right| caller.may_use(right, Kind::Topic, &name))?;
         changes.push(Command::SetConfig { name, configured_at: topic.configured_at, settings });
     }
     if !asked.is_dry_run()? {
@@ -73,8 +79,9 @@ pub(super) async fn set(asked: &Asked<'_>) -> Found {
 }
 
 pub(super) async fn delete(asked: &Asked<'_>) -> Found {
-    asked.question.caller.may(Right::Trim)?;
-    let (mut described, name) = (describe(asked)?, asked.question.required::<String>("name")?);
+    let name = asked.question.required::<String>("name")?;
+    asked.question.caller.may_use(Right::Trim, Kind::Topic, &name)?;
+    let mut described = describe(asked)?;
     let id = asked.gateway.replica().state.topics.get(&name)?.id;
     if !asked.is_dry_run()? {
         described["offset"] =

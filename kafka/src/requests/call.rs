@@ -8,15 +8,14 @@ use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Decodable, Encodable};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{OWN_BYTES, OWN_FIELDS};
-use loglog_ingress::rights::{Right, Rights};
+use loglog_ingress::permissions::{Kind, Permissions};
+use loglog_ingress::rights::Right;
 
 use super::codes;
 use super::decode::decode;
-use crate::command::Command;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::COMMAND_BYTES_MAX;
 use crate::session::{Close, Session};
-use crate::state::Outcome;
 
 pub(super) struct Call<'a> {
     pub(super) session: &'a Session,
@@ -27,7 +26,7 @@ pub(super) struct Call<'a> {
     pub(super) client: String,
     /// Its name in the access file.
     pub(super) name: String,
-    pub(super) rights: Rights,
+    pub(super) permissions: Permissions,
     /// The length of its body.
     pub(super) bytes: usize,
     /// Whether the answer has a code after which a client asks the same gateway again.
@@ -51,9 +50,9 @@ impl Display for Call<'_> {
 
 impl Call<'_> {
     /// Checks the permission, and that the request is not too large for a command.
-    pub(super) fn may(&self, right: Right) -> Verdict {
-        let code = codes::not_allowed(self.key);
-        self.rights.check_right(&self.name, right).map_err(|it| Refusal::new(code, it.message))?;
+    pub(super) fn may(&self, right: Right, kind: Kind, name: &str) -> Verdict {
+        let checked = self.permissions.check(&self.name, right, kind, name);
+        checked.map_err(|why| Refusal::new(codes::not_allowed(kind), why))?;
         require!(
             self.bytes <= COMMAND_BYTES_MAX || self.key == ApiKey::Produce,
             InvalidRequest,
@@ -63,15 +62,16 @@ impl Call<'_> {
         Ok(())
     }
 
-    /// Checks the permission, and catches up with the log.
-    pub(super) async fn prepare(&self, right: Right) -> Verdict {
-        self.may(right)?;
-        self.session.gateway.catch_up().await
+    /// To be checked before anything that would tell whether the topic exists.
+    pub(super) fn may_see_topic(&self, name: &str) -> Verdict {
+        let checked = self.permissions.check_sees_topic(&self.name, name);
+        checked.map_err(|why| Refusal::new(codes::not_allowed(Kind::Topic), why))
     }
 
-    pub(super) async fn submit(&self, right: Right, command: Command) -> Verdict<Outcome> {
-        self.may(right)?;
-        self.session.submit(command).await
+    /// Checks the permission, and catches up with the log.
+    pub(super) async fn prepare(&self, right: Right, kind: Kind, name: &str) -> Verdict {
+        self.may(right, kind, name)?;
+        self.session.gateway.catch_up().await
     }
 
     /// The error code for the answer. It counts a refusal, and logs its cause.

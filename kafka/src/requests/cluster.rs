@@ -6,11 +6,12 @@ use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::*;
 use kafka_protocol::messages::*;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
-use super::{Call, distinct, text, why};
+use super::{Call, acls, distinct, text, why};
 use crate::command::Command;
 use crate::directory::Directory;
 use crate::error::{Code, Refusal, Verdict, require};
@@ -54,6 +55,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     for topic in distinct(wanted.unwrap_or_default(), |it| name_of(it).cloned().ok_or(it.topic_id))
     {
         let verdict = match name_of(&topic) {
+            Some(name) if !call.permissions.sees_topic(name) => call.may_see_topic(name),
             Some(name) if creates && fresh.is_ok() => create(call, name, until).await,
             Some(name) => check_name(name).and(fresh.clone()),
             None => fresh.clone(),
@@ -63,14 +65,23 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     let replica = gateway.replica();
     let (all, directory) = (&replica.state.topics, call.session.directory(&replica.state.brokers));
     let names = std::cell::LazyCell::new(|| all.names_by_id());
+    let is_seen = |(name, _): &(&String, &Topic)| call.permissions.sees_topic(name);
+    let describe = |(name, topic): (&String, &Topic)| {
+        let mut described = describe_topic(&directory, name, topic);
+        if request.include_topic_authorized_operations {
+            described.topic_authorized_operations =
+                acls::authorized(&call.permissions, Kind::Topic, name);
+        }
+        described
+    };
     let answer = |(asked, verdict): (MetadataRequestTopic, Verdict)| {
         let (name, unknown) = match (name_of(&asked), asked.topic_id.as_u64_pair()) {
             (Some(name), _) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
             (None, (UUID_PREFIX, id)) => (names.get(&id).copied(), Code::UnknownTopicId),
             (None, _) => (None, Code::UnknownTopicId),
         };
-        match name.and_then(|name| all.all().get_key_value(name)) {
-            Some((name, topic)) => describe_topic(&directory, name, topic),
+        match name.and_then(|name| all.all().get_key_value(name)).filter(is_seen) {
+            Some(found) => describe(found),
             None => message!(MetadataResponseTopic {
                 error_code: call.code::<()>(&verdict.and(Err(unknown.into()))),
                 topic_id: asked.topic_id,
@@ -79,7 +90,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
         }
     };
     let topics = match wants_all {
-        true => all.all().iter().map(|(name, it)| describe_topic(&directory, name, it)).collect(),
+        true => all.all().iter().filter(is_seen).map(describe).collect(),
         false => asked.into_iter().map(answer).collect(),
     };
     let brokers = directory.all().iter().map(|(id, address)| {
@@ -94,7 +105,15 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
         cluster_id: Some(text(replica.cluster())),
         controller_id: BrokerId(directory.controller()),
         topics: topics,
+        cluster_authorized_operations: operations(
+            call,
+            request.include_cluster_authorized_operations
+        ),
     })
+}
+
+fn operations(call: &Call<'_>, are_wanted: bool) -> i32 {
+    if are_wanted { acls::authorized_in_cluster(&call.permissions) } else { i32::MIN }
 }
 
 /// `None` if the topic is asked for by its id. Java then sends an empty name.
@@ -109,7 +128,7 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
     gateway.replica().state.topics.check_new(name, partitions)?;
     // A consumer waits for a missing topic, but would give up after a refused permission.
     require!(
-        call.rights.has(Right::Append),
+        call.permissions.has(Right::Append, Kind::Topic, name),
         UnknownTopicOrPartition,
         "there is no topic '{name}', and '{}' needs `append` to create it",
         call.name
@@ -193,5 +212,9 @@ pub(super) async fn describe(
         cluster_id: text(call.session.gateway.replica().cluster()),
         controller_id: BrokerId(directory.controller()),
         brokers: brokers.collect(),
+        cluster_authorized_operations: operations(
+            call,
+            request.include_cluster_authorized_operations
+        ),
     })
 }

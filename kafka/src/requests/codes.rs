@@ -1,32 +1,27 @@
 //! Chooses for each refusal the code that clients expect in the answer to its request.
 
 use kafka_protocol::messages::ApiKey::{self, *};
+use loglog_ingress::permissions::Kind;
 
 use crate::error::Code;
 
 /// What a request is about.
-enum Subject {
-    Topic,
-    Group,
-    Transaction,
-}
-
-const fn subject(key: ApiKey) -> Subject {
+const fn subject(key: ApiKey) -> Kind {
     match key {
         JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
-        | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Subject::Group,
+        | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Kind::Group,
         InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn => {
-            Subject::Transaction
+            Kind::Transaction
         }
-        _ => Subject::Topic,
+        _ => Kind::Topic,
     }
 }
 
-pub(super) const fn not_allowed(key: ApiKey) -> Code {
-    match subject(key) {
-        Subject::Topic => Code::TopicAuthorizationFailed,
-        Subject::Group => Code::GroupAuthorizationFailed,
-        Subject::Transaction => Code::TransactionalIdAuthorizationFailed,
+pub(super) const fn not_allowed(kind: Kind) -> Code {
+    match kind {
+        Kind::Topic => Code::TopicAuthorizationFailed,
+        Kind::Group => Code::GroupAuthorizationFailed,
+        Kind::Transaction => Code::TransactionalIdAuthorizationFailed,
     }
 }
 
@@ -61,11 +56,11 @@ const fn as_repeated(key: ApiKey, code: Code) -> Code {
         }
         // After any other code, librdkafka keeps its partitions and never reads them.
         (OffsetFetch, ..) => Code::CoordinatorLoadInProgress,
-        (_, Subject::Group | Subject::Transaction, Elsewhere) => Code::NotCoordinator,
+        (_, Kind::Group | Kind::Transaction, Elsewhere) => Code::NotCoordinator,
         // aiokafka gives up on `CoordinatorLoadInProgress` in Heartbeat and SyncGroup.
-        (_, Subject::Group | Subject::Transaction, _) => Code::CoordinatorNotAvailable,
-        (_, Subject::Topic, Elsewhere | NoLog) => Code::RequestTimedOut,
-        (_, Subject::Topic, _) => code,
+        (_, Kind::Group | Kind::Transaction, _) => Code::CoordinatorNotAvailable,
+        (_, Kind::Topic, Elsewhere | NoLog) => Code::RequestTimedOut,
+        (_, Kind::Topic, _) => code,
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::*;
 use kafka_protocol::messages::*;
+use loglog_ingress::permissions::Kind;
 
 use super::{Call, distinct, text, why};
 use crate::command::Command;
@@ -62,7 +63,10 @@ fn describe_one(
     };
     let (state, name) = (&call.session.gateway.replica().state, resource.resource_name.as_str());
     let mut all: Vec<_> = match resource.resource_type {
-        TOPIC => state.topics.get(name)?.settings.all().map(describe).collect(),
+        TOPIC => {
+            call.may_see_topic(name)?;
+            state.topics.get(name)?.settings.all().map(describe).collect()
+        }
         BROKER
             if name.is_empty() || state.brokers.all().keys().any(|id| id.to_string() == name) =>
         {
@@ -170,13 +174,16 @@ async fn change(
     edit: impl Fn(&mut Settings) -> Verdict,
 ) -> Verdict {
     require!(kind == TOPIC, InvalidConfig, "only topics can be changed: a gateway has flags");
+    call.may_see_topic(name)?;
     let gateway = &call.session.gateway;
     gateway.catch_up().await?;
     loop {
         let topic = gateway.replica().state.topics.get(name)?.clone();
         let mut settings = topic.settings.clone();
         edit(&mut settings)?;
-        settings.rights_to_replace(&topic.settings).try_for_each(|right| call.may(right))?;
+        settings
+            .rights_to_replace(&topic.settings)
+            .try_for_each(|right| call.may(right, Kind::Topic, name))?;
         if only_validates {
             let state = &gateway.replica().state;
             return state.topics.check_settings(name, &settings, state.version());

@@ -10,6 +10,7 @@ use kafka_protocol::messages::fetch_request::FetchPartition;
 use loglog_gateway::blocks::{Block, Sequence};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{FETCH_BYTES_MAX, FETCH_WAIT_MAX};
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout_at};
@@ -79,17 +80,25 @@ fn find(replica: &Replica, topic: &str, wanted: &FetchPartition) -> Verdict<(Par
 pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> {
     let (request, _permit) = call.decode::<FetchRequest>(&body).await?;
     let request = Arc::new(request);
-    let (partitions, permit) = match wait(&call, &request).await {
+    let may_read = |topic: &str| call.may(Right::Read, Kind::Topic, topic);
+    let mut allowed = Arc::clone(&request);
+    if request.topics.iter().any(|it| may_read(&it.topic).is_err()) {
+        Arc::make_mut(&mut allowed).topics.retain(|it| may_read(&it.topic).is_ok());
+    }
+    let (found, permit) = match wait(&call, &allowed).await {
         Ok((plan, permit)) => (load(&call, plan).await, Some(permit)),
-        Err(refusal) => (wanted(&request).map(|_| Err(refusal.clone())).collect(), None),
+        Err(refusal) => (wanted(&allowed).map(|_| Err(refusal.clone())).collect(), None),
     };
-    let pieces = fetch_answer::encode(&call, &request, partitions);
+    let mut found = found.into_iter();
+    let partitions = wanted(&request).map(|(topic, _)| {
+        may_read(topic).and_then(|()| found.next().expect("each allowed partition has a verdict"))
+    });
+    let pieces = fetch_answer::encode(&call, &request, partitions.collect());
     Ok(Answer { pieces, is_last: false, _permit: permit })
 }
 
 /// Waits until there is enough to answer with. The permit pays for the plan's batches.
 async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Permit)> {
-    call.may(Right::Read)?;
     let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
     let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
     let (mut needed, mut is_fresh) = (0, false);

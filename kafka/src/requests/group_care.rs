@@ -5,17 +5,23 @@ use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
 use kafka_protocol::messages::*;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use tokio::time::sleep;
 
-use super::{Call, distinct, text};
+use super::{Call, acls, distinct, text};
 use crate::command::Command;
 use crate::error::require;
 use crate::state::group::{Group, Phase};
 use crate::timers::LOOK_INTERVAL;
 
 pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGroupsResponse {
-    let (gateway, prepared) = (&call.session.gateway, call.prepare(Right::Read).await);
+    let gateway = &call.session.gateway;
+    // A caller with a list of names gets those that it may see, even if there are none.
+    let prepared = match call.permissions.is_limited() {
+        true => gateway.catch_up().await,
+        false => call.prepare(Right::Read, Kind::Group, "").await,
+    };
     let (state, filter) = (&gateway.replica().state, &request.states_filter);
     let mut phases = vec![Phase::Empty, Phase::Joining, Phase::Syncing, Phase::Stable];
     phases.retain(|it| {
@@ -24,6 +30,7 @@ pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGro
     // Clients ask every gateway, and join the lists.
     let own = state.groups.all().iter().filter(|(name, group)| {
         prepared.is_ok()
+            && call.permissions.has(Right::Read, Kind::Group, name)
             && phases.contains(&group.phase())
             && state.brokers.coordinates(gateway.presence.id, name)
     });
@@ -41,13 +48,18 @@ pub(super) async fn describe(
     call: &Call<'_>,
     request: DescribeGroupsRequest,
 ) -> DescribeGroupsResponse {
-    let prepared = call.prepare(Right::Read).await;
+    let fresh = call.session.gateway.catch_up().await;
     let groups = distinct(request.groups, GroupId::clone).into_iter().map(|name| {
-        let described = match call.session.gateway.replica().state.groups.get(&name) {
+        let prepared = call.may(Right::Read, Kind::Group, &name).and(fresh.clone());
+        let mut described = match call.session.gateway.replica().state.groups.get(&name) {
             _ if prepared.is_err() => message!(DescribedGroup { error_code: call.code(&prepared) }),
             Some(group) => describe_group(group),
             None => message!(DescribedGroup { group_state: "Dead".into() }),
         };
+        if request.include_authorized_operations && prepared.is_ok() {
+            described.authorized_operations =
+                acls::authorized(&call.permissions, Kind::Group, &name);
+        }
         described.with_group_id(name)
     });
     message!(DescribeGroupsResponse { groups: groups.collect() })
@@ -76,18 +88,20 @@ fn describe_group(group: &Group) -> DescribedGroup {
 }
 
 pub(super) async fn delete(call: &Call<'_>, request: DeleteGroupsRequest) -> DeleteGroupsResponse {
-    let (gateway, prepared, mut results) =
-        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    let (gateway, mut results) = (&call.session.gateway, Vec::new());
+    let fresh = gateway.catch_up().await;
+    let prepared = |name: &str| call.may(Right::Trim, Kind::Group, name).and(fresh.clone());
     let has_members = |name: &GroupId| {
-        gateway.replica().state.groups.get(name).is_some_and(|it| it.phase() != Phase::Empty)
+        prepared(name).is_ok()
+            && gateway.replica().state.groups.get(name).is_some_and(|it| it.phase() != Phase::Empty)
     };
-    if prepared.is_ok() && request.groups_names.iter().any(has_members) {
+    if request.groups_names.iter().any(has_members) {
         // Kafka would have removed a member whose session has just ended.
         sleep(3 * LOOK_INTERVAL).await;
     }
     for name in distinct(request.groups_names, GroupId::clone) {
         let deleting = async {
-            prepared.clone()?;
+            prepared(&name)?;
             require!(gateway.replica().state.groups.get(&name).is_some(), GroupIdNotFound);
             call.session.submit(Command::DeleteGroup { group: name.to_string() }).await
         };

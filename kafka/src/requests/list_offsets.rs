@@ -5,6 +5,7 @@ use std::ops::Range;
 use kafka_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use kafka_protocol::messages::list_offsets_response::*;
 use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use redb::Durability;
 
@@ -28,8 +29,9 @@ const HIGHEST_TIMESTAMP: i64 = -3;
 type Found = (i64, i64);
 
 pub(super) async fn list(call: &Call<'_>, request: ListOffsetsRequest) -> ListOffsetsResponse {
-    let (prepared, mut topics) = (call.prepare(Right::Read).await, Vec::new());
+    let (fresh, mut topics) = (call.session.gateway.catch_up().await, Vec::new());
     for topic in request.topics {
+        let prepared = call.may(Right::Read, Kind::Topic, &topic.name).and(fresh.clone());
         let mut partitions = Vec::new();
         for wanted in &topic.partitions {
             let found = match prepared.clone() {

@@ -7,6 +7,7 @@ use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 use kafka_protocol::messages::leave_group_response::MemberResponse;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -43,7 +44,7 @@ fn check_coordinator(gateway: &Gateway, replica: &Replica, group: &str) -> Verdi
 
 /// Checks that the caller may use the group, and has come to its coordinator.
 async fn enter(call: &Call<'_>, group: &str) -> Verdict {
-    call.may(Right::Read)?;
+    call.may(Right::Read, Kind::Group, group)?;
     let gateway = &call.session.gateway;
     require!(!gateway.presence.is_cut_off(&gateway.replica().state.brokers), NotCoordinator);
     gateway.look(|replica| check_coordinator(gateway, replica, group)).await
@@ -81,7 +82,7 @@ async fn join_as(
     request: &JoinGroupRequest,
     id: &str,
 ) -> Verdict<JoinGroupResponse> {
-    call.may(Right::Read)?;
+    call.may(Right::Read, Kind::Group, &request.group_id)?;
     let (session, name, offer) = (call.session, request.group_id.as_str(), offer(call, request)?);
     enter(call, name).await?;
     if request.member_id.is_empty() && offer.instance.is_none() && call.version >= ASKS_FOR_ID {
@@ -218,7 +219,8 @@ pub(super) async fn heartbeat(call: &Call<'_>, request: HeartbeatRequest) -> Hea
 }
 
 pub(super) async fn leave(call: &Call<'_>, request: LeaveGroupRequest) -> LeaveGroupResponse {
-    let (gateway, prepared) = (&call.session.gateway, call.prepare(Right::Read).await);
+    let gateway = &call.session.gateway;
+    let prepared = call.prepare(Right::Read, Kind::Group, &request.group_id).await;
     let leave = |who: Membership| async move {
         require!(gateway.replica().state.groups.get(&who.group).is_some(), UnknownMemberId);
         call.session.submit(Command::Leave { who, timer: None }).await

@@ -9,6 +9,7 @@ macro_rules! message {
     }};
 }
 
+mod acls;
 mod call;
 mod cluster;
 mod codes;
@@ -75,6 +76,9 @@ const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     AddOffsetsToTxn 0..=3,
     EndTxn 0..=5,
     TxnOffsetCommit 0..=5,
+    DescribeAcls 1..=3,
+    CreateAcls 1..=3,
+    DeleteAcls 1..=3,
     DescribeConfigs 1..=4,
     AlterConfigs 0..=2,
     SaslAuthenticate 0..=2,
@@ -125,7 +129,7 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
     }
     let unknown =
         || call.close("show a known certificate, or a token with SASL/PLAIN, or use SCRAM");
-    (call.name, call.rights) = session.caller().ok_or_else(unknown)?;
+    (call.name, call.permissions) = session.caller().ok_or_else(unknown)?;
     session.note_use();
     match call.key {
         ApiKey::Produce => produce::begin(call, frame).await,
@@ -149,9 +153,10 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
     let key = key.ok_or_else(|| {
         Close::because(format!("request {number} of client '{client}' is not known"))
     })?;
-    let (correlation, name, rights) = (header.correlation_id, String::new(), Rights::NONE);
+    let (correlation, name, permissions) =
+        (header.correlation_id, String::new(), Rights::NONE.into());
     let (bytes, repeats_here) = (frame.len(), AtomicBool::new(false));
-    Ok(Call { session, key, version, correlation, client, name, rights, bytes, repeats_here })
+    Ok(Call { session, key, version, correlation, client, name, permissions, bytes, repeats_here })
 }
 
 fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
@@ -191,6 +196,9 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::DescribeConfigs => by!(configs::describe),
         ApiKey::AlterConfigs => by!(configs::replace),
         ApiKey::IncrementalAlterConfigs => by!(configs::edit),
+        ApiKey::DescribeAcls => by!(acls::describe),
+        ApiKey::CreateAcls => by!(acls::create),
+        ApiKey::DeleteAcls => by!(acls::delete),
         _ => return Err(call.close("this request is not supported")),
     })
 }

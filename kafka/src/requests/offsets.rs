@@ -7,6 +7,7 @@ use kafka_protocol::messages::offset_delete_response::*;
 use kafka_protocol::messages::offset_fetch_response::*;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 
 use super::membership::{hear, membership};
@@ -25,14 +26,18 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
         request.group_instance_id.as_ref(),
         request.generation_id_or_member_epoch,
     );
-    let offsets = request.topics.iter().map(|topic| {
+    let may_commit = |topic: &str| {
+        call.may(Right::Read, Kind::Group, &request.group_id)?;
+        call.may(Right::Read, Kind::Topic, topic)
+    };
+    let offsets = request.topics.iter().filter(|it| may_commit(&it.name).is_ok()).map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             (it.partition_index, position(it.committed_offset, it.committed_metadata.as_ref()))
         });
         (topic.name.to_string(), partitions.collect())
     });
     let committing = async {
-        call.may(Right::Read)?;
+        call.may(Right::Read, Kind::Group, &request.group_id)?;
         // A member's commits all pass through its coordinator, which also keeps them in order.
         if who.generation >= 0 {
             hear(call, &who).await?;
@@ -44,7 +49,7 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
         let partitions = topic.partitions.iter().map(|it| {
             message!(OffsetCommitResponsePartition {
                 partition_index: it.partition_index,
-                error_code: call.code(&next())
+                error_code: call.code(&may_commit(&topic.name).and_then(|()| next()))
             })
         });
         message!(OffsetCommitResponseTopic { partitions: partitions.collect(), name: topic.name })
@@ -53,7 +58,7 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
 }
 
 pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> OffsetFetchResponse {
-    let prepared = call.prepare(Right::Read).await;
+    let prepared = call.prepare(Right::Read, Kind::Group, &request.group_id).await;
     let state = &call.session.gateway.replica().state;
     let committed: BTreeMap<_, _> = state.offsets.of(&request.group_id).collect();
     let pending = match request.require_stable {
@@ -67,13 +72,14 @@ pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> Offse
     if request.topics.is_none() && prepared.is_ok() {
         let names = state.topics.names_by_id();
         for id in committed.keys().chain(&pending) {
-            if let Some(name) = names.get(&id.topic) {
+            if let Some(name) = names.get(&id.topic).filter(|it| call.permissions.sees_topic(it)) {
                 wanted.entry(name).or_default().insert(id.index);
             }
         }
     }
     let answer = |topic, index| {
         let found = prepared.clone().and_then(|()| {
+            call.may_see_topic(topic)?;
             let Ok((id, _)) = state.topics.find(topic, index) else { return Ok(None) };
             require!(!pending.contains(&id), UnstableOffsetCommit);
             Ok(committed.get(&id))
@@ -97,7 +103,8 @@ pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> Offse
 }
 
 pub(super) async fn delete(call: &Call<'_>, request: OffsetDeleteRequest) -> OffsetDeleteResponse {
-    let partitions = request.topics.iter().map(|topic| {
+    let seen = request.topics.iter().filter(|it| call.permissions.sees_topic(&it.name));
+    let partitions = seen.map(|topic| {
         (
             topic.name.to_string(),
             topic.partitions.iter().map(|it| (it.partition_index, ())).collect(),
@@ -107,7 +114,11 @@ pub(super) async fn delete(call: &Call<'_>, request: OffsetDeleteRequest) -> Off
         group: request.group_id.to_string(),
         partitions: partitions.collect(),
     };
-    let outcome = call.submit(Right::Trim, command).await;
+    let deleting = async {
+        call.may(Right::Trim, Kind::Group, &request.group_id)?;
+        call.session.submit(command).await
+    };
+    let outcome = deleting.await;
     if outcome.is_err() {
         return message!(OffsetDeleteResponse { error_code: call.code(&outcome) });
     }
@@ -116,7 +127,7 @@ pub(super) async fn delete(call: &Call<'_>, request: OffsetDeleteRequest) -> Off
         let partitions = topic.partitions.iter().map(|it| {
             message!(OffsetDeleteResponsePartition {
                 partition_index: it.partition_index,
-                error_code: call.code(&next())
+                error_code: call.code(&call.may_see_topic(&topic.name).and_then(|()| next()))
             })
         });
         message!(OffsetDeleteResponseTopic { partitions: partitions.collect(), name: topic.name })

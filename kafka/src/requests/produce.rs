@@ -6,11 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use kafka_protocol::messages::produce_response::*;
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Answer, Begun, Call, check_not_moved, each_of, why};
-use crate::command::{ByTopic, Command, Produced};
+use crate::command::{ByTopic, Command, Produced, Summary};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::{Gateway, Submitted, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
@@ -61,7 +62,7 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         let mut partitions = Vec::new();
         for partition in topic.partition_data {
             let bytes = partition.records.unwrap_or_default();
-            let inspected = inspect(&call, acks, bytes.clone()).await;
+            let inspected = inspect(&call, acks, &topic.name, bytes.clone()).await;
             partitions.push((partition.index, Part { bytes, inspected, admitted: Ok(false) }));
         }
         parts.push((topic.name.to_string(), partitions));
@@ -105,12 +106,29 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
     Ok(Begun { answer: Box::pin(answer), runs_alone })
 }
 
-async fn inspect(call: &Call<'_>, acks: i16, bytes: Bytes) -> Verdict<Inspected> {
-    call.may(Right::Append)?;
+async fn inspect(call: &Call<'_>, acks: i16, topic: &str, bytes: Bytes) -> Verdict<Inspected> {
+    call.may(Right::Append, Kind::Topic, topic)?;
     require!((-1..=1).contains(&acks), InvalidRequiredAcks, "acks is {acks}: use 0, 1 or all");
     let is_quick = bytes.len() <= CHECKED_AT_ONCE_BYTES && !records::is_compressed(&bytes);
     let inspect = move || Batch::new(&bytes)?.inspect();
     if is_quick { inspect() } else { call.session.asker().unpacking(inspect).await }
+}
+
+/// A batch joins the transaction of the producer that it names, whatever its request says.
+fn check_transaction(call: &Call<'_>, batch: &Summary) -> Verdict {
+    let producer = batch.producer.filter(|_| batch.is_transactional);
+    let Some(producer) = producer.filter(|_| !call.permissions.rights.has(Right::Append)) else {
+        return Ok(());
+    };
+    let transactions = &call.session.gateway.replica().state.transactions;
+    let holder = transactions.holder_of(producer.id).ok_or(Code::InvalidProducerIdMapping)?;
+    require!(
+        call.permissions.has(Right::Append, Kind::Transaction, &holder.name),
+        TransactionalIdAuthorizationFailed,
+        "'{}' lacks the permission append for the batch's transactional id",
+        call.name
+    );
+    Ok(())
 }
 
 /// Whether the batch counts as kept, as it can in version 1, if its settings allow the batch.
@@ -175,7 +193,11 @@ async fn draft(
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
             let Ok(batch) = &part.inspected else { continue };
-            let admit = || serves.clone().and_then(|()| admit(gateway, topic, *index, batch));
+            let admit = || {
+                serves.clone()?;
+                check_transaction(call, &batch.summary)?;
+                admit(gateway, topic, *index, batch)
+            };
             part.admitted = admit();
             if part.admitted.is_err() && serves.is_ok() && fresh.is_none() {
                 let caught_up = timeout_at(until, gateway.catch_up()).await;
@@ -246,7 +268,7 @@ fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) ->
             .iter()
             .map(|it| message!(BatchIndexAndErrorMessage { batch_index: *it }))
             .collect();
-        let may_know = call.rights.has(Right::Append);
+        let may_know = call.permissions.has(Right::Append, Kind::Topic, topic);
         let verdict = part.inspected.and(part.admitted).and_then(|_| next());
         let found = call.session.gateway.replica().find(topic, index);
         message!(PartitionProduceResponse {

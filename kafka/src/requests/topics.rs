@@ -7,6 +7,7 @@ use kafka_protocol::messages::delete_records_request::DeleteRecordsTopic;
 use kafka_protocol::messages::delete_records_response::*;
 use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
 use kafka_protocol::messages::*;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 
 use super::cluster::uuid;
@@ -21,10 +22,10 @@ use crate::state::topics::Topics;
 const UNSPECIFIED: i32 = -1;
 
 pub(super) async fn create(call: &Call<'_>, request: CreateTopicsRequest) -> CreateTopicsResponse {
-    let (prepared, mut results) = (call.prepare(Right::Append).await, Vec::new());
+    let (fresh, mut results) = (call.session.gateway.catch_up().await, Vec::new());
     for topic in distinct(request.topics, |it| it.name.clone()) {
         let creating = async {
-            prepared.clone()?;
+            call.may(Right::Append, Kind::Topic, &topic.name).and(fresh.clone())?;
             require!(results.len() < PARTITIONS_MAX, PolicyViolation);
             create_one(call, &topic, request.validate_only).await
         };
@@ -79,12 +80,13 @@ pub(super) async fn grow(
     call: &Call<'_>,
     request: CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
-    let (gateway, prepared, mut results) =
-        (&call.session.gateway, call.prepare(Right::Append).await, Vec::new());
+    let (gateway, fresh, mut results) =
+        (&call.session.gateway, call.session.gateway.catch_up().await, Vec::new());
     for topic in request.topics {
         let (name, total) = (topic.name.to_string(), topic.count);
-        let mut grown = prepared
-            .clone()
+        let mut grown = call
+            .may(Right::Append, Kind::Topic, &name)
+            .and(fresh.clone())
             .and_then(|()| gateway.replica().state.topics.check_growth(&name, total));
         if grown.is_ok() && !request.validate_only {
             grown = call.session.submit(Command::AddPartitions { name, total }).await.map(drop);
@@ -99,11 +101,11 @@ pub(super) async fn grow(
 }
 
 pub(super) async fn delete(call: &Call<'_>, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
-    let (gateway, prepared, mut results) =
-        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    let (gateway, fresh, mut results) =
+        (&call.session.gateway, call.session.gateway.catch_up().await, Vec::new());
     for name in distinct(request.topic_names, TopicName::clone) {
         let deleting = async {
-            prepared.clone()?;
+            call.may(Right::Trim, Kind::Topic, &name).and(fresh.clone())?;
             let id = gateway.replica().state.topics.get(&name)?.id;
             call.session.submit(Command::DeleteTopic { name: name.to_string(), id }).await
         };
@@ -121,11 +123,13 @@ pub(super) async fn delete_records(
     call: &Call<'_>,
     request: DeleteRecordsRequest,
 ) -> DeleteRecordsResponse {
-    let (gateway, prepared, mut results) =
-        (&call.session.gateway, call.prepare(Right::Trim).await, Vec::new());
+    let (gateway, fresh, mut results) =
+        (&call.session.gateway, call.session.gateway.catch_up().await, Vec::new());
     for topic in request.topics {
-        let command =
-            prepared.clone().and_then(|()| deletion(&gateway.replica().state.topics, &topic));
+        let command = call
+            .may(Right::Trim, Kind::Topic, &topic.name)
+            .and(fresh.clone())
+            .and_then(|()| deletion(&gateway.replica().state.topics, &topic));
         let mut next = each_of(async { call.session.submit(command?).await }.await);
         let partitions = topic.partitions.iter().map(|partition| {
             let start = next();

@@ -3,6 +3,7 @@
 use kafka_protocol::messages::add_partitions_to_txn_response::*;
 use kafka_protocol::messages::txn_offset_commit_response::*;
 use kafka_protocol::messages::*;
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 
 use super::membership::membership;
@@ -20,6 +21,10 @@ fn transactional(name: &str, id: ProducerId, epoch: i16) -> Transactional {
     Transactional { name: name.to_owned(), producer: ProducerEpoch { id: id.0, epoch } }
 }
 
+fn may_transact(call: &Call<'_>, name: &str) -> Verdict {
+    call.may(Right::Append, Kind::Transaction, name)
+}
+
 fn next_producer(outcome: &Verdict<Outcome>) -> ProducerEpoch {
     outcome.as_ref().ok().and_then(|it| it.producer).unwrap_or(ProducerEpoch { id: -1, epoch: -1 })
 }
@@ -32,19 +37,26 @@ pub(super) async fn init(
         (request.transactional_id.map(|it| it.to_string()), request.transaction_timeout_ms);
     let current = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
     let initializing = async {
-        if name.is_none() {
+        let Some(id) = &name else {
+            require!(
+                call.permissions.has_some(Right::Append, Kind::Topic),
+                ClusterAuthorizationFailed,
+                "'{}' needs the permission append, for at least one topic",
+                call.name
+            );
             let command = Command::InitProducer { name, timeout_ms, current: None };
-            return call.submit(Right::Append, command).await.map_err(without_coordinator);
-        }
+            return call.session.submit(command).await.map_err(without_coordinator);
+        };
         require!(
             (1..=TRANSACTION_MS_MAX).contains(&timeout_ms),
             InvalidTransactionTimeout,
             "transaction.timeout.ms is {timeout_ms}, but must be from 1 to {TRANSACTION_MS_MAX}"
         );
         // If the client has given up on this request, it would fence that client's next attempt.
+        may_transact(call, id)?;
         check_awaited(call).await?;
         let current = Some(current).filter(|it| it.id >= 0);
-        call.submit(Right::Append, Command::InitProducer { name, timeout_ms, current }).await
+        call.session.submit(Command::InitProducer { name, timeout_ms, current }).await
     };
     let outcome = initializing.await;
     let ProducerEpoch { id, epoch } = next_producer(&outcome);
@@ -58,7 +70,6 @@ pub(super) async fn init(
 /// The refusal for a producer that is only idempotent, and so has no coordinator to look for.
 fn without_coordinator(refusal: Refusal) -> Refusal {
     let code = match refusal.code {
-        Code::TransactionalIdAuthorizationFailed => Code::ClusterAuthorizationFailed,
         Code::RequestTimedOut | Code::BrokerNotAvailable | Code::NotEnoughReplicas => {
             Code::CoordinatorLoadInProgress
         }
@@ -68,8 +79,9 @@ fn without_coordinator(refusal: Refusal) -> Refusal {
 }
 
 async fn add(call: &Call<'_>, who: Transactional, partitions: ByTopic<()>) -> Verdict<Outcome> {
+    may_transact(call, &who.name)?;
     let producer = who.producer;
-    let outcome = call.submit(Right::Append, Command::AddToTransaction { who, partitions }).await?;
+    let outcome = call.session.submit(Command::AddToTransaction { who, partitions }).await?;
     call.session.note_added(Some((producer, outcome.at)));
     Ok(outcome)
 }
@@ -88,12 +100,17 @@ pub(super) async fn add_partitions(
         .iter()
         .map(|it| (it.name.to_string(), it.partitions.iter().map(|index| (*index, ())).collect()))
         .collect();
-    let mut next = each_of(add(call, who, partitions).await);
+    let permitted = may_transact(call, &who.name);
+    let may_add = |topic: &str| permitted.clone().and(call.may(Right::Append, Kind::Topic, topic));
+    let mut next = each_of(match topics.iter().all(|it| may_add(&it.name).is_ok()) {
+        true => add(call, who, partitions).await,
+        false => Err(Code::OperationNotAttempted.into()),
+    });
     let topics = topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|index| {
             message!(AddPartitionsToTxnPartitionResult {
                 partition_index: *index,
-                partition_error_code: call.code(&next())
+                partition_error_code: call.code(&may_add(&topic.name).and(next()))
             })
         });
         message!(AddPartitionsToTxnTopicResult {
@@ -120,7 +137,6 @@ pub(super) async fn add_offsets(
 /// Returns an end of the log at which the client still waited for this request. A client that gives
 /// up on a request closes its connection.
 async fn check_awaited(call: &Call<'_>) -> Verdict<u64> {
-    call.may(Right::Append)?;
     call.session.admit()?;
     call.session.gateway.catch_up().await?;
     let end = call.session.gateway.progress.applied().get();
@@ -133,17 +149,17 @@ async fn check_awaited(call: &Call<'_>) -> Verdict<u64> {
 async fn submit_within(
     call: &Call<'_>,
     producer: ProducerEpoch,
+    permitted: Verdict,
     command: impl FnOnce(Option<u64>) -> Command,
 ) -> Verdict<Outcome> {
+    permitted?;
     let began_before = match call.session.added_at(producer) {
         _ if call.version >= RAISES_EPOCHS => None,
         Some(at) => Some(at + 1),
         None => Some(check_awaited(call).await?),
     };
     // The client may have begun this transaction on another connection. Then its retry must pass.
-    call.submit(Right::Append, command(began_before))
-        .await
-        .inspect_err(|_| call.session.note_added(None))
+    call.session.submit(command(began_before)).await.inspect_err(|_| call.session.note_added(None))
 }
 
 pub(super) async fn commit_offsets(
@@ -157,7 +173,10 @@ pub(super) async fn commit_offsets(
         request.group_instance_id.as_ref(),
         request.generation_id_or_member_epoch,
     );
-    let offsets = request.topics.iter().map(|topic| {
+    let permitted =
+        may_transact(call, &by.name).and(call.may(Right::Read, Kind::Group, &who.group));
+    let may_commit = |topic: &str| permitted.clone().and(call.may(Right::Read, Kind::Topic, topic));
+    let offsets = request.topics.iter().filter(|it| may_commit(&it.name).is_ok()).map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             (it.partition_index, position(it.committed_offset, it.committed_metadata.as_ref()))
         });
@@ -165,15 +184,12 @@ pub(super) async fn commit_offsets(
     });
     let (producer, offsets) = (by.producer, offsets.collect());
     let command = |before| Command::Commit { who, within: Some((by, before)), offsets };
-    let mut next = each_of(match call.may(Right::Read) {
-        Ok(()) => submit_within(call, producer, command).await,
-        Err(refusal) => Err(Refusal { code: Code::GroupAuthorizationFailed, ..refusal }),
-    });
+    let mut next = each_of(submit_within(call, producer, permitted.clone(), command).await);
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             message!(TxnOffsetCommitResponsePartition {
                 partition_index: it.partition_index,
-                error_code: call.code(&next())
+                error_code: call.code(&may_commit(&topic.name).and_then(|()| next()))
             })
         });
         message!(TxnOffsetCommitResponseTopic {
@@ -187,9 +203,10 @@ pub(super) async fn commit_offsets(
 pub(super) async fn end(call: &Call<'_>, request: EndTxnRequest) -> EndTxnResponse {
     let who = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
     let (producer, commits) = (who.producer, request.committed);
+    let permitted = may_transact(call, &who.name);
     let command = |began_before| Command::EndTransaction { who, commits, began_before };
     call.session.expect_offsets(None);
-    let outcome = submit_within(call, producer, command).await;
+    let outcome = submit_within(call, producer, permitted, command).await;
     let ProducerEpoch { id, epoch } = next_producer(&outcome);
     message!(EndTxnResponse {
         error_code: call.code(&outcome),

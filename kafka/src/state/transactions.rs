@@ -105,6 +105,10 @@ impl Transactions {
         Ok(())
     }
 
+    pub(crate) fn holder_of(&self, producer: i64) -> Option<&Holder> {
+        self.holders.get(&producer)
+    }
+
     pub(crate) fn is_holder(&self, producer: i64) -> bool {
         self.holders.contains_key(&producer)
     }

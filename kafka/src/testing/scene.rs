@@ -126,7 +126,7 @@ impl Scene {
         })
     }
 
-    fn init(&self) -> InitProducerIdRequest {
+    pub(crate) fn init(&self) -> InitProducerIdRequest {
         make!(InitProducerIdRequest {
             transactional_id: TransactionalId(self.name()),
             transaction_timeout_ms: 600_000
@@ -259,6 +259,18 @@ impl Scene {
                     make!(Resource { resource_type: 2_i8, resource_name: name, configs: configs });
                 of!(IncrementalAlterConfigsRequest { resources: [topic] })
             }
+            ApiKey::DescribeAcls => of!(DescribeAclsRequest {
+                resource_type_filter: 1_i8,
+                resource_name_filter: None,
+                pattern_type_filter: 1_i8,
+                principal_filter: None,
+                host_filter: None,
+                operation: 1_i8,
+                permission_type: 1_i8
+            }),
+            // These two always get a refusal.
+            ApiKey::CreateAcls => of!(CreateAclsRequest { creations: [Default::default()] }),
+            ApiKey::DeleteAcls => of!(DeleteAclsRequest { filters: [Default::default()] }),
             _ => panic!("{key:?} is offered, and needs a sample here"),
         }
     }

@@ -35,7 +35,8 @@ impl slog::Drain for Told {
     }
 }
 
-/// It knows the tokens `all`, and for each permission `only-…` and `no-…`.
+/// It knows the tokens `all`, for each permission `only-…` and `no-…`, and `limited`, which may do
+/// everything to names that begin with `own`.
 pub(crate) struct Served {
     pub(crate) address: String,
     /// Of all listeners.
@@ -53,7 +54,13 @@ fn access_file() -> String {
         let hash = hex(&loglog_ingress::rights::hash(&name));
         format!("[{name}]\nmay = {may:?}\ntoken = \"sha256:{hash}\"\n")
     };
-    RIGHTS.into_iter().fold(client("all".into(), RIGHTS.into()), |file, right| {
+    let limited = client("limited".into(), Vec::new())
+        + r#"read = ["topic:own*", "group:own*"]
+            append = ["topic:own*", "transaction:own*"]
+            trim = ["topic:own*", "group:own*"]
+            manage = ["topic:own*"]
+        "#;
+    RIGHTS.into_iter().fold(limited + &client("all".into(), RIGHTS.into()), |file, right| {
         let others = RIGHTS.into_iter().filter(|it| *it != right).collect();
         file + &client(format!("only-{right}"), vec![right])
             + &client(format!("no-{right}"), others)
