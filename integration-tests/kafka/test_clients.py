@@ -92,7 +92,7 @@ class QuickConfluent(Transactions, Case):
         with self.refused("TOPIC_ALREADY_EXISTS"):
             user.create("own")
         with self.refused("INVALID_CONFIG"):
-            user.configure("own", "message.timestamp.type", "LogAppendTime")
+            user.configure("own", "message.timestamp.type", "AppendTime")
         user.admin("create_partitions", [admin.NewPartitions("own", 3)])
         self.assertEqual(len(user.metadata().topics["own"].partitions), 3)
         user.configure("own", "max.message.bytes", 500)

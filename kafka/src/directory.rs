@@ -38,6 +38,22 @@ impl Directory {
         choose(self.serving.iter().copied(), topic, partition).expect("there is a gateway")
     }
 
+    /// So many ids, the leader's first. If too few gateways serve, ids of absent ones follow, as in
+    /// a cluster of Kafka that has lost brokers.
+    pub(crate) fn replicas(&self, topic: &str, partition: i32, count: u8) -> Vec<i32> {
+        let leader = self.leader(topic, partition);
+        let (before, from_leader) =
+            self.serving.split_at(self.serving.partition_point(|id| *id < leader));
+        let resting = self.all.keys().copied().filter(|id| !self.serves(*id));
+        let unknown = (1..).filter(|id| !self.all.contains_key(id));
+        let all = from_leader.iter().chain(before).copied().chain(resting).chain(unknown);
+        all.take(count.max(1).into()).collect()
+    }
+
+    pub(crate) fn serves(&self, id: i32) -> bool {
+        self.serving.binary_search(&id).is_ok()
+    }
+
     pub(crate) fn coordinator(&self, name: &str) -> i32 {
         self.leader(name, 0)
     }

@@ -63,6 +63,8 @@ mod compaction_test;
 #[cfg(test)]
 mod console_test;
 #[cfg(test)]
+mod declared_test;
+#[cfg(test)]
 mod forgetting_test;
 #[cfg(test)]
 mod formats_test;

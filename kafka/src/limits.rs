@@ -44,3 +44,5 @@ pub(crate) const UNPACKED_BYTES_MAX: usize = 64 << 20;
 pub(crate) const TRANSACTION_MS_MAX: i32 = 3_600_000;
 /// A member's `session.timeout.ms`. Timers are looked at several times within the shortest.
 pub(crate) const SESSION_MS: std::ops::RangeInclusive<i32> = 1000..=1_800_000;
+/// Of a partition in Metadata, whose size grows with them.
+pub(crate) const REPLICAS_MAX: u8 = 16;

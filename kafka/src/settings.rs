@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use loglog_ingress::rights::Right;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Code, Refusal, Verdict, require};
-use crate::limits::BATCH_BYTES_MAX;
+use crate::limits::{BATCH_BYTES_MAX, REPLICAS_MAX};
 
 /// More than any sensible value needs.
 const VALUE_BYTES_MAX: usize = 128;
@@ -20,14 +21,21 @@ const RETENTION_BYTES: &str = "retention.bytes";
 const BATCH_BYTES: &str = "max.message.bytes";
 const COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
 const TOMBSTONE_MS: &str = "delete.retention.ms";
+const TIME_TYPE: &str = "message.timestamp.type";
+const TIME_AFTER_MS: &str = "message.timestamp.after.max.ms";
+const TIME_BEFORE_MS: &str = "message.timestamp.before.max.ms";
+/// Kafka 3 has it for whichever of the two before is not set.
+const TIME_DIFFERENCE_MS: &str = "message.timestamp.difference.max.ms";
+const APPEND_TIME: &str = "LogAppendTime";
+/// It is stored among the settings, but clients can neither list nor change it.
+const REPLICAS: &str = "replicas";
 
 #[derive(Clone, Copy)]
 enum Allowed {
     /// A whole number of at least this.
     From(i64),
     Policies,
-    /// Only the default: any other value would have the gateway change or refuse timestamps.
-    Default,
+    TimeTypes,
     /// The setting has no meaning here, or has its default if the value is malformed.
     Anything,
 }
@@ -41,10 +49,10 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     (BATCH_BYTES, "1048588", Allowed::From(0)),
     (COMPACTION_LAG_MS, "3600000", Allowed::From(0)),
     (TOMBSTONE_MS, "86400000", Allowed::From(0)),
-    ("message.timestamp.type", "CreateTime", Allowed::Default),
-    ("message.timestamp.after.max.ms", NO_LIMIT, Allowed::Default),
-    ("message.timestamp.before.max.ms", NO_LIMIT, Allowed::Default),
-    ("message.timestamp.difference.max.ms", NO_LIMIT, Allowed::Default),
+    (TIME_TYPE, "CreateTime", Allowed::TimeTypes),
+    (TIME_AFTER_MS, NO_LIMIT, Allowed::From(0)),
+    (TIME_BEFORE_MS, NO_LIMIT, Allowed::From(0)),
+    (TIME_DIFFERENCE_MS, NO_LIMIT, Allowed::From(0)),
     ("compression.type", "producer", Allowed::Anything),
     ("compression.gzip.level", "-1", Allowed::Anything),
     ("compression.lz4.level", "9", Allowed::Anything),
@@ -78,7 +86,11 @@ pub(crate) struct Settings(BTreeMap<String, String>);
 
 impl fmt::Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let each = self.0.iter().map(|(name, value)| format!("{name}={}", value.escape_debug()));
+        let each = self
+            .0
+            .iter()
+            .filter(|(name, _)| *name != REPLICAS)
+            .map(|(name, value)| format!("{name}={}", value.escape_debug()));
         f.write_str(&each.collect::<Vec<_>>().join(" "))
     }
 }
@@ -118,16 +130,38 @@ impl Settings {
                 InvalidConfig,
                 "{name} is '{value}', but must be 'delete', 'compact' or 'compact,delete'"
             ),
-            Allowed::Default => require!(
-                value == *default,
+            Allowed::TimeTypes => require!(
+                [*default, APPEND_TIME].contains(&value),
                 InvalidConfig,
-                "{name} cannot be '{value}', since records are stored with the timestamps that \
-                 their producer gave them: leave it at {default}"
+                "{name} is '{value}', but must be '{default}' or '{APPEND_TIME}'"
             ),
             Allowed::Anything => {}
         }
         self.0.insert(name.to_owned(), value.to_owned());
         Ok(())
+    }
+
+    /// Brings all defaults back.
+    pub(crate) fn reset(&mut self) {
+        self.0.retain(|name, _| name == REPLICAS);
+    }
+
+    /// Any number below 2 means the default.
+    pub(crate) fn set_replicas(&mut self, count: i64) -> Verdict {
+        require!(
+            count <= REPLICAS_MAX.into(),
+            InvalidReplicationFactor,
+            "ask for at most {REPLICAS_MAX} replicas: every node has every record anyway"
+        );
+        if count > 1 {
+            self.0.insert(REPLICAS.to_owned(), count.to_string());
+        }
+        Ok(())
+    }
+
+    /// How many each partition shows. It changes nothing else.
+    pub(crate) fn replicas(&self) -> u8 {
+        self.get(REPLICAS).parse().unwrap_or(1).clamp(1, REPLICAS_MAX)
     }
 
     /// Takes `name=value`. Without a value, it brings the default back.
@@ -191,6 +225,21 @@ impl Settings {
 
     pub(crate) fn batch_bytes_max(&self) -> u64 {
         self.limit(BATCH_BYTES).unwrap_or(u64::MAX)
+    }
+
+    /// Whether the gateway's time takes the place of the producer's.
+    pub(crate) fn has_append_time(&self) -> bool {
+        self.0.get(TIME_TYPE).is_some_and(|it| it == APPEND_TIME)
+    }
+
+    /// The timestamps that a producer may give its records at the time `now`.
+    pub(crate) fn timestamps(&self, now: i64) -> RangeInclusive<i64> {
+        let limit = |name| {
+            let set = self.0.get(name).or_else(|| self.0.get(TIME_DIFFERENCE_MS));
+            set.filter(|it| *it != NO_LIMIT && !self.has_append_time())?.parse::<i64>().ok()
+        };
+        let first = limit(TIME_BEFORE_MS).map_or(i64::MIN, |it| now.saturating_sub(it));
+        first..=limit(TIME_AFTER_MS).map_or(i64::MAX, |it| now.saturating_add(it))
     }
 
     /// Whether nothing but the nodes' retention limits the topic.

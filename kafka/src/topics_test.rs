@@ -59,7 +59,8 @@ fn a_wrong_setting_is_refused_by_its_name() {
         ("retention.ms", "-2"),
         ("retention.bytes", "1 GiB"),
         ("cleanup.policy", ""),
-        ("message.timestamp.type", "LogAppendTime"),
+        ("message.timestamp.type", "logappendtime"),
+        ("message.timestamp.after.max.ms", "-1"),
         ("segment.ms", &"1".repeat(129)),
     ] {
         let mut changed = settings("");

@@ -9,6 +9,7 @@ use super::{Asked, Found, no_topic};
 use crate::command::Command;
 use crate::reports;
 use crate::settings::Settings;
+use crate::state::topics::check_not_internal;
 
 pub(super) fn list(asked: &Asked<'_>) -> Found {
     let replica = asked.gateway.replica();
@@ -41,6 +42,7 @@ fn edit(asked: &Asked<'_>, mut settings: Settings) -> Result<Settings, Refused> 
 pub(super) async fn create(asked: &Asked<'_>) -> Found {
     let (name, defaults) = (asked.question.required::<String>("name")?, &asked.service.new_topics);
     asked.question.caller.may_use(Right::Append, Kind::Topic, &name)?;
+    check_not_internal(&name)?;
     let partitions = asked.question.optional("partitions")?.unwrap_or(defaults.partitions);
     let settings = edit(asked, defaults.settings.clone())?;
     asked.gateway.submit(Command::CreateTopic { name, partitions, settings }).await?;

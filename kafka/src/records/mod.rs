@@ -17,6 +17,7 @@ const CRC: usize = 17;
 const ATTRIBUTES: usize = 21;
 const LAST_DELTA: usize = 23;
 const FIRST_TIMESTAMP: usize = 27;
+const TIMESTAMP_MAX: usize = 35;
 const PRODUCER: usize = 43;
 const EPOCH: usize = 51;
 const SEQUENCE: usize = 53;
@@ -24,7 +25,10 @@ const COUNT: usize = 57;
 const RECORDS: usize = 61;
 
 const FORMAT: u8 = 2;
+/// The timestamp of a record that has none.
+const WITHOUT_TIME: i64 = -1;
 const CODEC_BITS: i16 = 0x07;
+const APPEND_TIME_BIT: i16 = 0x08;
 const TRANSACTIONAL_BIT: i16 = 0x10;
 const CONTROL_BIT: i16 = 0x20;
 
@@ -55,6 +59,8 @@ pub(crate) struct Inspected {
     pub(crate) summary: Summary,
     /// The numbers of its first records that have no key.
     pub(crate) keyless: Vec<i32>,
+    /// The lowest and the highest, if any record has one.
+    pub(crate) timestamps: Option<(i64, i64)>,
 }
 
 pub(crate) fn is_compressed(batch: &[u8]) -> bool {
@@ -74,6 +80,13 @@ pub(crate) fn head(base: i64, length: usize) -> [u8; HEAD_BYTES] {
     rest.put_uint(length.saturating_sub(LEADER_EPOCH) as u64, 4);
     rest.put_i32(-1);
     head
+}
+
+/// An inspected batch in which `time` counts for all records. Only its header changes.
+pub(crate) fn with_append_time(batch: &[u8], time: i64) -> Bytes {
+    let (mut stamped, batch) = (batch.to_vec(), Batch(batch));
+    (&mut stamped[TIMESTAMP_MAX..]).put_i64(time);
+    finish(stamped, batch.attributes() | APPEND_TIME_BIT, batch.count())
 }
 
 /// The control batch that ends a transaction in a partition.
@@ -159,12 +172,13 @@ impl<'a> Batch<'a> {
     pub(crate) fn each_record(self, mut visit: impl FnMut(&Record<'_>)) -> Verdict {
         let unpacked = codecs::unpack(self.codec(), &self.0[RECORDS..])?;
         let (mut rest, first) = (&unpacked[..], i64::from_be_bytes(self.field(FIRST_TIMESTAMP)));
+        let append_time = (self.attributes() & APPEND_TIME_BIT != 0)
+            .then(|| i64::from_be_bytes(self.field(TIMESTAMP_MAX)));
         for number in 0..self.count() {
             let why = || format!("record {number} of the batch is malformed or missing");
-            visit(
-                &take_record(&mut rest, first)
-                    .ok_or_else(|| Refusal::new(Code::InvalidRecord, why()))?,
-            );
+            let record = take_record(&mut rest, first);
+            let record = record.ok_or_else(|| Refusal::new(Code::InvalidRecord, why()))?;
+            visit(&Record { timestamp: append_time.unwrap_or(record.timestamp), ..record });
         }
         require!(rest.is_empty(), InvalidRecord, "the batch has more records than it counts");
         Ok(())
@@ -188,7 +202,12 @@ impl<'a> Batch<'a> {
         );
         let (mut count, mut timestamp_max, mut keyless, mut is_numbered) =
             (0, -1, Vec::new(), true);
+        let mut timestamps = None;
         self.each_record(|record| {
+            if let Some(time) = Some(record.timestamp).filter(|it| *it != WITHOUT_TIME) {
+                let (lowest, highest) = timestamps.unwrap_or((time, time));
+                timestamps = Some((time.min(lowest), time.max(highest)));
+            }
             is_numbered &= record.delta == i64::from(count);
             timestamp_max = record.timestamp.max(timestamp_max);
             if record.key.is_none() && keyless.len() < KEYLESS_NAMED_MAX {
@@ -204,7 +223,7 @@ impl<'a> Batch<'a> {
         let (length, producer) = (self.0.len(), (id >= 0).then_some(ProducerEpoch { id, epoch }));
         let summary =
             Summary { length, count, timestamp_max, producer, sequence, is_transactional };
-        Ok(Inspected { summary, keyless })
+        Ok(Inspected { summary, keyless, timestamps })
     }
 
     /// The batch with only the records that stay, and their number. It covers the same offsets.

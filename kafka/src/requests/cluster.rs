@@ -17,7 +17,7 @@ use crate::directory::Directory;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
 use crate::session::Session;
-use crate::state::topics::{Topic, check_name};
+use crate::state::topics::{Topic, check_name, check_not_internal};
 
 /// After this time without the log, the gateway tells what it knows.
 const WAIT: Duration = Duration::from_secs(1);
@@ -126,6 +126,7 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
     let (gateway, new) = (&call.session.gateway, &call.session.service.new_topics);
     let partitions = new.partitions;
     gateway.replica().state.topics.check_new(name, partitions)?;
+    check_not_internal(name).map_err(|it| Refusal { code: Code::UnknownTopicOrPartition, ..it })?;
     // A consumer waits for a missing topic, but would give up after a refused permission.
     require!(
         call.permissions.has(Right::Append, Kind::Topic, name),
@@ -143,12 +144,15 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
 
 fn describe_topic(directory: &Directory, name: &str, topic: &Topic) -> MetadataResponseTopic {
     let partitions = (0..topic.partitions).map(|index| {
-        let leader = BrokerId(directory.leader(name, index));
+        let replicas = directory.replicas(name, index, topic.settings.replicas());
+        let (in_sync, offline) =
+            replicas.iter().map(|id| BrokerId(*id)).partition(|id| directory.serves(id.0));
         message!(MetadataResponsePartition {
             partition_index: index,
-            leader_id: leader,
-            replica_nodes: vec![leader],
-            isr_nodes: vec![leader]
+            leader_id: BrokerId(replicas[0]),
+            replica_nodes: replicas.into_iter().map(BrokerId).collect(),
+            isr_nodes: in_sync,
+            offline_replicas: offline
         })
     });
     message!(MetadataResponseTopic {

@@ -104,7 +104,7 @@ pub(super) async fn replace(call: &Call<'_>, request: AlterConfigsRequest) -> Al
     let mut responses = Vec::new();
     for resource in request.resources {
         let replace = |settings: &mut Settings| {
-            *settings = Settings::default();
+            settings.reset();
             resource.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))
         };
         let changed = change(

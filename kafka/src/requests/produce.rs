@@ -8,6 +8,7 @@ use kafka_protocol::messages::produce_response::*;
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
+use loglog_platform::clock::unix_ms;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Answer, Begun, Call, check_not_moved, each_of, why};
@@ -36,8 +37,16 @@ const SUMMARY_BYTES: usize = 64;
 struct Part {
     bytes: Bytes,
     inspected: Verdict<Inspected>,
-    /// Whether it goes into the log, and if so whether its topic is kept.
-    admitted: Verdict<bool>,
+    /// Whether it goes into the log.
+    admitted: Verdict<Admitted>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Admitted {
+    /// Whether the batch counts as kept, as it can in version 1.
+    is_kept: bool,
+    /// It takes the place of the producer's timestamps.
+    append_time: Option<i64>,
 }
 
 /// The batches of one entry.
@@ -63,7 +72,10 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         for partition in topic.partition_data {
             let bytes = partition.records.unwrap_or_default();
             let inspected = inspect(&call, acks, &topic.name, bytes.clone()).await;
-            partitions.push((partition.index, Part { bytes, inspected, admitted: Ok(false) }));
+            partitions.push((
+                partition.index,
+                Part { bytes, inspected, admitted: Ok(Admitted::default()) },
+            ));
         }
         parts.push((topic.name.to_string(), partitions));
     }
@@ -131,8 +143,8 @@ fn check_transaction(call: &Call<'_>, batch: &Summary) -> Verdict {
     Ok(())
 }
 
-/// Whether the batch counts as kept, as it can in version 1, if its settings allow the batch.
-fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<bool> {
+/// Checks that the topic's settings allow the batch.
+fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<Admitted> {
     let state = &gateway.replica().state;
     let is_kept = state.topics.find(topic, index)?.1.is_kept && state.version() == 1;
     let settings = &state.topics.get(topic)?.settings;
@@ -148,6 +160,16 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
         InvalidRecord,
         "'{topic}' is compacted, so each record needs a key"
     );
+    let now = unix_ms().cast_signed();
+    let allowed = settings.timestamps(now);
+    for time in batch.timestamps.into_iter().flat_map(<[i64; 2]>::from) {
+        require!(
+            allowed.contains(&time),
+            InvalidTimestamp,
+            "a record has the timestamp {time}, and it is {now}: check the producer's clock, and \
+             message.timestamp.before.max.ms and .after.max.ms of '{topic}'"
+        );
+    }
     require!(
         !is_kept || gateway.kept_bytes.load(Relaxed) < KEPT_BYTES_MAX,
         PolicyViolation,
@@ -155,7 +177,7 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
          records or topics, or remove that setting",
         KEPT_BYTES_MAX >> 20
     );
-    Ok(is_kept)
+    Ok(Admitted { is_kept, append_time: settings.has_append_time().then_some(now) })
 }
 
 /// Refuses all partitions or none. kafkajs repeats the whole request after a refusal, and shares its
@@ -207,7 +229,14 @@ async fn draft(
             if let (Err(_), Some(Err(stale))) = (&part.admitted, &fresh) {
                 part.admitted = Err(stale.clone());
             }
-            let Ok(is_kept) = part.admitted else { continue };
+            let Ok(Admitted { is_kept, append_time }) = part.admitted else { continue };
+            let (bytes, summary) = match append_time {
+                Some(time) => (
+                    records::with_append_time(&bytes, time),
+                    Summary { timestamp_max: time, ..batch.summary },
+                ),
+                None => (bytes, batch.summary),
+            };
             if is_kept {
                 gateway.kept_bytes.fetch_add(bytes.len() as u64, Relaxed);
             }
@@ -221,7 +250,7 @@ async fn draft(
             draft.batches.push(Produced {
                 topic: topic.clone(),
                 partition: *index,
-                batch: batch.summary,
+                batch: summary,
             });
             draft.data.push(bytes);
         }
@@ -269,6 +298,7 @@ fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) ->
             .map(|it| message!(BatchIndexAndErrorMessage { batch_index: *it }))
             .collect();
         let may_know = call.permissions.has(Right::Append, Kind::Topic, topic);
+        let append_time = part.admitted.as_ref().ok().and_then(|it| it.append_time);
         let verdict = part.inspected.and(part.admitted).and_then(|_| next());
         let found = call.session.gateway.replica().find(topic, index);
         message!(PartitionProduceResponse {
@@ -276,6 +306,7 @@ fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) ->
             error_code: call.code(&verdict),
             error_message: why(&verdict),
             record_errors: record_errors,
+            log_append_time_ms: append_time.filter(|_| verdict.is_ok()).unwrap_or(-1),
             base_offset: verdict.unwrap_or(-1),
             log_start_offset: found
                 .ok()

@@ -16,7 +16,7 @@ use super::{Call, distinct, each_of, text, why};
 use crate::command::Command;
 use crate::error::{Verdict, require};
 use crate::limits::PARTITIONS_MAX;
-use crate::state::topics::Topics;
+use crate::state::topics::{Topics, check_not_internal};
 
 /// In the place of a number of partitions it means the default, and in that of an offset the end.
 const UNSPECIFIED: i32 = -1;
@@ -54,7 +54,12 @@ async fn create_one(
         (number, _) => number,
     };
     gateway.replica().state.topics.check_new(&name, partitions)?;
+    check_not_internal(&name)?;
     let mut settings = call.session.service.new_topics.settings.clone();
+    settings.set_replicas(match topic.assignments.first() {
+        Some(first) => first.broker_ids.len().try_into().unwrap_or(i64::MAX),
+        None => topic.replication_factor.into(),
+    })?;
     topic.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))?;
     let configs = settings.all().map(|(name, value, is_set)| {
         message!(CreatableTopicConfigs {
@@ -65,7 +70,7 @@ async fn create_one(
     });
     let mut result = message!(CreatableTopicResult {
         num_partitions: partitions,
-        replication_factor: 1,
+        replication_factor: settings.replicas().into(),
         configs: Some(configs.collect())
     });
     if !only_validates {

@@ -90,6 +90,17 @@ pub(crate) fn check_name(name: &str) -> Verdict {
     Ok(())
 }
 
+/// Lag monitors would take an empty topic of such a name for the real one. Apply does not check
+/// this, since earlier releases have created some.
+pub(crate) fn check_not_internal(name: &str) -> Verdict {
+    require!(
+        !["__consumer_offsets", "__transaction_state", "__share_group_state"].contains(&name),
+        InvalidTopicException,
+        "there is no topic '{name}' here: ask for offsets and transactions with an admin client"
+    );
+    Ok(())
+}
+
 impl Topics {
     pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
         [&mut self.topics, &mut self.partitions]
