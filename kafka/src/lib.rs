@@ -71,6 +71,8 @@ mod formats_test;
 #[cfg(test)]
 mod groups_test;
 #[cfg(test)]
+mod inspection_test;
+#[cfg(test)]
 mod outages_test;
 #[cfg(test)]
 mod permissions_test;

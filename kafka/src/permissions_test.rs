@@ -21,14 +21,22 @@ fn codes(response: &impl std::fmt::Debug) -> Vec<i16> {
 /// The refusal of a sample with foreign names. `None` if it names nothing, or nothing of the log.
 const fn refusal(key: ApiKey) -> Option<Code> {
     match key {
-        ApiVersions | SaslHandshake | SaslAuthenticate | FindCoordinator | DescribeCluster
-        | ListGroups | DescribeAcls => None,
+        ApiVersions
+        | SaslHandshake
+        | SaslAuthenticate
+        | FindCoordinator
+        | DescribeCluster
+        | ListGroups
+        | DescribeAcls
+        | DescribeLogDirs
+        | ListTransactions
+        | ListPartitionReassignments
+        | DescribeClientQuotas => None,
         CreateAcls | DeleteAcls => Some(Code::ClusterAuthorizationFailed),
         JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
         | OffsetDelete | DescribeGroups | DeleteGroups => Some(Group),
-        InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn => {
-            Some(Transaction)
-        }
+        InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn
+        | DescribeTransactions => Some(Transaction),
         _ => Some(Topic),
     }
 }

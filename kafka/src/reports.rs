@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use loglog_gateway::blocks::{Block, Row, Sequence};
+use loglog_gateway::blocks::{Block, Row};
 use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::Right;
 use serde::Serialize;
@@ -75,15 +75,21 @@ impl Place {
     }
 }
 
+/// The bytes of a partition's batches.
+pub(crate) fn bytes(replica: &Replica, id: PartitionId) -> u64 {
+    replica.state.sequences.get(id).map_or(0, |it| {
+        it.loose_bytes() + it.blocks(0).map(|it| u64::from(it.summary.body_bytes)).sum::<u64>()
+    })
+}
+
 pub(crate) fn topic(replica: &Replica, name: &str, topic: &Topic) -> TopicReport {
     let bounds = topic.partition_ids().filter_map(|id| replica.bounds_of(id));
     let set = topic.settings.all().filter(|(.., is_set)| *is_set);
     let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
     let blocks = || sequences().flat_map(|it| it.blocks(0));
     let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
-    let loose_bytes: u64 = sequences().map(Sequence::loose_bytes).sum();
     TopicReport {
-        bytes: loose_bytes + blocks().map(|it| u64::from(it.summary.body_bytes)).sum::<u64>(),
+        bytes: topic.partition_ids().map(|id| bytes(replica, id)).sum(),
         oldest_log_offset: blocks().map(Block::extent).chain(pointers).map(|it| it.start).min(),
         name: name.to_owned(),
         partitions: topic.partitions,

@@ -32,7 +32,10 @@ const fn needs(key: ApiKey) -> &'static [(&'static str, Code)] {
         ApiVersions | SaslHandshake | SaslAuthenticate => &[],
         Metadata | FindCoordinator | DescribeCluster | DescribeConfigs => &[],
         DescribeAcls | CreateAcls | DeleteAcls => &[],
-        Fetch | ListOffsets => &[("read", Topic)],
+        DescribeLogDirs | ListPartitionReassignments | DescribeClientQuotas => &[],
+        // Either `read` or `append` shows a transactional id.
+        ListTransactions | DescribeTransactions => &[],
+        Fetch | ListOffsets | DescribeProducers => &[("read", Topic)],
         Produce | CreateTopics | CreatePartitions => &[("append", Topic)],
         DeleteTopics | DeleteRecords | IncrementalAlterConfigs => &[("trim", Topic)],
         AlterConfigs => &[("manage", Topic)],
@@ -62,6 +65,7 @@ fn every_offered_version_succeeds_with_just_its_permission() {
                 continue;
             }
             DescribeAcls => "User:limited",
+            DescribeTransactions => "Ongoing",
             Produce => "base_offset: 3",
             Fetch => "early",
             ListOffsets => "timestamp: 1000, offset: 1",
@@ -70,7 +74,7 @@ fn every_offered_version_succeeds_with_just_its_permission() {
             OffsetFetch => "committed_offset: 2",
             JoinGroup => "generation_id: 2",
             SyncGroup | DescribeGroups => "share",
-            ListGroups => &scene.name,
+            ListGroups | ListTransactions | DescribeLogDirs => &scene.name,
             DeleteRecords => "low_watermark: 1",
             InitProducerId => "producer_epoch: 1",
             EndTxn if version >= 5 => "producer_epoch: 1",

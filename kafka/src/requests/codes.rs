@@ -10,9 +10,8 @@ const fn subject(key: ApiKey) -> Kind {
     match key {
         JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
         | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Kind::Group,
-        InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn => {
-            Kind::Transaction
-        }
+        InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn
+        | ListTransactions | DescribeTransactions => Kind::Transaction,
         _ => Kind::Topic,
     }
 }
@@ -46,7 +45,7 @@ pub(super) const fn as_understood(key: ApiKey, version: i16, code: Code) -> Code
 const fn as_repeated(key: ApiKey, code: Code) -> Code {
     use Code::{BrokerNotAvailable as Elsewhere, NotEnoughReplicas as NoLog};
     match (key, subject(key), code) {
-        (Fetch | ListOffsets, ..)
+        (Fetch | ListOffsets | DescribeProducers, ..)
         | (Produce, _, Elsewhere)
         | (DeleteRecords, _, Elsewhere | NoLog) => Code::NotLeaderOrFollower,
         (Produce, ..) => code,

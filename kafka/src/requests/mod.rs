@@ -18,6 +18,7 @@ mod decode;
 mod fetch;
 mod fetch_answer;
 mod group_care;
+mod inspection;
 pub(crate) mod list_offsets;
 mod login;
 mod membership;
@@ -81,12 +82,18 @@ const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     DeleteAcls 1..=3,
     DescribeConfigs 1..=4,
     AlterConfigs 0..=2,
+    DescribeLogDirs 1..=4,
     SaslAuthenticate 0..=2,
     CreatePartitions 0..=3,
     DeleteGroups 0..=2,
     IncrementalAlterConfigs 0..=1,
+    ListPartitionReassignments 0..=0,
     OffsetDelete 0..=0,
+    DescribeClientQuotas 0..=1,
     DescribeCluster 0..=1,
+    DescribeProducers 0..=0,
+    DescribeTransactions 0..=0,
+    ListTransactions 0..=1,
 };
 
 pub(crate) struct Begun<'a> {
@@ -196,6 +203,12 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::DescribeConfigs => by!(configs::describe),
         ApiKey::AlterConfigs => by!(configs::replace),
         ApiKey::IncrementalAlterConfigs => by!(configs::edit),
+        ApiKey::DescribeLogDirs => by!(inspection::log_dirs),
+        ApiKey::DescribeProducers => by!(inspection::producers),
+        ApiKey::ListTransactions => by!(inspection::list_transactions),
+        ApiKey::DescribeTransactions => by!(inspection::describe_transactions),
+        ApiKey::ListPartitionReassignments => by!(inspection::reassignments),
+        ApiKey::DescribeClientQuotas => by!(inspection::quotas),
         ApiKey::DescribeAcls => by!(acls::describe),
         ApiKey::CreateAcls => by!(acls::create),
         ApiKey::DeleteAcls => by!(acls::delete),

@@ -14,7 +14,7 @@ mod offsets;
 mod producers;
 pub(crate) mod table;
 pub(crate) mod topics;
-mod transactions;
+pub(crate) mod transactions;
 
 use loglog_gateway::blocks::Sequences;
 

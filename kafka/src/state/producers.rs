@@ -38,6 +38,15 @@ struct Remembered {
     crc: u32,
 }
 
+/// Where a producer stands in a partition.
+pub(crate) struct LastBatch {
+    pub(crate) producer: ProducerEpoch,
+    /// That of its last record.
+    pub(crate) sequence: i32,
+    /// The entry of the producer's last use, in any partition.
+    pub(crate) used_at: u64,
+}
+
 impl Default for Producers {
     fn default() -> Self {
         Self { producers: Table::new(b'I'), sequences: Table::new(b'S') }
@@ -62,6 +71,15 @@ impl Producers {
     /// Each producer, and the entry of its last use.
     pub(crate) fn uses(&self) -> impl Iterator<Item = (i64, u64)> {
         self.producers.iter().map(|(id, it)| (*id, it.used_at))
+    }
+
+    pub(crate) fn last_batches(&self) -> impl Iterator<Item = (PartitionId, LastBatch)> {
+        self.sequences.iter().filter_map(|(&(id, partition), Sequences { epoch, batches })| {
+            let (last, used_at) = (batches.last()?, self.producers.get(&id)?.used_at);
+            let sequence = last.sequence.wrapping_add(last.count - 1) & i32::MAX;
+            let producer = ProducerEpoch { id, epoch: *epoch };
+            Some((partition, LastBatch { producer, sequence, used_at }))
+        })
     }
 
     pub(super) fn knows(&self, id: i64) -> bool {

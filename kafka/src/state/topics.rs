@@ -54,7 +54,12 @@ impl Topic {
 impl Partition {
     /// Whether the producer's open transaction began here at `offset` or before.
     pub(super) fn is_open_at(&self, producer: i64, offset: i64) -> bool {
-        self.open.get(&producer).is_some_and(|first| *first <= offset)
+        self.open_from(producer).is_some_and(|first| first <= offset)
+    }
+
+    /// The first offset of the producer's open transaction.
+    pub(crate) fn open_from(&self, producer: i64) -> Option<i64> {
+        self.open.get(&producer).copied()
     }
 
     /// All transactions before this offset are decided.

@@ -67,6 +67,16 @@ impl Default for Transactions {
 }
 
 impl Holder {
+    /// Whether its last transaction was committed. After an abort in version 1 that is not known.
+    pub(crate) const fn last_decision(&self) -> Option<bool> {
+        match self.previous {
+            _ if self.has_committed => Some(true),
+            Some((_, Raise::End { commits })) => Some(commits),
+            Some((_, Raise::TimeOut)) => Some(false),
+            _ => None,
+        }
+    }
+
     fn raised_from(&self, producer: ProducerEpoch) -> Option<Raise> {
         self.previous.filter(|(previous, _)| *previous == producer).map(|(_, why)| why)
     }
@@ -80,6 +90,16 @@ impl Transactions {
     /// Each open transaction's producer, and the entry that began it.
     pub(crate) fn all_open(&self) -> impl Iterator<Item = (i64, &Holder, u64)> {
         self.open.iter().filter_map(|(id, open)| Some((*id, self.holders.get(id)?, open.began_at)))
+    }
+
+    /// Each transactional id's producer.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (i64, &Holder)> {
+        self.holders.iter().map(|(id, holder)| (*id, holder))
+    }
+
+    /// The entry that began a producer's open transaction, and its partitions.
+    pub(crate) fn open_of(&self, producer: i64) -> Option<(u64, &BTreeSet<PartitionId>)> {
+        self.open.get(&producer).map(|open| (open.began_at, &open.partitions))
     }
 
     pub(super) fn knows(&self, name: &str) -> bool {
@@ -121,7 +141,7 @@ impl Transactions {
         self.open.get(&producer).is_some_and(|open| open.partitions.contains(&id))
     }
 
-    fn holder(&self, name: &str) -> Verdict<(ProducerEpoch, &Holder)> {
+    pub(crate) fn holder(&self, name: &str) -> Verdict<(ProducerEpoch, &Holder)> {
         let found = self.ids.get(name).and_then(|id| self.holders.get_key_value(id));
         let (&id, holder) = found.ok_or(Code::InvalidProducerIdMapping)?;
         Ok((ProducerEpoch { id, epoch: holder.epoch }, holder))

@@ -259,6 +259,21 @@ impl Scene {
                     make!(Resource { resource_type: 2_i8, resource_name: name, configs: configs });
                 of!(IncrementalAlterConfigsRequest { resources: [topic] })
             }
+            ApiKey::DescribeLogDirs => of!(DescribeLogDirsRequest { topics: None }),
+            ApiKey::DescribeProducers => {
+                use describe_producers_request::TopicRequest as Topic;
+                of!(DescribeProducersRequest {
+                    topics: [make!(Topic { name: name, partition_indexes: [1] })]
+                })
+            }
+            ApiKey::ListTransactions => sample(version, ListTransactionsRequest::default()),
+            ApiKey::DescribeTransactions => {
+                of!(DescribeTransactionsRequest { transactional_ids: [TransactionalId(name)] })
+            }
+            ApiKey::ListPartitionReassignments => {
+                sample(version, ListPartitionReassignmentsRequest::default())
+            }
+            ApiKey::DescribeClientQuotas => sample(version, DescribeClientQuotasRequest::default()),
             ApiKey::DescribeAcls => of!(DescribeAclsRequest {
                 resource_type_filter: 1_i8,
                 resource_name_filter: None,

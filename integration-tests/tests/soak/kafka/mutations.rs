@@ -15,7 +15,7 @@ use crate::kit::kafka::wire::{Codec, Connection, HEADER, batch, encode, make, re
 
 const CLIENTS: usize = 32;
 /// Requests wear a scene out, so a client tries only a few kinds on each.
-const KINDS_PER_ROUND: usize = 6;
+const KINDS_PER_ROUND: usize = 7;
 const REQUESTS_PER_ROUND: usize = 400;
 /// A Fetch may wait for long, and `acks=0` gets no answer.
 const PATIENCE: Duration = Duration::from_millis(200);
