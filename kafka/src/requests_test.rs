@@ -170,7 +170,9 @@ fn a_bad_request_closes_its_connection_and_the_log_says_why() {
     let unanswered = scene.produce(9, batch([record("k", "v")])).with_acks(0);
     let too_long = u32::try_from(REQUEST_BYTES_MAX + 1).unwrap().to_be_bytes();
     for (next, (bytes, cause)) in (3..).zip([
-        (headed([0, 0, 0, 2]), "Produce version 2 of client 'tester': only versions 3 to 12"),
+        (headed([0, 0, 0, 2]), "Produce version 2 of client 'tester': it has records from before"),
+        (headed([0, 8, 0xff, 0xff]), "only versions 0 to 8"),
+        (headed([0, 8, 0, 1]), "OffsetCommit version 1 of client 'tester': it is malformed"),
         (headed([0, 38, 0, 1]), "CreateDelegationToken version 1 of client 'tester': this request"),
         (headed([3, 0, 0, 0]), "request 768 of client 'tester' is not known"),
         (with_length(&[]), "a request has no header"),

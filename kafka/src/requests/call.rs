@@ -11,8 +11,8 @@ use loglog_ingress::limits::kafka::{OWN_BYTES, OWN_FIELDS};
 use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::Right;
 
-use super::codes;
 use super::decode::decode;
+use super::{codes, older};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::COMMAND_BYTES_MAX;
 use crate::session::{Close, Session};
@@ -21,6 +21,8 @@ pub(super) struct Call<'a> {
     pub(super) session: &'a Session,
     pub(super) key: ApiKey,
     pub(super) version: i16,
+    /// The version that the client has sent, if the request was [rewritten](older).
+    pub(super) older: Option<i16>,
     pub(super) correlation: i32,
     /// The start of its `client.id`.
     pub(super) client: String,
@@ -44,7 +46,13 @@ pub(crate) struct Answer {
 
 impl Display for Call<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} version {} of client '{}'", self.key, self.version, self.client)
+        write!(
+            f,
+            "{:?} version {} of client '{}'",
+            self.key,
+            self.older.unwrap_or(self.version),
+            self.client
+        )
     }
 }
 
@@ -139,6 +147,12 @@ impl Call<'_> {
         let mut bytes = self.header(length);
         bytes.reserve(length);
         response.encode(&mut bytes, self.version).map_err(failed)?;
+        if let Some(version) = self.older {
+            let body = older::answer(self.key, version, &bytes[bytes.len() - length..]);
+            let body = body.ok_or_else(|| self.close("its answer cannot be rewritten"))?;
+            bytes = self.header(body.len());
+            bytes.extend_from_slice(&body);
+        }
         // A closed connection makes the client look for another gateway.
         let gateway = &self.session.gateway;
         let is_last = self.repeats_here.load(Relaxed)

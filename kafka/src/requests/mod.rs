@@ -23,6 +23,7 @@ pub(crate) mod list_offsets;
 mod login;
 mod membership;
 mod offsets;
+mod older;
 mod produce;
 mod topics;
 mod transactions;
@@ -56,10 +57,10 @@ macro_rules! offered {
 const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     Produce 3..=12,
     Fetch 4..=12,
-    ListOffsets 1..=7,
+    ListOffsets 0..=7,
     Metadata 0..=12,
-    OffsetCommit 2..=8,
-    OffsetFetch 1..=7,
+    OffsetCommit 0..=8,
+    OffsetFetch 0..=7,
     FindCoordinator 0..=3,
     JoinGroup 0..=7,
     Heartbeat 0..=4,
@@ -69,8 +70,8 @@ const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     ListGroups 0..=4,
     SaslHandshake 0..=1,
     ApiVersions 0..=4,
-    CreateTopics 2..=7,
-    DeleteTopics 1..=5,
+    CreateTopics 0..=7,
+    DeleteTopics 0..=5,
     DeleteRecords 0..=2,
     InitProducerId 0..=4,
     AddPartitionsToTxn 0..=3,
@@ -80,9 +81,9 @@ const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
     DescribeAcls 1..=3,
     CreateAcls 1..=3,
     DeleteAcls 1..=3,
-    DescribeConfigs 1..=4,
+    DescribeConfigs 0..=4,
     AlterConfigs 0..=2,
-    DescribeLogDirs 1..=4,
+    DescribeLogDirs 0..=4,
     SaslAuthenticate 0..=2,
     CreatePartitions 0..=3,
     DeleteGroups 0..=2,
@@ -124,6 +125,12 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
     session.service.metrics.requests.get_or_create(&[("request", name)]).inc();
     match call.key {
         ApiKey::ApiVersions => return login::versions(call, versions).map(Begun::answered),
+        ApiKey::Produce | ApiKey::Fetch if call.version < *versions.start() => {
+            return Err(call.close(
+                "it has records from before Kafka 0.11. Set the client to a later Kafka: Sarama's \
+                 Config.Version, kafka-python's api_version, librdkafka's api.version.request=true",
+            ));
+        }
         _ if !versions.contains(&call.version) => {
             let (first, last) = (versions.start(), versions.end());
             return Err(call.close(format!("only versions {first} to {last} are supported")));
@@ -138,6 +145,12 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
         || call.close("show a known certificate, or a token with SASL/PLAIN, or use SCRAM");
     (call.name, call.permissions) = session.caller().ok_or_else(unknown)?;
     session.note_use();
+    let oldest_known = call.key.valid_versions().min;
+    if call.version < oldest_known {
+        let rewritten = older::request(call.key, call.version, &frame);
+        frame = rewritten.ok_or_else(|| call.close("it is malformed"))?.into();
+        call.older = Some(std::mem::replace(&mut call.version, oldest_known));
+    }
     match call.key {
         ApiKey::Produce => produce::begin(call, frame).await,
         _ => route(call, frame),
@@ -163,7 +176,18 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
     let (correlation, name, permissions) =
         (header.correlation_id, String::new(), Rights::NONE.into());
     let (bytes, repeats_here) = (frame.len(), AtomicBool::new(false));
-    Ok(Call { session, key, version, correlation, client, name, permissions, bytes, repeats_here })
+    Ok(Call {
+        session,
+        key,
+        version,
+        older: None,
+        correlation,
+        client,
+        name,
+        permissions,
+        bytes,
+        repeats_here,
+    })
 }
 
 fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {

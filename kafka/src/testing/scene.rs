@@ -29,13 +29,13 @@ fn sample<R: Request<Response: Debug>>(version: i16, request: R) -> Sample {
     Sample { request: encode(version, &request), describe }
 }
 
-/// Each request and version that the gateway announces and means.
+/// Each request and version that the gateway announces, and that the library can write.
 pub(crate) fn offered(connection: &mut Connection) -> Vec<(ApiKey, i16)> {
     let keys = connection.ask(0, &ApiVersionsRequest::default()).api_keys;
     let all = keys.iter().flat_map(|it| {
         (it.min_version..=it.max_version).map(|version| (it.api_key.try_into().unwrap(), version))
     });
-    all.filter(|it| !matches!(it, (ApiKey::Produce, ..3))).collect()
+    all.filter(|(key, version): &(ApiKey, _)| *version >= key.valid_versions().min).collect()
 }
 
 pub(crate) fn login(token: &str) -> SaslAuthenticateRequest {
