@@ -1,5 +1,7 @@
 //! The steps of a login: PLAIN (RFC 4616) and SCRAM (RFC 5802).
 
+use std::time::Duration;
+
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use loglog_gateway::{Gate, Secret};
 use loglog_ingress::limits::kafka::OWN_BYTES;
@@ -10,10 +12,10 @@ use crate::error::{Code, Refusal, Verdict};
 const PLAIN: &str = "PLAIN";
 pub(crate) const MECHANISMS: [&str; 3] =
     [PLAIN, Mechanism::Sha256.name(), Mechanism::Sha512.name()];
-pub(crate) const NO_TOKEN: &str =
+const NO_TOKEN: &str =
     "the password is no token of the gateway's access file: see `loglog certs token`";
-pub(crate) const NO_PASSWORD: &str =
-    "the name and password are not in the gateway's access file: see `loglog certs scram`";
+/// Slows down the guessing of passwords, as much as Kafka does.
+pub(crate) const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 
 /// The message that the client must send next.
 #[derive(Default)]
@@ -39,8 +41,22 @@ pub(crate) enum Next {
     Shown(Secret),
 }
 
-pub(crate) fn failed(why: &str) -> Refusal {
+fn failed(why: &str) -> Refusal {
     Refusal::new(Code::SaslAuthenticationFailed, why)
+}
+
+fn no_password(client: &str) -> Refusal {
+    failed(&format!(
+        "'{client:.100}' has no such password in the access file: see `loglog certs scram`"
+    ))
+}
+
+/// The refusal if the access file does not know a secret.
+pub(crate) fn unknown(secret: &Secret) -> Refusal {
+    match secret {
+        Secret::Token(_) => failed(NO_TOKEN),
+        Secret::Password { client, .. } => no_password(client),
+    }
 }
 
 fn malformed() -> Refusal {
@@ -73,7 +89,8 @@ impl Awaited {
             Self::Name(mechanism) => {
                 let hello = message.and_then(Hello::parse).ok_or_else(malformed)?;
                 let verifier = gate.verifier(&hello.client, mechanism);
-                Ok(hello.challenge(verifier.ok_or_else(|| failed(NO_PASSWORD))?))
+                let verifier = verifier.ok_or_else(|| no_password(&hello.client))?;
+                Ok(hello.challenge(verifier))
             }
             Self::Proof(challenge) => challenge.check(message.ok_or_else(malformed)?),
         }
@@ -123,7 +140,7 @@ impl Challenge {
     fn check(self, message: &str) -> Verdict<(String, Next)> {
         let (signed, proof) = self.split(message).ok_or_else(malformed)?;
         let signature = self.verifier.verify(&format!("{},{signed}", self.exchange), &proof);
-        let signature = BASE64_STANDARD.encode(signature.ok_or_else(|| failed(NO_PASSWORD))?);
+        let signature = BASE64_STANDARD.encode(signature.ok_or_else(|| no_password(&self.client))?);
         let secret = Secret::Password { client: self.client, verifier: self.verifier };
         Ok((format!("v={signature}"), Next::Shown(secret)))
     }

@@ -250,19 +250,24 @@ impl Session {
     }
 
     /// Answers a message of the login. After a refusal the connection must end.
-    pub(crate) fn log_in(&self, message: &[u8]) -> Verdict<String> {
+    pub(crate) async fn log_in(&self, message: &[u8]) -> Verdict<String> {
+        let answer = self.answer_login(message);
+        if answer.is_err() {
+            sleep(sasl::REFUSAL_DELAY).await;
+        }
+        answer
+    }
+
+    fn answer_login(&self, message: &[u8]) -> Verdict<String> {
         let awaited = std::mem::take(&mut self.memory.lock().login);
         let (answer, next) = awaited.take(message, &self.entrance.gate)?;
         match next {
             Next::Awaits(awaited) => self.memory.lock().login = awaited,
             Next::Shown(secret) => {
-                let why = match secret {
-                    Secret::Token(_) => sasl::NO_TOKEN,
-                    Secret::Password { .. } => sasl::NO_PASSWORD,
-                };
+                let refusal = sasl::unknown(&secret);
                 self.memory.lock().secret = Some(secret);
                 self.begin_login(Awaited::default(), false);
-                self.caller().ok_or_else(|| sasl::failed(why))?;
+                self.caller().ok_or(refusal)?;
             }
         }
         Ok(answer)

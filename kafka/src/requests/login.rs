@@ -59,7 +59,7 @@ pub(super) async fn handshake(call: &Call<'_>, body: &Bytes) -> Result<Answer, C
 
 pub(super) async fn authenticate(call: &Call<'_>, body: &Bytes) -> Result<Answer, Close> {
     let (request, _permit) = call.decode::<SaslAuthenticateRequest>(body).await?;
-    let verdict = call.session.log_in(&request.auth_bytes);
+    let verdict = call.session.log_in(&request.auth_bytes).await;
     let response = message!(SaslAuthenticateResponse {
         error_code: call.code(&verdict),
         error_message: why(&verdict),
@@ -69,8 +69,8 @@ pub(super) async fn authenticate(call: &Call<'_>, body: &Bytes) -> Result<Answer
 }
 
 /// After version 0 of the handshake, messages have only a length, and no room for an error.
-pub(super) fn bare(session: &Session, message: &[u8]) -> Result<Answer, Close> {
-    let answer = session.log_in(message).map_err(Close::because)?;
+pub(super) async fn bare(session: &Session, message: &[u8]) -> Result<Answer, Close> {
+    let answer = session.log_in(message).await.map_err(Close::because)?;
     let mut frame = BytesMut::new();
     frame.put_uint(answer.len() as u64, 4);
     frame.put(answer.as_bytes());

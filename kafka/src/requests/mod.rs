@@ -116,7 +116,7 @@ impl<'a> Begun<'a> {
 
 pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'_>, Close> {
     if session.is_login_bare() {
-        return login::bare(session, &frame).map(Begun::answered);
+        return login::bare(session, &frame).await.map(Begun::answered);
     }
     let mut call = read_header(session, &mut frame)?;
     let Some((_, name, versions)) = OFFERED.iter().find(|it| it.0 == call.key) else {
