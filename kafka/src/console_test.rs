@@ -33,7 +33,7 @@ fn ask_as(served: &Served, rights: Rights, request: &str) -> Value {
     }
 }
 
-fn ask(served: &Served, request: &str) -> Value {
+pub(crate) fn ask(served: &Served, request: &str) -> Value {
     ask_as(served, Rights::ALL, request)
 }
 

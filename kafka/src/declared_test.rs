@@ -5,8 +5,11 @@ use kafka_protocol::messages::create_topics_request::CreatableTopicConfig;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::*;
 use kafka_protocol::records::Record;
+use loglog_client::MemoryLog;
 use loglog_platform::clock::unix_ms;
 
+use crate::Options;
+use crate::console_test::ask;
 use crate::error::Code;
 use crate::records::{Batch, with_append_time};
 use crate::testing::scene::Scene;
@@ -118,6 +121,23 @@ fn a_topic_shows_the_replicas_that_were_asked_for_and_only_living_ones_in_sync()
     assert!(shows(&[1], &[2, 3]));
     let _others = [first.beside(2), first.beside(7)];
     until("all are in sync", || shows(&[1, 2, 7], &[]));
+}
+
+#[test]
+fn an_operator_sets_the_replicas_of_old_topics_and_their_default() {
+    let options = Options { topic_default: vec!["replicas=3".into()], ..Options::default() };
+    let served = Served::start_on(MemoryLog::new(), options);
+    let (mut client, mut single) = (served.connect("all"), Scene::named("single").create("delete"));
+    single.topics[0].replication_factor = 1;
+    client.ask(7, &single);
+    let mut shown = |name| metadata(&mut client, name).partitions[0].replica_nodes.len();
+    assert_eq!([shown("on-first-use"), shown("single")], [3, 1]);
+    assert_eq!(
+        ask(&served, "POST /topics/set?name=single&set=replicas=2")["settings"]["replicas"],
+        "2"
+    );
+    assert_eq!(ask(&served, "POST /topics/set?name=single&set=replicas=0"), 400);
+    assert_eq!(shown("single"), 2);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use loglog_ingress::rights::Right;
 use serde::Serialize;
 
 use crate::replica::{Bounds, Replica};
+use crate::settings::REPLICAS;
 use crate::state::group::Group;
 use crate::state::topics::{PartitionId, Topic};
 
@@ -85,6 +86,8 @@ pub(crate) fn bytes(replica: &Replica, id: PartitionId) -> u64 {
 pub(crate) fn topic(replica: &Replica, name: &str, topic: &Topic) -> TopicReport {
     let bounds = topic.partition_ids().filter_map(|id| replica.bounds_of(id));
     let set = topic.settings.all().filter(|(.., is_set)| *is_set);
+    let replicas = Some(topic.settings.replicas()).filter(|it| *it > 1);
+    let replicas = replicas.map(|it| (REPLICAS.to_owned(), it.to_string()));
     let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
     let blocks = || sequences().flat_map(|it| it.blocks(0));
     let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
@@ -95,7 +98,10 @@ pub(crate) fn topic(replica: &Replica, name: &str, topic: &Topic) -> TopicReport
         partitions: topic.partitions,
         offsets: bounds.map(|it| it.end.abs_diff(it.start)).sum(),
         kept: topic.settings.is_kept(),
-        settings: set.map(|(name, value, _)| (name.to_owned(), value.to_owned())).collect(),
+        settings: set
+            .map(|(name, value, _)| (name.to_owned(), value.to_owned()))
+            .chain(replicas)
+            .collect(),
     }
 }
 

@@ -27,8 +27,8 @@ const TIME_BEFORE_MS: &str = "message.timestamp.before.max.ms";
 /// Kafka 3 has it for whichever of the two before is not set.
 const TIME_DIFFERENCE_MS: &str = "message.timestamp.difference.max.ms";
 const APPEND_TIME: &str = "LogAppendTime";
-/// It is stored among the settings, but clients can neither list nor change it.
-const REPLICAS: &str = "replicas";
+/// It is stored among the settings, but only operators see and change it as one.
+pub(crate) const REPLICAS: &str = "replicas";
 
 #[derive(Clone, Copy)]
 enum Allowed {
@@ -43,7 +43,8 @@ enum Allowed {
 /// Each setting with its default.
 const KNOWN: [(&str, &str, Allowed); 35] = [
     (POLICY, "delete", Allowed::Policies),
-    // Not -1: a tool that copies a topic's settings would make the copy outlive the nodes' retention.
+    // Not -1: a tool that copies a topic's settings would make the copy outlive the nodes'
+    // retention.
     (RETENTION_MS, NO_LIMIT, Allowed::From(-1)),
     (RETENTION_BYTES, "-1", Allowed::From(-1)),
     (BATCH_BYTES, "1048588", Allowed::From(0)),
@@ -86,11 +87,7 @@ pub(crate) struct Settings(BTreeMap<String, String>);
 
 impl fmt::Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let each = self
-            .0
-            .iter()
-            .filter(|(name, _)| *name != REPLICAS)
-            .map(|(name, value)| format!("{name}={}", value.escape_debug()));
+        let each = self.0.iter().map(|(name, value)| format!("{name}={}", value.escape_debug()));
         f.write_str(&each.collect::<Vec<_>>().join(" "))
     }
 }
@@ -146,16 +143,18 @@ impl Settings {
         self.0.retain(|name, _| name == REPLICAS);
     }
 
-    /// Any number below 2 means the default.
+    /// A number below 1 changes nothing.
     pub(crate) fn set_replicas(&mut self, count: i64) -> Verdict {
         require!(
             count <= REPLICAS_MAX.into(),
             InvalidReplicationFactor,
             "ask for at most {REPLICAS_MAX} replicas: every node has every record anyway"
         );
-        if count > 1 {
-            self.0.insert(REPLICAS.to_owned(), count.to_string());
-        }
+        match count {
+            ..1 => None,
+            1 => self.0.remove(REPLICAS),
+            2.. => self.0.insert(REPLICAS.to_owned(), count.to_string()),
+        };
         Ok(())
     }
 
@@ -169,7 +168,15 @@ impl Settings {
         let wrong = || format!("write a setting as name=value, and not as '{text:.100}'");
         let (name, value) =
             text.split_once('=').ok_or_else(|| Refusal::new(Code::InvalidConfig, wrong()))?;
-        self.set(name.trim(), Some(value).filter(|it| !it.trim().is_empty()))
+        match (name.trim(), Some(value.trim()).filter(|it| !it.is_empty())) {
+            (REPLICAS, value) => {
+                let count = value.unwrap_or("1").parse().ok().filter(|it| *it > 0);
+                let wrong =
+                    || Refusal::new(Code::InvalidConfig, "replicas must be a number from 1 on");
+                self.set_replicas(count.ok_or_else(wrong)?)
+            }
+            (name, value) => self.set(name, value),
+        }
     }
 
     /// Adds the items of `change` to a setting that is a list, or removes them.
@@ -281,7 +288,8 @@ impl Settings {
     }
 
     /// In version 1: the age from which a tombstone may go. The value that it deletes stays until
-    /// the tombstone can be compacted, and whoever has read that value must still find the tombstone.
+    /// the tombstone can be compacted, and whoever has read that value must still find the
+    /// tombstone.
     pub(crate) fn tombstone_ms(&self) -> u64 {
         self.at_least_default(TOMBSTONE_MS).saturating_add(self.compaction_lag_ms())
     }
@@ -313,6 +321,7 @@ impl Settings {
     pub(crate) fn only_shortens(&self, old: &Self) -> bool {
         let mut changes = self.all().filter(|(name, value, _)| *value != old.get(name));
         self.shortens(old)
+            && self.replicas() == old.replicas()
             && changes.all(|(name, value, _)| {
                 let mut single = old.clone();
                 single.set(name, Some(value)).is_ok() && single.shortens(old)

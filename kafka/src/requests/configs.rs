@@ -89,7 +89,7 @@ fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 9] {
     let new_topics = &call.session.service.new_topics;
     [
         ("auto.create.topics.enable", new_topics.on_first_use.to_string()),
-        ("default.replication.factor", 1.to_string()),
+        ("default.replication.factor", new_topics.settings.replicas().to_string()),
         ("delete.topic.enable", true.to_string()),
         ("group.max.session.timeout.ms", SESSION_MS.end().to_string()),
         ("group.min.session.timeout.ms", SESSION_MS.start().to_string()),
