@@ -121,7 +121,7 @@ impl Permissions {
             return self.rights.check_right(who, right).map_err(|it| it.message);
         }
         Err(format!(
-            "'{who}' lacks the permission {} = [\"{}:{name:.250}\"] in the access file",
+            "'{who}' lacks the permission {} = [\"{}:{name:.100}\"] in the access file",
             right.name(),
             kind.name()
         ))
@@ -131,7 +131,7 @@ impl Permissions {
     /// The client `who` does not [see](Self::sees_topic) the topic.
     pub fn check_sees_topic(&self, who: &impl Display, name: &str) -> Result<(), String> {
         let why =
-            || format!("'{who}' has no permission for \"topic:{name:.250}\" in the access file");
+            || format!("'{who}' has no permission for \"topic:{name:.100}\" in the access file");
         self.sees_topic(name).then_some(()).ok_or_else(why)
     }
 }

@@ -4,7 +4,6 @@ import io
 
 from case import Case, connect, exchange
 from cluster import Cluster
-
 from kafka.protocol.old import admin, commit, list_offsets
 
 UNKNOWN_TOPIC, ALREADY_EXISTS = 3, 36

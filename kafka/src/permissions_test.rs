@@ -5,6 +5,7 @@ use std::io::{Read as _, Write as _};
 use kafka_protocol::messages::ApiKey::*;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::*;
+use kafka_protocol::records::Record;
 
 use crate::error::Code::{
     self, GroupAuthorizationFailed as Group, TopicAuthorizationFailed as Topic,
@@ -139,6 +140,8 @@ fn own_names_in_a_request_open_no_way_to_others() {
     let refused = limited.ask(12, &joining(&secret));
     assert_eq!(codes(&refused), [Transaction.code()]);
     assert!(!format!("{refused:?}").contains("secret"));
+    let plain = Record { transactional: false, ..secret.in_transaction(record("k", "v")) };
+    assert_eq!(codes(&limited.ask(12, &own.produce(1, batch([plain])))), [Transaction.code()]);
     assert!(codes(&limited.ask(12, &joining(&own))).is_empty());
     assert_eq!(limited.ask(4, &own.init().with_transactional_id(None)).error_code, 0);
 

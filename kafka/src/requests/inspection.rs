@@ -12,7 +12,7 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use loglog_platform::clock::unix_ms;
 
-use super::{Call, distinct, text, why};
+use super::{Call, distinct, text};
 use crate::error::{Code, Verdict};
 use crate::reports;
 use crate::state::State;
@@ -88,10 +88,9 @@ pub(super) async fn producers(
         let ids = topic.partition_indexes.iter().flat_map(|index| find(&topic.name, *index));
         active.extend(ids.map(|id| (id, Vec::new())));
     }
-    for (id, last) in state.producers.last_batches() {
-        let Some(producers) = active.get_mut(&id) else { continue };
+    for (id, last) in state.producers.last_batches(active.keys().copied().collect()) {
         let open = state.topics.partitions().get(&id).and_then(|it| it.open_from(last.producer.id));
-        producers.push(message!(ProducerState {
+        active.entry(id).or_default().push(message!(ProducerState {
             producer_id: ProducerId(last.producer.id),
             producer_epoch: last.producer.epoch.into(),
             last_sequence: last.sequence,
@@ -106,7 +105,6 @@ pub(super) async fn producers(
             message!(PartitionResponse {
                 partition_index: *index,
                 error_code: call.code(&found),
-                error_message: why(&found),
                 active_producers: found.ok().and_then(|id| active.remove(&id)).unwrap_or_default()
             })
         });

@@ -42,6 +42,7 @@ use loglog_ingress::rights::Rights;
 use self::call::{Answer, Call};
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
+use crate::limits::COMMAND_BYTES_MAX;
 use crate::replica::Replica;
 use crate::session::{Close, Session};
 use crate::state::Outcome;
@@ -147,6 +148,9 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
     session.note_use();
     let oldest_known = call.key.valid_versions().min;
     if call.version < oldest_known {
+        if frame.len() > COMMAND_BYTES_MAX {
+            return Err(call.close(format!("it may have at most {COMMAND_BYTES_MAX} bytes")));
+        }
         let rewritten = older::request(call.key, call.version, &frame);
         frame = rewritten.ok_or_else(|| call.close("it is malformed"))?.into();
         call.older = Some(std::mem::replace(&mut call.version, oldest_known));

@@ -126,14 +126,17 @@ async fn inspect(call: &Call<'_>, acks: i16, topic: &str, bytes: Bytes) -> Verdi
     if is_quick { inspect() } else { call.session.asker().unpacking(inspect).await }
 }
 
-/// A batch joins the transaction of the producer that it names, whatever its request says.
+/// A batch acts as the producer that it names, whatever transactional id its request has.
 fn check_transaction(call: &Call<'_>, batch: &Summary) -> Verdict {
-    let producer = batch.producer.filter(|_| batch.is_transactional);
-    let Some(producer) = producer.filter(|_| !call.permissions.rights.has(Right::Append)) else {
+    let Some(producer) = batch.producer.filter(|_| !call.permissions.rights.has(Right::Append))
+    else {
         return Ok(());
     };
     let transactions = &call.session.gateway.replica().state.transactions;
-    let holder = transactions.holder_of(producer.id).ok_or(Code::InvalidProducerIdMapping)?;
+    let Some(holder) = transactions.holder_of(producer.id) else {
+        require!(!batch.is_transactional, InvalidProducerIdMapping);
+        return Ok(());
+    };
     require!(
         call.permissions.has(Right::Append, Kind::Transaction, &holder.name),
         TransactionalIdAuthorizationFailed,
@@ -180,8 +183,8 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
     Ok(Admitted { is_kept, append_time: settings.has_append_time().then_some(now) })
 }
 
-/// Refuses all partitions or none. kafkajs repeats the whole request after a refusal, and shares its
-/// records out anew, which would double those that were taken.
+/// Refuses all partitions or none. kafkajs repeats the whole request after a refusal, and shares
+/// its records out anew, which would double those that were taken.
 fn check_served(session: &Session, parts: &ByTopic<Part>) -> Verdict {
     session.admit()?;
     let (gateway, replica) = (&session.gateway, session.gateway.replica());

@@ -1,5 +1,7 @@
 //! Idempotence: tells a producer's new batches from its repeats.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
@@ -73,8 +75,14 @@ impl Producers {
         self.producers.iter().map(|(id, it)| (*id, it.used_at))
     }
 
-    pub(crate) fn last_batches(&self) -> impl Iterator<Item = (PartitionId, LastBatch)> {
-        self.sequences.iter().filter_map(|(&(id, partition), Sequences { epoch, batches })| {
+    /// In these partitions. Unless there are none, it walks through all producers.
+    pub(crate) fn last_batches(
+        &self,
+        wanted: BTreeSet<PartitionId>,
+    ) -> impl Iterator<Item = (PartitionId, LastBatch)> {
+        let all = self.sequences.iter().take(if wanted.is_empty() { 0 } else { usize::MAX });
+        let found = all.filter(move |((_, partition), _)| wanted.contains(partition));
+        found.filter_map(|(&(id, partition), Sequences { epoch, batches })| {
             let (last, used_at) = (batches.last()?, self.producers.get(&id)?.used_at);
             let sequence = last.sequence.wrapping_add(last.count - 1) & i32::MAX;
             let producer = ProducerEpoch { id, epoch: *epoch };
