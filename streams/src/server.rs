@@ -33,6 +33,7 @@ use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::Access;
+use crate::appender::HOLD_MAX;
 use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::error::GatewayError;
@@ -204,6 +205,16 @@ impl Routes {
         let waits =
             || Failure::unavailable("the gateway waits for the log: its standard error says why");
         self.gateway.borrow().clone().ok_or_else(waits)
+    }
+
+    /// The port opens before the store does. A browser gives up its server-sent events for good
+    /// after a 503, so a request waits for the gateway as long as a write waits for the log.
+    async fn started(&self) -> Result<Arc<Gateway>, Failure> {
+        if self.gateway.borrow().is_none() {
+            let mut current = self.gateway.subscribe();
+            let _ = timeout(HOLD_MAX, current.wait_for(Option::is_some)).await;
+        }
+        self.gateway()
     }
 
     async fn health(&self) -> Result<Health, Failure> {
@@ -381,28 +392,33 @@ impl Routes {
                     format!("streams lie at /v1/stream/NAME, with up to {TEXT_BYTES_MAX} bytes");
                 Err(Failure::new(StatusCode::NOT_FOUND, message))
             }
-            ("GET", _) => read::get(&self.gateway()?, head, permit(Some(Right::Read))?).await,
-            ("HEAD", _) => read::head(&self.gateway()?, path, &permit(None)?).await,
+            ("GET", _) => {
+                let permit = permit(Some(Right::Read))?;
+                read::get(&self.started().await?, head, permit).await
+            }
+            ("HEAD", _) => {
+                let permit = permit(None)?;
+                read::head(&self.started().await?, path, &permit).await
+            }
             ("PUT", _) => {
                 if head.headers.contains_key("stream-forked-from") {
                     permit(Some(Right::Read))?;
                 }
                 let location = headers::location(head, self.access.scheme())?;
-                let reply =
-                    write::create(&self.gateway()?, head, permit(Some(Right::Append))?, body)
-                        .await?;
+                let permit = permit(Some(Right::Append))?;
+                let reply = write::create(&self.started().await?, head, permit, body).await?;
                 let is_new = reply.0.status() == StatusCode::CREATED;
                 Ok(reply.with_some("location", is_new.then_some(location)))
             }
             ("POST", _) => {
-                let began = Instant::now();
-                let reply =
-                    write::append(&self.gateway()?, head, permit(Some(Right::Append))?, body).await;
+                let (began, permit) = (Instant::now(), permit(Some(Right::Append))?);
+                let reply = write::append(&self.started().await?, head, permit, body).await;
                 self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
                 reply
             }
             ("DELETE", _) => {
-                write::delete(&self.gateway()?, head, permit(Some(Right::Trim))?).await
+                let permit = permit(Some(Right::Trim))?;
+                write::delete(&self.started().await?, head, permit).await
             }
             _ => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED).with("allow", METHODS)),
         }

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::{Daemon, http, until};
@@ -10,6 +11,8 @@ use crate::kit::archives::{DEADLINE, Running, Scratch, command, ends_with, run};
 use crate::kit::gateway::{Http, TEXT, loglog, program};
 
 const GATEWAYS: [&str; 2] = ["loglog-streams", "loglog-kafka"];
+/// How long the HTTP gateway lets a request wait.
+const HELD: Duration = Duration::from_secs(10);
 const WHY: &str = "no node could be reached";
 
 /// A program, and the file with all that it prints.
@@ -67,15 +70,24 @@ fn gateways_are_live_but_not_ready_until_their_node_starts() {
         assert!(!gateway.text().contains("serving"));
     }
     let streams = gateways[0].1.clone();
-    let create = || Http::connect(&streams).unwrap().ask("PUT", "s", TEXT, "").unwrap().status;
-    assert_eq!(create(), 503);
+    let send = |method, stream| {
+        let mut http = Http::connect(&streams).unwrap();
+        http.send(&Http::request(method, stream, TEXT, "")).map(|()| http).unwrap()
+    };
+    let (began, status) = (Instant::now(), |mut http: Http| http.response().unwrap().status);
+    assert_eq!(status(send("PUT", "s")), 503);
+    assert!(began.elapsed() >= HELD, "a request waits for a gateway that starts");
 
+    drop(send("PUT", "given-up"));
+    let (began, early) = (Instant::now(), send("PUT", "early"));
     let _node = node_at(&dir, &at);
+    let early = status(early);
+    assert!(early == 201 || (early == 503 && began.elapsed() >= HELD), "{early}");
     for (gateway, address) in &mut gateways {
         gateway.says("serving");
         until("it is ready", DEADLINE, || http::get(address, "/health/ready").status == 200);
     }
-    assert_eq!(create(), 201);
+    assert_eq!([send("PUT", "s"), send("GET", "given-up")].map(status), [201, 404]);
 }
 
 #[test]

@@ -28,11 +28,13 @@ fn persist(address: &str, mut work: impl FnMut(Http) -> io::Result<()>) {
 /// All data of a stream until it is closed, received as a browser would.
 fn follow(address: &str, stream: usize) -> String {
     let (mut text, mut last) = (String::new(), "-1".to_owned());
+    let began = Instant::now();
     persist(address, |mut http| {
         let resume = format!("last-event-id: {last}\r\n");
         http.send(&Http::request("GET", &format!("{stream}?offset=-1&live=sse"), &resume, ""))?;
         assert_eq!(http.head()?.status, 200);
         while let Some(events) = http.chunk()? {
+            assert!(began.elapsed() < 4 * DEADLINE, "nobody has closed stream {stream}");
             text.extend(events.strip_prefix("event: data\ndata:").and_then(|it| it.lines().next()));
             last = events.rsplit_once("id:").unwrap().1.trim().to_owned();
         }
