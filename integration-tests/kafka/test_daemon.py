@@ -422,6 +422,9 @@ class Failures(unittest.TestCase):
                 server = cluster.add_http_gateway().start().ready()
                 curl(server, "s", "-XPUT")
             until("its report", lambda: metrics(cluster).get(running) == 1)
+            if part == "archive":
+                # Its first report can come before its cursor, which alone outlasts a restart.
+                until("its cursor", lambda: archive_lags(cluster))
             server.stop()
             self.assert_named(cluster, name)
             self.assert_alerted(cluster)
