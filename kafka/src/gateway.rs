@@ -29,6 +29,7 @@ use crate::state::Outcome;
 use crate::state::topics::PartitionId;
 use crate::store::{Store, StoreResult, View};
 use crate::timers::Timers;
+use crate::upgrade;
 
 /// How long a request waits for the log, unless it is a Produce. It is enough for an election.
 pub(crate) const LOG_WAIT: Duration = Duration::from_secs(10);
@@ -239,6 +240,7 @@ impl Gateway {
     /// Appends a command, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
         let tenure = self.presence.admit()?;
+        upgrade::check_understood(&command, self.replica().state.version())?;
         let submitting = async { self.begin(tenure, &command, &[]).await?.outcome().await };
         timeout(LOG_WAIT, submitting).await.map_err(|_| timed_out())?
     }

@@ -239,6 +239,11 @@ impl Settings {
         self.0.get(TIME_TYPE).is_some_and(|it| it == APPEND_TIME)
     }
 
+    /// Whether it stamps or refuses records by their time, which gateways of version 1 do not.
+    pub(crate) fn rules_times(&self) -> bool {
+        self.has_append_time() || self.timestamps(0) != (i64::MIN..=i64::MAX)
+    }
+
     /// The timestamps that a producer may give its records at the time `now`.
     pub(crate) fn timestamps(&self, now: i64) -> RangeInclusive<i64> {
         let limit = |name| {

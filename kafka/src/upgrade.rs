@@ -7,6 +7,7 @@ use loglog_proto::versions::GATEWAYS_2;
 use slog::info;
 
 use crate::command::{Command, VERSION_NEWEST};
+use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::legacy;
 
@@ -30,6 +31,18 @@ pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble>
         keep_checkpoint(gateway).await?;
         let at = gateway.submit(Command::Switch).await?.at;
         info!(gateway.logger, "commands have version {} from now on", VERSION_NEWEST; "offset" => at);
+    }
+    Ok(())
+}
+
+/// Refuses settings that older gateways would ignore, as long as these may still run.
+pub(crate) fn check_understood(command: &Command, version: u8) -> Verdict {
+    if let Command::CreateTopic { settings, .. } | Command::SetConfig { settings, .. } = command {
+        require!(
+            version > 1 || !settings.rules_times(),
+            InvalidConfig,
+            "for message.timestamp.* first update all gateways, and run `loglog upgrade`"
+        );
     }
     Ok(())
 }
