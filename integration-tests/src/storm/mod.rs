@@ -21,6 +21,7 @@ mod services;
 mod state;
 mod strokes;
 mod told;
+mod trio;
 mod wire;
 
 use std::collections::BTreeMap;

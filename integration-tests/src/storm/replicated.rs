@@ -9,17 +9,17 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use loglog_client::{Client, Length, NodeId, Replicated, ServiceError, ServiceOptions};
-use loglog_sim::cluster::{SimulatedNode, client_machine, endpoints, new_member};
+use loglog_sim::cluster::{client_machine, endpoints, new_member};
 use loglog_sim::faults::Cluster;
-use loglog_sim::{Machine, Process, Run, Seed, World};
+use loglog_sim::{Machine, Process, World};
 use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::history::{Command, History, KEYS, Store};
-use super::{Counts, Fault, Options, Report, SEGMENTS, Verdict};
+use super::trio::{self, NODES};
+use super::{Counts, Fault, Options, Report, Verdict};
 
-const NODES: u32 = 3;
 const PROGRAMS: usize = 3;
 const CALLERS: usize = 3;
 /// How long a fault lasts.
@@ -41,23 +41,11 @@ struct Program {
 /// Runs one seed. It ignores the options' dials and nodes.
 #[must_use]
 pub fn run_replicated(options: &Options) -> Verdict {
-    let time = options.time;
-    let run = loglog_sim::run(Seed(options.seed), options.detail, move |world| live(world, time));
-    let Run { result, panics, time, hash, transcript } = run;
-    let panic = panics.first().map(|panic| format!("panicked: {panic}"));
-    Verdict { result: panic.map_or(result.unwrap_or_else(Err), Err), time, hash, transcript }
+    trio::run(options, live)
 }
 
 async fn live(world: World, time: Duration) -> Result<Report, String> {
-    let node = |id| {
-        SimulatedNode::new(&world, id, NODES, |options| {
-            options.settings.segment.bytes_max = SEGMENTS[0];
-            options.settings.data.free_min = super::FREE_MIN;
-        })
-    };
-    let mut cluster =
-        Cluster::new(&world, (1..=NODES).map(node).collect(), world.chance("faults"), LASTS);
-    cluster.heal().await;
+    let mut cluster = trio::start(&world, LASTS).await;
     // A cluster forms only with all its nodes present (S24).
     let log = connect(None).await;
     calmly("the cluster forms", async || log.end().await.ok()).await?;

@@ -11,16 +11,15 @@ use loglog_client::{
     AppendError, AppendOptions, Appended, Client, Error, HeldCursor, PipelineOptions,
 };
 use loglog_proto::Offset;
-use loglog_sim::cluster::{SimulatedNode, client_machine, endpoints};
-use loglog_sim::faults::Cluster;
-use loglog_sim::{Run, Seed, World};
+use loglog_sim::World;
+use loglog_sim::cluster::{client_machine, endpoints};
 use rand::Rng;
 use rand::rngs::StdRng;
 use tokio::time::{Instant, sleep};
 
-use super::{Options, Report, SEGMENTS, Verdict};
+use super::trio::{self, NODES};
+use super::{Options, Report, Verdict};
 
-const NODES: u32 = 3;
 const HOLD: &str = "service";
 /// How long a fault lasts.
 const LASTS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
@@ -31,23 +30,11 @@ type Count = Rc<Cell<u64>>;
 /// Runs one seed. It ignores the options' dials and nodes.
 #[must_use]
 pub fn run_services(options: &Options) -> Verdict {
-    let time = options.time;
-    let run = loglog_sim::run(Seed(options.seed), options.detail, move |world| live(world, time));
-    let Run { result, panics, time, hash, transcript } = run;
-    let panic = panics.first().map(|panic| format!("panicked: {panic}"));
-    Verdict { result: panic.map_or(result.unwrap_or_else(Err), Err), time, hash, transcript }
+    trio::run(options, live)
 }
 
 async fn live(world: World, time: Duration) -> Result<Report, String> {
-    let node = |id| {
-        SimulatedNode::new(&world, id, NODES, |options| {
-            options.settings.segment.bytes_max = SEGMENTS[0];
-            options.settings.data.free_min = super::FREE_MIN;
-        })
-    };
-    let mut cluster =
-        Cluster::new(&world, (1..=NODES).map(node).collect(), world.chance("faults"), LASTS);
-    cluster.heal().await;
+    let mut cluster = trio::start(&world, LASTS).await;
     let (holds, appends) = (Count::default(), Count::default());
     let mut programs = [
         client_machine(&world, 1).run(serve(world.chance("service"))),
