@@ -75,7 +75,7 @@ impl Producers {
         self.producers.iter().map(|(id, it)| (*id, it.used_at))
     }
 
-    /// In these partitions. Unless there are none, it walks through all producers.
+    /// The last batch of each producer in the `wanted` partitions. It walks the whole table.
     pub(crate) fn last_batches(
         &self,
         wanted: BTreeSet<PartitionId>,
