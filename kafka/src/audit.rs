@@ -23,6 +23,11 @@ pub(crate) fn describe(command: &Command) -> Option<String> {
             format!("delete the records of topic {name} before (partition, offset) {before:?}")
         }
         Command::DeleteGroup { group } => format!("delete group {group:?}"),
+        Command::SetTiming { group, timing } => format!(
+            "give group {group:?} sessions of {} ms and heartbeats every {} ms",
+            timing.session_ms(),
+            timing.heartbeat_ms()
+        ),
         Command::DeleteOffsets { group, partitions } => {
             let topics: Vec<_> = partitions.iter().map(|(name, _)| name).collect();
             format!("delete offsets of group {group:?} in {topics:?}")

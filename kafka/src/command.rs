@@ -4,6 +4,8 @@
 //! A command may reach the log long after it was sent. So those that could do harm later name the
 //! state that they mean, by the offset of an entry.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -11,7 +13,9 @@ use serde_bytes::ByteBuf;
 use crate::options::Address;
 use crate::rows::Abort;
 use crate::settings::Settings;
+use crate::state::assignors::{Assignor, Share};
 use crate::state::topics::PartitionId;
+use crate::timing::Timing;
 
 /// Long enough that no foreign entry begins with it by chance.
 const MAGIC: &[u8] = b"\xffLLkafka";
@@ -24,8 +28,8 @@ pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Command {
     /// `time` is the newest time mark that the sender has read. The data is a byte with the newest
-    /// version that the sender knows, or nothing if that is 1. The addresses of its further listeners
-    /// may follow, in MessagePack.
+    /// version that the sender knows, or nothing if that is 1. The addresses of its further
+    /// listeners may follow, in MessagePack.
     Alive {
         id: i32,
         address: Address,
@@ -89,13 +93,16 @@ pub(crate) enum Command {
         began_at: u64,
     },
 
-    /// A member that `is_new` has just got its id.
+    /// A member that `is_new` has just got its id. If it `waits`, which is new in version 2, a
+    /// round that it opens in an empty group lasts until a `CloseRound`.
     Join {
         group: String,
         member: String,
         is_new: bool,
         protocol_type: String,
         offer: Offer,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        waits: bool,
     },
     CloseRound {
         group: String,
@@ -147,6 +154,17 @@ pub(crate) enum Command {
     Compacted(Pass),
     /// From here on, live records may lie in the archive alone.
     UseArchive,
+    /// A heartbeat of the new group protocol that changes something. It is void unless the gateway
+    /// `sender` coordinates the group.
+    Beat {
+        group: String,
+        sender: i32,
+        beat: Box<Beat>,
+    },
+    SetTiming {
+        group: String,
+        timing: Timing,
+    },
 }
 
 /// A whole pass of compaction, all of whose rewrites were applied.
@@ -236,6 +254,32 @@ pub(crate) struct Offer {
     pub(crate) protocols: Vec<(String, ByteBuf)>,
 }
 
+/// What a member with the new protocol says of itself. Each `None` means that nothing has changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Beat {
+    pub(crate) member: String,
+    pub(crate) epoch: i32,
+    pub(crate) instance: Option<String>,
+    pub(crate) rack: Option<String>,
+    pub(crate) client: String,
+    pub(crate) host: String,
+    pub(crate) rebalance_ms: Option<i32>,
+    pub(crate) names: Option<BTreeSet<String>>,
+    pub(crate) pattern: Option<Pattern>,
+    pub(crate) assignor: Option<Assignor>,
+    /// The partitions that it reads.
+    pub(crate) owned: Option<Share>,
+}
+
+/// A regular expression, which may be empty, and the topics that it matches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Pattern {
+    pub(crate) text: String,
+    /// The name in the access file whose permissions have limited the topics.
+    pub(crate) caller: String,
+    pub(crate) topics: BTreeSet<String>,
+}
+
 /// A timer of the gateway `sender` has run out, for the round or the join at offset `since`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Timer {
@@ -248,6 +292,9 @@ pub(crate) struct Timer {
 pub(crate) struct Position {
     pub(crate) offset: i64,
     pub(crate) metadata: String,
+    /// From version 2 on. It means nothing here, and only returns to clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) leader_epoch: Option<i32>,
 }
 
 /// The length and the CRC-32C of a checkpoint.
@@ -282,7 +329,10 @@ impl Command {
             | Self::Expire(_)
             | Self::Inherit { .. }
             | Self::Compacted(_)
-            | Self::UseArchive => 2,
+            | Self::UseArchive
+            | Self::Join { waits: true, .. }
+            | Self::Beat { .. }
+            | Self::SetTiming { .. } => 2,
             _ => 1,
         }
     }

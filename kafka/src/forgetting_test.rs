@@ -86,12 +86,11 @@ fn a_group_stays_while_a_transaction_holds_its_first_offset() {
 #[test]
 fn throwaway_groups_go_at_once_when_they_would_lock_out_others() {
     let mut machine = machine_of(2);
-    let throwaway = |number: usize| Command::Commit {
-        who: in_group(&number.to_string(), -1),
-        within: None,
-        offsets: Vec::new(),
+    let throwaway = |number: usize| {
+        let (who, partitions) = (in_group(&number.to_string(), -1), partitions(&[0]));
+        [commit(who.clone(), 1), Command::DeleteOffsets { group: who.group, partitions }]
     };
-    machine.all((0..GROUPS_MAX).map(throwaway));
+    machine.all((0..GROUPS_MAX).flat_map(throwaway));
     assert_eq!(machine.apply(join("a")), Err(PolicyViolation));
     machine.all(forgetting::due(&machine.state, machine.at + 1));
     machine.all([join("a")]);

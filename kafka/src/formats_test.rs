@@ -11,15 +11,17 @@ use loglog_gateway::rows::{Field as _, Schema};
 use loglog_gateway::runner::Remedy;
 
 use crate::command::{
-    Command, Expiry, Pass, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total,
+    Beat, Command, Expiry, Pass, Pattern, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total,
 };
 use crate::rows::Abort;
+use crate::state::assignors::Assignor;
 use crate::state::brokers::choose;
 use crate::state::topics::PartitionId;
 use crate::state::{Data, Effects, State};
 use crate::store::Store;
 use crate::testing::commands::*;
 use crate::testing::{Rig, hex};
+use crate::timing::Timing;
 
 /// Once released, it never changes: other bytes need another version.
 const VERSION_1: &str = include_str!("testing/version-1.txt");
@@ -77,6 +79,10 @@ fn story_of_version_2() -> Vec<Command> {
     let abort = Abort { producer: 8, first: 1, marker: 5, stable_end: 6 };
     let pass =
         Pass { partition, end: 2, seen_end: 3, tombstones_before: 1, has_new_tombstones: true };
+    let pattern = Pattern { text: "t.*".into(), caller: "app".into(), topics: ["t".into()].into() };
+    let (mut timing, mut with_epoch) = (Timing::default(), offsets(1, ""));
+    timing.set("consumer.session.timeout.ms", Some("9000")).unwrap();
+    with_epoch[0].1[0].1.leader_epoch = Some(4);
     vec![
         Command::Switch,
         create("t", 1, ""),
@@ -92,6 +98,18 @@ fn story_of_version_2() -> Vec<Command> {
         Command::Inherit { partition, aborts: vec![abort] },
         Command::Compacted(pass),
         Command::UseArchive,
+        alive(1, None),
+        Command::AddPartitions { name: "t".into(), total: 3 },
+        Command::SetTiming { group: "g".into(), timing },
+        beat_with(heartbeat("a/1", 0)),
+        beat_with(Beat { pattern: Some(pattern), rack: Some("r".into()), ..heartbeat("b", 0) }),
+        beat_with(Beat { owned: None, assignor: Some(Assignor::Range), ..heartbeat("a/1", 2) }),
+        Command::Commit { who: who("b", 3), within: None, offsets: with_epoch },
+        beat_with(heartbeat("b", -1)),
+        beat_with(heartbeat("a/1", -2)),
+        leave("a/1", Some(Timer { sender: 1, since: 18 })),
+        gather("a"),
+        close_round(1, 25),
     ]
 }
 

@@ -23,6 +23,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::cleaning::is_sound;
 use crate::command::{Command, Tenure, TimeMark};
 use crate::error::{Code, GatewayError, Refusal, Verdict, require};
+use crate::options::Options;
 use crate::presence::Presence;
 use crate::replica::{Content, Replica};
 use crate::state::Outcome;
@@ -128,7 +129,7 @@ impl Gateway {
         presence: Presence,
         store: Store,
         replica: Replica,
-        cleaner_unit: Option<u64>,
+        options: &Options,
     ) -> (Arc<Self>, Inboxes) {
         let (in_flight, failures) = (mpsc::unbounded_channel(), mpsc::channel(1));
         let progress = Progress::new(log.clone(), replica.end());
@@ -138,7 +139,7 @@ impl Gateway {
                 log.clone(),
                 Arc::clone(&progress),
                 is_sound,
-                cleaner_unit,
+                options.cleaner_unit,
             ),
             progress,
             blocks: Cache::default(),
@@ -148,7 +149,7 @@ impl Gateway {
             logger,
             store,
             presence,
-            timers: Timers::default(),
+            timers: Timers::new(options.group_delay),
             watchers: WaitLists::default(),
             kept_bytes: AtomicU64::new(0),
             trouble: Mutex::default(),

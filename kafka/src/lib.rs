@@ -48,6 +48,7 @@ mod settings;
 mod state;
 mod store;
 mod timers;
+mod timing;
 mod upgrade;
 
 pub use error::GatewayError;
@@ -62,6 +63,8 @@ mod cleaning_test;
 mod compaction_test;
 #[cfg(test)]
 mod console_test;
+#[cfg(test)]
+mod consumers_test;
 #[cfg(test)]
 mod declared_test;
 #[cfg(test)]

@@ -44,5 +44,9 @@ pub(crate) const UNPACKED_BYTES_MAX: usize = 64 << 20;
 pub(crate) const TRANSACTION_MS_MAX: i32 = 3_600_000;
 /// A member's `session.timeout.ms`. Timers are looked at several times within the shortest.
 pub(crate) const SESSION_MS: std::ops::RangeInclusive<i32> = 1000..=1_800_000;
+/// The `consumer.heartbeat.interval.ms` of a group.
+pub(crate) const HEARTBEAT_MS_MIN: i32 = 100;
+/// A regular expression. librdkafka joins all patterns of a consumer into one.
+pub(crate) const PATTERN_BYTES_MAX: usize = 16 << 10;
 /// Of a partition in Metadata, whose size grows with them.
 pub(crate) const REPLICAS_MAX: u8 = 16;

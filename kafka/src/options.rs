@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,11 @@ pub struct Options {
     /// Create no topic just because a client uses its name
     #[arg(long)]
     pub no_auto_create: bool,
+
+    /// How long an empty group with the classic protocol waits for one more member, so that those
+    /// that start together need one rebalance
+    #[arg(long, value_name = "TIME", default_value = "3s", value_parser = humantime::parse_duration)]
+    pub group_delay: Duration,
 
     /// Speak TLS, with tls.crt and tls.key of this folder. Callers then need a token (--access), or
     /// a certificate of an authority in its ca.crt

@@ -20,8 +20,10 @@ fn codes(response: &impl std::fmt::Debug) -> Vec<i16> {
 }
 
 /// The refusal of a sample with foreign names. `None` if it names nothing, or nothing of the log.
-const fn refusal(key: ApiKey) -> Option<Code> {
+const fn refusal((key, version): (ApiKey, i16)) -> Option<Code> {
     match key {
+        Produce | Fetch if version >= 13 => Some(Code::UnknownTopicId),
+        DeleteTopics if version >= 6 => Some(Code::UnknownTopicId),
         ApiVersions
         | SaslHandshake
         | SaslAuthenticate
@@ -32,10 +34,21 @@ const fn refusal(key: ApiKey) -> Option<Code> {
         | DescribeLogDirs
         | ListTransactions
         | ListPartitionReassignments
+        | ListConfigResources
+        | DescribeUserScramCredentials
         | DescribeClientQuotas => None,
         CreateAcls | DeleteAcls => Some(Code::ClusterAuthorizationFailed),
-        JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
-        | OffsetDelete | DescribeGroups | DeleteGroups => Some(Group),
+        JoinGroup
+        | SyncGroup
+        | Heartbeat
+        | LeaveGroup
+        | OffsetCommit
+        | OffsetFetch
+        | OffsetDelete
+        | DescribeGroups
+        | DeleteGroups
+        | ConsumerGroupHeartbeat
+        | ConsumerGroupDescribe => Some(Group),
         InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn
         | DescribeTransactions => Some(Transaction),
         _ => Some(Topic),
@@ -47,9 +60,10 @@ fn every_request_succeeds_with_the_callers_own_names() {
     let served = Served::start();
     let mut owner = served.connect("all");
     for (key, version) in offered(&mut owner) {
-        if !matches!(key, CreateAcls | DeleteAcls) {
+        if !matches!(key, CreateAcls | DeleteAcls | ElectLeaders) {
             let scene =
                 Scene::set_up(&mut served.connect("limited"), &format!("own-{key:?}-{version}"));
+            let scene = scene.with_consumer(&mut served.connect("limited"));
             let answer = answer(&mut served.connect("limited"), &scene, (key, version));
             assert!(errors(&answer).is_empty(), "{version}: {answer}");
         }
@@ -67,14 +81,15 @@ fn no_request_changes_or_reveals_anything_of_other_names() {
             let answer = answer(&mut served.connect("limited"), scene, request);
             let mut codes = errors(&answer);
             codes.dedup();
-            assert_eq!(codes, refusal(request.0).map(|it| it.code()).as_slice(), "{answer}");
+            assert_eq!(codes, refusal(request).map(|it| it.code()).as_slice(), "{answer}");
+            let answer = answer.replace(&scene.topic_id.to_string(), "the id that it has sent");
             answers.push(answer.replace(scene.member.as_str(), "its own id"));
         }
         assert_eq!(served.commands(), before);
         answers
     };
     let of_nothing = answers(&Scene::named("secret"));
-    assert_eq!(answers(&Scene::set_up(&mut owner, "secret")), of_nothing);
+    assert_eq!(answers(&Scene::set_up(&mut owner, "secret").with_consumer(&mut owner)), of_nothing);
 }
 
 #[test]
@@ -210,7 +225,10 @@ fn acls_are_listed_by_kafkas_filters_and_only_a_manager_sees_those_of_others() {
         each.collect::<Vec<_>>()
     };
     let own = list("limited");
-    assert_eq!(own[1], "(3, 4) own User:limited=3 User:limited=6 User:limited=8");
+    assert_eq!(
+        own[1],
+        "(3, 4) own User:limited=3 User:limited=6 User:limited=8 User:limited=10 User:limited=11"
+    );
     assert_eq!(own[2..], ["(5, 4) own User:limited=4 User:limited=8"]);
     assert_eq!(list("only-trim")[1..], ["(3, 3) * User:only-trim=6"]);
     assert!(list("only-manage").contains(&own[1]));

@@ -124,13 +124,12 @@ fn each_way_to_abort_voids_records_and_offsets() {
 fn nothing_transactional_happens_outside_a_transaction() {
     let (mut machine, producer) = begin(init(None));
     assert_eq!(machine.apply(add(producer, &[0, 9])), Err(OperationNotAttempted));
-    for command in
-        [write(producer, 0, false), commit_within(producer, V1, 1), end(producer, true, V1)]
-    {
+    assert_eq!(machine.apply(write(producer, 0, false)), Err(TransactionAbortable));
+    for command in [commit_within(producer, V1, 1), end(producer, true, V1)] {
         assert_eq!(machine.apply(command), Err(InvalidTxnState));
     }
     machine.all([add(producer, &[1])]);
-    assert_eq!(machine.apply(write(producer, 0, false)), Err(InvalidTxnState));
+    assert_eq!(machine.apply(write(producer, 0, false)), Err(TransactionAbortable));
     assert_eq!(machine.apply(send(producer, 0, 1)), Err(InvalidTxnState));
     assert_eq!(ends(&machine, 0), (0, 0));
 }

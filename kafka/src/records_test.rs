@@ -70,7 +70,7 @@ proptest! {
 fn a_batch_that_would_mislead_a_consumer_is_refused() {
     let valid = batch([record("a", "1"), record("b", "2")]);
     for (what, at, byte, code) in [
-        ("format", 16, 1, UnsupportedForMessageFormat),
+        ("format", 16, 1, InvalidRecord),
         ("compression", 22, 5, UnsupportedCompressionType),
         ("not gzip", 22, 1, InvalidRecord),
         ("the broker's time", 22, 0x08, InvalidRecord),

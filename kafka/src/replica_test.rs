@@ -10,7 +10,9 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{Rng as _, SeedableRng as _};
 
-use crate::command::{Command, Decoded, Expiry, ProducerEpoch, Summary, TimeMark, Timer, Total};
+use crate::command::{
+    Beat, Command, Decoded, Expiry, ProducerEpoch, Summary, TimeMark, Timer, Total,
+};
 use crate::http::digest;
 use crate::legacy::checkpoint;
 use crate::replica::Replica;
@@ -18,7 +20,7 @@ use crate::state::{Data, Effects, State};
 use crate::testing::Rig;
 use crate::testing::commands::*;
 
-const KINDS: usize = 24;
+const KINDS: usize = 26;
 
 /// Makes commands that mostly fit the state.
 struct Dice {
@@ -63,7 +65,7 @@ impl Dice {
         let (id, index, earlier) =
             (self.of(&[1, 2]), self.number(&[0, 0, 1]), self.offset(Some(at / 2)));
         let (flag, before) = (self.random.random(), self.of(&[None, Some(at), Some(earlier)]));
-        match self.random.random_range(0..44) {
+        match self.random.random_range(0..49) {
             0 => alive(id, Some(TimeMark { offset: earlier, unix_ms: self.offset(Some(at << 9)) })),
             1 => Command::Gone { id, alive_at: before },
             2..6 => create("t", self.number(&[1, 2]), words),
@@ -100,6 +102,14 @@ impl Dice {
                 offsets_before: earlier,
                 groups_before: self.offset(Some(at)),
             }),
+            33 => gather(self.of(&["a", "b"])),
+            34..37 => {
+                let id = self.of(&["a", "c/1", "c/2"]);
+                let known = group.and_then(|it| it.consumers()?.member(id).ok());
+                let epoch = self.number(&[known.map_or(0, |it| it.holding.epoch), -1, -1, -2]);
+                beat_with(Beat { owned: flag.then(Default::default), ..heartbeat(id, epoch) })
+            }
+            37 => Command::SetTiming { group: "g".into(), timing: Default::default() },
             31 => Command::Mark,
             32 => Command::Piece {
                 mark: earlier,
@@ -169,8 +179,11 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
         first.trim(mark).await;
         let new = Rig::start(log.client()).await.unwrap();
         let mut others = [load(&first).await, load(&new).await];
-        for _ in 0..60 {
-            let command = dice.command(&whole.state, whole.end().get());
+        for step in 0..60 {
+            let command = match (round, step) {
+                (10, 30) => Command::Switch,
+                _ => dice.command(&whole.state, whole.end().get()),
+            };
             let payload = command.encode(0, &[Bytes::from("data")]);
             let Appended { offset, end, term } =
                 first.gateway.log.append(payload.clone()).await.unwrap();

@@ -147,7 +147,7 @@ pub(crate) fn group(
         *lag.entry(place.topic).or_default() += place.lag;
     }
     let state = group.phase().kafka_name().to_owned();
-    GroupReport { name: name.to_owned(), state, members: group.members().len(), lag, lost }
+    GroupReport { name: name.to_owned(), state, members: group.roster().count(), lag, lost }
 }
 
 /// Metrics show all groups to a caller that is not limited to names, even if it may not read.

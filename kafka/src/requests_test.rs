@@ -31,7 +31,8 @@ const fn needs(key: ApiKey) -> &'static [(&'static str, Code)] {
     match key {
         ApiVersions | SaslHandshake | SaslAuthenticate => &[],
         Metadata | FindCoordinator | DescribeCluster | DescribeConfigs => &[],
-        DescribeAcls | CreateAcls | DeleteAcls => &[],
+        DescribeAcls | CreateAcls | DeleteAcls | DescribeUserScramCredentials => &[],
+        DescribeTopicPartitions | ElectLeaders | ListConfigResources => &[],
         DescribeLogDirs | ListPartitionReassignments | DescribeClientQuotas => &[],
         // Either `read` or `append` shows a transactional id.
         ListTransactions | DescribeTransactions => &[],
@@ -56,6 +57,7 @@ fn every_offered_version_succeeds_with_just_its_permission() {
     assert!(offered.len() > 150);
     for (key, version) in offered {
         let scene = Scene::set_up(&mut owner, &format!("{key:?}-{version}"));
+        let scene = scene.with_consumer(&mut owner);
         let token = if let [(it, _)] = needs(key) { format!("only-{it}") } else { "all".into() };
         let answer = answer(&mut served.connect(&token), &scene, (key, version));
         let content = match key {
@@ -64,12 +66,18 @@ fn every_offered_version_succeeds_with_just_its_permission() {
                 assert!(answer.contains("access.toml: change that file"), "{answer}");
                 continue;
             }
+            ElectLeaders => {
+                assert_eq!(errors(&answer), [Code::ElectionNotNeeded.code()]);
+                continue;
+            }
+            ConsumerGroupHeartbeat | ConsumerGroupDescribe => "partitions: [0, 1]",
+            ListConfigResources if version > 0 => &scene.name,
             DescribeAcls => "User:limited",
             DescribeTransactions => "Ongoing",
             Produce => "base_offset: 3",
             Fetch => "early",
             ListOffsets => "timestamp: 1000, offset: 1",
-            Metadata => "partition_index: 1",
+            Metadata | DescribeTopicPartitions => "partition_index: 1",
             FindCoordinator | DescribeCluster => "127.0.0.1",
             OffsetFetch => "committed_offset: 2",
             JoinGroup => "generation_id: 2",
@@ -104,9 +112,10 @@ fn a_caller_without_the_permission_changes_and_learns_nothing() {
         answers
     };
     // Every known caller may see which topics there are.
-    owner.ask(7, &Scene::named("t").create("delete"));
-    let of_nothing = refusals(&Scene::named("t"));
-    for (now, before) in refusals(&Scene::set_up(&mut owner, "t")).iter().zip(&of_nothing) {
+    let topic_id = owner.ask(7, &Scene::named("t").create("delete")).topics[0].topic_id;
+    let of_nothing = refusals(&Scene { topic_id, ..Scene::named("t") });
+    let scene = Scene::set_up(&mut owner, "t").with_consumer(&mut owner);
+    for (now, before) in refusals(&scene).iter().zip(&of_nothing) {
         assert_eq!(now, before);
     }
 }
@@ -117,7 +126,14 @@ fn requests_that_need_no_permission_can_be_refused_in_every_version() {
     for (key, version) in offered(&mut served.connect("all")) {
         let sample = Scene::named("missing").sample(key, version);
         let (request, code) = match (key, version) {
-            (Metadata | DescribeConfigs, _) => (sample.request, Code::UnknownTopicOrPartition),
+            (Metadata | DescribeConfigs | DescribeTopicPartitions | ElectLeaders, _) => {
+                (sample.request, Code::UnknownTopicOrPartition)
+            }
+            (FindCoordinator, 4..) => {
+                let request =
+                    make!(FindCoordinatorRequest { key_type: 2_i8, coordinator_keys: [text("t")] });
+                (encode(version, &request), Code::InvalidRequest)
+            }
             (FindCoordinator, 1..) => (
                 encode(version, &make!(FindCoordinatorRequest { key_type: 2_i8 })),
                 Code::InvalidRequest,
@@ -171,7 +187,7 @@ fn a_bad_request_closes_its_connection_and_the_log_says_why() {
     let too_long = u32::try_from(REQUEST_BYTES_MAX + 1).unwrap().to_be_bytes();
     for (next, (bytes, cause)) in (3..).zip([
         (headed([0, 0, 0, 2]), "Produce version 2 of client 'tester': it has records from before"),
-        (headed([0, 8, 0xff, 0xff]), "only versions 0 to 8"),
+        (headed([0, 8, 0xff, 0xff]), "only versions 0 to 10"),
         (headed([0, 8, 0, 1]), "OffsetCommit version 1 of client 'tester': it is malformed"),
         (headed([0, 38, 0, 1]), "CreateDelegationToken version 1 of client 'tester': this request"),
         (headed([3, 0, 0, 0]), "request 768 of client 'tester' is not known"),
@@ -211,7 +227,7 @@ fn every_version_of_fetch_has_the_records_bounds_and_aborts() {
     client.ask(12, &scene.produce(1, batch([aborted.clone()])));
     client.ask(5, &scene.end(false));
     client.ask(12, &scene.produce(1, batch([Record { producer_epoch: 1, ..aborted }])));
-    for version in 4..=12 {
+    for version in 4..=18 {
         let mut request = scene.fetch(1, 0);
         request.topics.extend(
             [(0, 0), (7, 0), (0, 2)].map(|(index, from)| scene.fetch(index, from).topics.remove(0)),
@@ -241,6 +257,21 @@ fn every_version_of_fetch_has_the_records_bounds_and_aborts() {
         let least = fetch(&request.with_max_bytes(1));
         assert_eq!((offsets(&least[0]), offsets(&least[3])), (vec![0], vec![]));
     }
+}
+
+#[test]
+fn the_id_of_a_deleted_topic_does_not_reach_its_successor() {
+    let served = Served::start();
+    let mut client = served.connect("all");
+    let old = Scene::set_up(&mut client, "t");
+    assert!(errors(&answer(&mut client, &old, (DeleteTopics, 6))).is_empty());
+    client.ask(7, &old.create("delete"));
+    for request in
+        [(Produce, 13), (Fetch, 13), (OffsetCommit, 10), (OffsetFetch, 10), (DeleteTopics, 6)]
+    {
+        assert_eq!(errors(&answer(&mut client, &old, request)), [Code::UnknownTopicId.code()]);
+    }
+    assert_eq!(client.ask(7, &old.search(-1)).topics[0].partitions[0].offset, 0);
 }
 
 #[test]

@@ -278,8 +278,7 @@ impl Runner {
         let (log, logger) = (self.log.as_service(), self.service.logger.clone());
         info!(logger, "applying the log"; "from" => replica.end().get());
         let presence = Presence::new(self.options.id, self.advertised[0].clone());
-        let (gateway, inboxes) =
-            Gateway::new(log, logger, presence, store, replica, self.options.cleaner_unit);
+        let (gateway, inboxes) = Gateway::new(log, logger, presence, store, replica, &self.options);
         applying.spawn(Arc::clone(&gateway).run(inboxes));
         let progress = Arc::clone(&gateway.progress).run();
         applying.spawn(async {

@@ -25,6 +25,7 @@ use crate::sasl::{self, Awaited, Next};
 use crate::service::{Current, Service};
 use crate::state::Outcome;
 use crate::state::brokers::Brokers;
+use crate::state::topics::Stamp;
 
 /// Several consumers may share a connection, and join at the same time.
 const OFFERED_IDS_MAX: usize = 64;
@@ -67,6 +68,8 @@ struct Memory {
     is_login_bare: bool,
     /// Ids that new members have got, and with which they will join.
     offered_ids: VecDeque<String>,
+    /// The member whose heartbeat was last answered here, and the topics that its pattern has met.
+    matched: Option<(String, Stamp)>,
     /// The entry with which this connection last added to a transaction.
     added_at: Option<(ProducerEpoch, u64)>,
     /// The producer that has announced offsets here, and their group, until its transaction ends.
@@ -283,6 +286,14 @@ impl Session {
     pub(crate) fn take_offered_id(&self, id: &str) -> bool {
         let ids = &mut self.memory.lock().offered_ids;
         ids.iter().position(|it| it == id).and_then(|at| ids.remove(at)).is_some()
+    }
+
+    pub(crate) fn note_matched(&self, member: &str, topics: Stamp) {
+        self.memory.lock().matched = Some((member.to_owned(), topics));
+    }
+
+    pub(crate) fn has_matched(&self, member: &str, topics: Stamp) -> bool {
+        self.memory.lock().matched.as_ref().is_some_and(|it| it.0 == member && it.1 == topics)
     }
 
     pub(crate) fn note_added(&self, added_at: Option<(ProducerEpoch, u64)>) {

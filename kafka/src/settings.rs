@@ -81,6 +81,15 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     ("unclean.leader.election.enable", "false", Allowed::Anything),
 ];
 
+/// Kafka 4 has added these. They have no meaning here, and are shown only if they are set.
+const NEWER: [&str; 5] = [
+    "errors.deadletterqueue.group.enable",
+    "max.decompressed.message.bytes",
+    "remote.copy.lag.bytes",
+    "remote.copy.lag.ms",
+    "remote.log.delete.on.disable",
+];
+
 /// What was set for a topic. All else has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settings(BTreeMap<String, String>);
@@ -104,7 +113,8 @@ impl Settings {
     /// `None` brings the default back.
     pub(crate) fn set(&mut self, name: &str, value: Option<&str>) -> Verdict {
         let unknown = || format!("topics have no setting '{name:.100}': check its spelling");
-        let known = KNOWN.iter().find(|known| known.0 == name);
+        let newer = NEWER.map(|name| (name, "", Allowed::Anything));
+        let known = KNOWN.iter().chain(&newer).find(|known| known.0 == name);
         let (_, default, allowed) =
             known.ok_or_else(|| Refusal::new(Code::InvalidConfig, unknown()))?;
         let Some(value) = value.map(str::trim) else {
@@ -183,15 +193,18 @@ impl Settings {
     pub(crate) fn edit_list(&mut self, name: &str, change: &str, adds: bool) -> Verdict {
         let is_list = name == POLICY || name.ends_with(".throttled.replicas");
         require!(is_list, InvalidConfig, "'{name:.100}' is not a list: set its whole value");
-        let stays = |old: &&str| !old.is_empty() && items(change).all(|item| item != *old);
-        let list: Vec<_> =
-            items(self.get(name)).filter(stays).chain(adds.then_some(change)).collect();
+        let has = |list, item: &str| items(list).any(|it| it == item);
+        let old = self.get(name);
+        let stays = items(old).filter(|it| !it.is_empty() && (adds || !has(change, it)));
+        let list: Vec<_> = stays.chain(items(change).filter(|it| adds && !has(old, it))).collect();
         self.set(name, Some(&list.join(",")))
     }
 
     /// Each setting's name and value, and whether it was set.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
-        KNOWN.iter().map(|(name, ..)| (*name, self.get(name), self.0.contains_key(*name)))
+        let newer = NEWER.into_iter().filter(|name| self.0.contains_key(*name));
+        let names = KNOWN.iter().map(|known| known.0).chain(newer);
+        names.map(|name| (name, self.get(name), self.0.contains_key(name)))
     }
 
     /// The value in effect. Programs set `max.message.bytes` far above what they send, so a value

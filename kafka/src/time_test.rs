@@ -6,6 +6,7 @@ use tokio::time::Instant;
 
 use crate::command::{Command, TimeMark, Timer};
 use crate::error::Code;
+use crate::state::group::Phase;
 use crate::testing::commands::*;
 use crate::testing::{HOUR_MS, Machine};
 use crate::timers::Timers;
@@ -43,6 +44,20 @@ fn only_the_coordinator_ends_sessions_and_rounds_and_it_spares_who_waits() {
     );
     let elsewhere = [0, 31].map(|it| elsewhere(&machine, it)).concat();
     assert!(matches!(elsewhere[..], [Command::Gone { .. }]));
+}
+
+#[test]
+fn the_first_round_of_an_empty_group_waits_while_members_arrive() {
+    let (mut machine, timers) = (Machine::new(), Timers::new(Duration::from_secs(3)));
+    let (round, due) = (close_round(1, machine.all([gather("0")])), watch(&timers, 1));
+    assert_eq!([0, 3].map(|it| due(&machine, it)), [[], []]);
+    machine.all([gather("1")]);
+    assert_eq!([3, 6, 7].map(|it| due(&machine, it)), [vec![], vec![], vec![round.clone()]]);
+    // The members' rebalance timeout ends the wait.
+    machine.all([gather("2")]);
+    assert_eq!(due(&machine, 31), std::slice::from_ref(&round));
+    machine.all([round, sync("0", 1), gather("3")]);
+    assert_eq!(machine.state.groups.get("g").unwrap().phase(), Phase::Joining);
 }
 
 #[test]

@@ -14,7 +14,9 @@ use crate::command::{Command, Membership, Timer};
 use crate::gateway::Gateway;
 use crate::presence::{ALIVE_INTERVAL, GONE_AFTER};
 use crate::state::State;
+use crate::state::consumers::Consumers;
 use crate::state::group::{Group, Phase};
+use crate::timing::Timing;
 
 /// A timer can be this late. Each look passes all groups and open transactions.
 pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -27,12 +29,17 @@ enum Key {
     Alive(u64),
     Session(u64),
     Round(u64),
+    Arrival(u64),
     Transaction(u64),
 }
 
-/// When each timer began on this gateway.
+/// The timers of this gateway.
 #[derive(Default)]
-pub(crate) struct Timers(Mutex<HashMap<Key, Instant>>);
+pub(crate) struct Timers {
+    began: Mutex<HashMap<Key, Instant>>,
+    /// How long the first round of an empty group waits for one more member.
+    pub(crate) group_delay: Duration,
+}
 
 /// One look at all timers. A timer that it does not ask for is dropped, and so begins anew.
 struct Look {
@@ -48,13 +55,17 @@ pub(crate) fn duration(ms: i32) -> Duration {
 }
 
 impl Timers {
+    pub(crate) fn new(group_delay: Duration) -> Self {
+        Self { began: Mutex::default(), group_delay }
+    }
+
     pub(crate) fn note_heartbeat(&self, joined_at: u64) {
-        self.0.lock().insert(Key::Session(joined_at), Instant::now());
+        self.began.lock().insert(Key::Session(joined_at), Instant::now());
     }
 
     /// The commands that the gateway `id` must append now.
     pub(crate) fn due(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
-        let mut timers = self.0.lock();
+        let mut timers = self.began.lock();
         let before = std::mem::take(&mut *timers);
         let mut look = Look { id, now, before, running: HashMap::new(), due: Vec::new() };
         for (&other, broker) in state.brokers.all() {
@@ -71,7 +82,12 @@ impl Timers {
         }
         for (name, group) in state.groups.all() {
             if group.phase() != Phase::Empty && state.brokers.coordinates(id, name) {
-                look.at_group(name, group);
+                match group.consumers() {
+                    Some(consumers) => {
+                        look.at_consumers(name, consumers, state.groups.timing(name))
+                    }
+                    None => look.at_group(name, group, self.group_delay),
+                }
             }
         }
         *timers = look.running;
@@ -80,7 +96,7 @@ impl Timers {
 
     /// Transactions keep their time, since an open one holds up readers.
     pub(crate) fn forgive_silence(&self) {
-        self.0.lock().retain(|key, _| matches!(key, Key::Transaction(_)));
+        self.began.lock().retain(|key, _| matches!(key, Key::Transaction(_)));
     }
 }
 
@@ -91,7 +107,25 @@ impl Look {
         self.now.duration_since(began) > limit
     }
 
-    fn at_group(&mut self, name: &str, group: &Group) {
+    fn evict(&mut self, group: &str, member: &str, since: u64) {
+        let (group, member) = (group.to_owned(), member.to_owned());
+        let who = Membership { group, member, ..Membership::default() };
+        self.due.push(Command::Leave { who, timer: Some(Timer { sender: self.id, since }) });
+    }
+
+    fn at_consumers(&mut self, name: &str, consumers: &Consumers, timing: Timing) {
+        for (id, member) in consumers.members() {
+            if self.has_passed(Key::Session(member.joined_at), duration(timing.session_ms())) {
+                self.evict(name, id, member.joined_at);
+            } else if let Some(since) = member.holding.revoking_at
+                && self.has_passed(Key::Round(since), duration(member.rebalance_ms))
+            {
+                self.evict(name, id, since);
+            }
+        }
+    }
+
+    fn at_group(&mut self, name: &str, group: &Group, delay: Duration) {
         let sender = self.id;
         for (id, member) in group.members() {
             // It sends no heartbeats while it waits for an answer.
@@ -99,17 +133,15 @@ impl Look {
                 member.is_joining || (group.phase() == Phase::Syncing && id != group.leader());
             let since = member.joined_at;
             if !waits && self.has_passed(Key::Session(since), duration(member.offer.session_ms)) {
-                let who = Membership {
-                    group: name.to_owned(),
-                    member: id.clone(),
-                    ..Membership::default()
-                };
-                self.due.push(Command::Leave { who, timer: Some(Timer { sender, since }) });
+                self.evict(name, id, since);
             }
         }
         let longest = group.members().values().map(|it| it.offer.rebalance_ms).max();
         let (since, limit) = (group.phase_at(), duration(longest.unwrap_or_default()));
-        if group.phase() != Phase::Stable && self.has_passed(Key::Round(since), limit) {
+        let newest = group.members().values().map(|it| it.joined_at).max().unwrap_or(since);
+        if (group.phase() != Phase::Stable && self.has_passed(Key::Round(since), limit))
+            || (group.phase() == Phase::Gathering && self.has_passed(Key::Arrival(newest), delay))
+        {
             self.due.push(Command::CloseRound {
                 group: name.to_owned(),
                 timer: Timer { sender, since },
@@ -140,7 +172,9 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
     }
 }
 
-fn tell(Gateway { logger, .. }: &Gateway, command: &Command) {
+fn tell(gateway: &Gateway, command: &Command) {
+    let logger = &gateway.logger;
+    let phase_of = |group| gateway.replica().state.groups.get(group).map(Group::phase);
     match command {
         Command::Gone { id, .. } => info!(logger, "a gateway is silent"; "id" => id),
         Command::TimeOut { producer, .. } => {
@@ -149,7 +183,7 @@ fn tell(Gateway { logger, .. }: &Gateway, command: &Command) {
         Command::Leave { who, .. } => {
             info!(logger, "a member is silent"; "group" => ?who.group, "member" => ?who.member);
         }
-        Command::CloseRound { group, .. } => {
+        Command::CloseRound { group, .. } if phase_of(group) != Some(Phase::Gathering) => {
             info!(logger, "a rebalance goes on without its late members"; "group" => ?group);
         }
         _ => {}

@@ -23,8 +23,8 @@ pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble>
     }
     gateway.catch_up().await?;
     check_room(gateway).await?;
-    // Until the first checkpoint of version 2, a new gateway needs one of version 1. It takes a hold
-    // without any for the sign of a loss, so the checkpoint comes first.
+    // Until the first checkpoint of version 2, a new gateway needs one of version 1. It takes a
+    // hold without any for the sign of a loss, so the checkpoint comes first.
     keep_checkpoint(gateway).await?;
     if is_due() {
         gateway.cleaner.hold_all().await?;
@@ -35,8 +35,19 @@ pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble>
     Ok(())
 }
 
-/// Refuses settings that older gateways would ignore, as long as these may still run.
+/// Refuses what older gateways would ignore or stop at, as long as these may still run.
 pub(crate) fn check_understood(command: &Command, version: u8) -> Verdict {
+    // Consumers try again after this code. A new log switches within seconds.
+    require!(
+        version > 1 || !matches!(command, Command::Beat { .. }),
+        CoordinatorLoadInProgress,
+        "for group.protocol=consumer first update all gateways, and run `loglog upgrade`"
+    );
+    require!(
+        version > 1 || !matches!(command, Command::SetTiming { .. }),
+        InvalidConfig,
+        "for the settings of groups first update all gateways, and run `loglog upgrade`"
+    );
     if let Command::CreateTopic { settings, .. } | Command::SetConfig { settings, .. } = command {
         require!(
             version > 1 || !settings.rules_times(),

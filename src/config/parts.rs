@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 /// A day, in microseconds.
 const EVERY_MAX: u64 = 86_400_000_000;
 
+/// Five minutes, in microseconds. Members do not wait longer for a rebalance by default.
+const GROUP_DELAY_MAX: u64 = 300_000_000;
+
 /// `kafka.*`, `streams.*` and `archive.*`. A node inside another program has none of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -38,6 +41,8 @@ pub struct KafkaConfig {
     /// Each is `name=value`.
     pub topic_defaults: Vec<String>,
     pub auto_create: bool,
+    #[serde(with = "Span::<0, GROUP_DELAY_MAX>")]
+    pub group_delay: Duration,
     pub no_topics_trimmed: bool,
 }
 
@@ -92,6 +97,7 @@ impl Default for KafkaConfig {
             partitions: 1,
             topic_defaults: Vec::new(),
             auto_create: true,
+            group_delay: Duration::from_secs(3),
             no_topics_trimmed: false,
         }
     }

@@ -59,6 +59,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             partitions: config.kafka.partitions.cast_signed(),
             topic_default: config.kafka.topic_defaults.clone(),
             no_auto_create: !config.kafka.auto_create,
+            group_delay: config.kafka.group_delay,
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
             open: node.access.open,

@@ -63,16 +63,16 @@ pub(super) fn describe(asked: &Asked<'_>) -> Found {
     let names = reports::topic_names(&replica, asked.permissions());
     let mut described = json!(reports::group(&replica, &names, &name, group));
     described["positions"] = json!(reports::places(&replica, &names, &name, group));
-    let members = group.members().iter().map(|(id, member)| {
-        json!({ "id": id, "client": member.offer.client, "host": member.offer.host })
-    });
+    let members = group
+        .roster()
+        .map(|[id, client, host]| json!({ "id": id, "client": client, "host": host }));
     described["member_list"] = members.collect();
     Ok(described)
 }
 
 /// Members would overwrite a reset, and a deletion would be refused.
 fn check_empty(asked: &Asked<'_>, name: &str) -> Result<(), Refused> {
-    match asked.gateway.replica().state.groups.get(name).map_or(0, |it| it.members().len()) {
+    match asked.gateway.replica().state.groups.get(name).map_or(0, |it| it.roster().count()) {
         0 => Ok(()),
         members => Err(Refused {
             status: 409,
@@ -118,7 +118,8 @@ pub(super) async fn reset(asked: &Asked<'_>) -> Found {
             "topic": topic, "partition": partition, "from": committed, "to": offset,
             "skipped": (offset - from).max(0), "repeated": (from - offset).max(0),
         }));
-        offsets.push((topic, vec![(partition, Position { offset, metadata: String::new() })]));
+        let position = Position { offset, metadata: String::new(), leader_epoch: None };
+        offsets.push((topic, vec![(partition, position)]));
     }
     let mut answer = json!({ "name": name, "moves": moves });
     if !asked.is_dry_run()? {

@@ -123,7 +123,7 @@ impl<'a> Batch<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Verdict<Self> {
         require!(
             bytes.get(MAGIC).is_none_or(|format| *format == FORMAT),
-            UnsupportedForMessageFormat,
+            InvalidRecord,
             "records must have format 2: use a client for Kafka 0.11 or later"
         );
         require!(bytes.len() >= RECORDS, InvalidRecord, "the batch is shorter than its header");

@@ -28,6 +28,7 @@ const CREATE: i8 = 5;
 const DELETE: i8 = 6;
 const ALTER: i8 = 7;
 const DESCRIBE: i8 = 8;
+const CLUSTER_ACTION: i8 = 9;
 const DESCRIBE_CONFIGS: i8 = 10;
 const ALTER_CONFIGS: i8 = 11;
 const IDEMPOTENT_WRITE: i8 = 12;
@@ -47,7 +48,7 @@ const fn operations(right: Right, kind: Kind) -> &'static [i8] {
         (Kind::Topic, Right::Append) => &[WRITE, CREATE, ALTER, DESCRIBE, DESCRIBE_CONFIGS],
         (Kind::Topic, Right::Trim) => &[DELETE, DESCRIBE, DESCRIBE_CONFIGS],
         (Kind::Topic, Right::Manage) => &[ALTER_CONFIGS, DESCRIBE, DESCRIBE_CONFIGS],
-        (Kind::Group, Right::Read) => &[READ, DESCRIBE],
+        (Kind::Group, Right::Read) => &[READ, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS],
         (Kind::Group, Right::Trim) => &[DELETE],
         (Kind::Transaction, Right::Append) => &[WRITE, DESCRIBE],
         (Kind::Transaction, Right::Read) => &[DESCRIBE],
@@ -69,7 +70,9 @@ pub(super) fn authorized(own: &Permissions, kind: Kind, name: &str) -> i32 {
 pub(super) fn authorized_in_cluster(own: &Permissions) -> i32 {
     let creates = own.rights.has(Right::Append).then_some(&CREATE);
     let writes = own.has_some(Right::Append, Kind::Topic).then_some(&IDEMPOTENT_WRITE);
-    bits([&DESCRIBE, &DESCRIBE_CONFIGS].into_iter().chain(creates).chain(writes))
+    let manages = own.rights.has(Right::Manage).then_some(&[ALTER, ALTER_CONFIGS, CLUSTER_ACTION]);
+    let more = creates.into_iter().chain(writes).chain(manages.into_iter().flatten());
+    bits([&DESCRIBE, &DESCRIBE_CONFIGS].into_iter().chain(more))
 }
 
 /// A client's permissions as grants alone.

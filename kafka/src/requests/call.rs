@@ -12,7 +12,7 @@ use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::Right;
 
 use super::decode::decode;
-use super::{codes, older};
+use super::{codes, older, topic_ids};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::COMMAND_BYTES_MAX;
 use crate::session::{Close, Session};
@@ -59,6 +59,9 @@ impl Display for Call<'_> {
 impl Call<'_> {
     /// Checks the permission, and that the request is not too large for a command.
     pub(super) fn may(&self, right: Right, kind: Kind, name: &str) -> Verdict {
+        if kind == Kind::Topic {
+            self.check_resolved(name)?;
+        }
         let checked = self.permissions.check(&self.name, right, kind, name);
         checked.map_err(|why| Refusal::new(codes::not_allowed(kind), why))?;
         require!(
@@ -72,8 +75,15 @@ impl Call<'_> {
 
     /// To be checked before anything that would tell whether the topic exists.
     pub(super) fn may_see_topic(&self, name: &str) -> Verdict {
+        self.check_resolved(name)?;
         let checked = self.permissions.check_sees_topic(&self.name, name);
         checked.map_err(|why| Refusal::new(codes::not_allowed(Kind::Topic), why))
+    }
+
+    /// Refuses a topic to which [`topic_ids::resolve`] has given no name.
+    fn check_resolved(&self, topic: &str) -> Verdict {
+        require!(!topic.is_empty() || !topic_ids::are_used(self.key, self.version), UnknownTopicId);
+        Ok(())
     }
 
     /// Checks the permission, and catches up with the log.

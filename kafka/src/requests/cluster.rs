@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
+use kafka_protocol::messages::find_coordinator_response::Coordinator;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::*;
 use kafka_protocol::messages::*;
+use kafka_protocol::protocol::StrBytes;
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
-use uuid::Uuid;
 
+use super::topic_ids::{id_of, uuid};
 use super::{Call, acls, distinct, text, why};
 use crate::command::Command;
 use crate::directory::Directory;
@@ -21,17 +23,13 @@ use crate::state::topics::{Topic, check_name, check_not_internal};
 
 /// After this time without the log, the gateway tells what it knows.
 const WAIT: Duration = Duration::from_secs(1);
-/// The upper half of a topic's UUID. Kafka reserves some in which it is 0.
-const UUID_PREFIX: u64 = u64::from_be_bytes(*b"LogLog\0\0");
+/// From this version on, FindCoordinator has a list of keys.
+const FINDS_SEVERAL: i16 = 4;
 // The `key_type` of FindCoordinator.
 const GROUP: i8 = 0;
 const TRANSACTIONAL: i8 = 1;
 /// The `endpoint_type` of DescribeCluster that asks for brokers.
 const BROKERS: i8 = 1;
-
-pub(super) const fn uuid(topic: u64) -> Uuid {
-    Uuid::from_u64_pair(UUID_PREFIX, topic)
-}
 
 async fn catch_up(gateway: &Gateway, until: Instant) -> Verdict {
     // Several such requests on one connection would wait one after the other.
@@ -64,7 +62,6 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     }
     let replica = gateway.replica();
     let (all, directory) = (&replica.state.topics, call.session.directory(&replica.state.brokers));
-    let names = std::cell::LazyCell::new(|| all.names_by_id());
     let is_seen = |(name, _): &(&String, &Topic)| call.permissions.sees_topic(name);
     let describe = |(name, topic): (&String, &Topic)| {
         let mut described = describe_topic(&directory, name, topic);
@@ -75,10 +72,9 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
         described
     };
     let answer = |(asked, verdict): (MetadataRequestTopic, Verdict)| {
-        let (name, unknown) = match (name_of(&asked), asked.topic_id.as_u64_pair()) {
-            (Some(name), _) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
-            (None, (UUID_PREFIX, id)) => (names.get(&id).copied(), Code::UnknownTopicId),
-            (None, _) => (None, Code::UnknownTopicId),
+        let (name, unknown) = match name_of(&asked) {
+            Some(name) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
+            None => (id_of(asked.topic_id).and_then(|it| all.name_of(it)), Code::UnknownTopicId),
         };
         match name.and_then(|name| all.all().get_key_value(name)).filter(is_seen) {
             Some(found) => describe(found),
@@ -142,19 +138,26 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
         .map(drop)
 }
 
+pub(super) fn describe_partition(
+    directory: &Directory,
+    name: &str,
+    topic: &Topic,
+    index: i32,
+) -> MetadataResponsePartition {
+    let replicas = directory.replicas(name, index, topic.settings.replicas());
+    let (in_sync, offline) =
+        replicas.iter().map(|id| BrokerId(*id)).partition(|id| directory.serves(id.0));
+    message!(MetadataResponsePartition {
+        partition_index: index,
+        leader_id: BrokerId(replicas[0]),
+        replica_nodes: replicas.into_iter().map(BrokerId).collect(),
+        isr_nodes: in_sync,
+        offline_replicas: offline
+    })
+}
+
 fn describe_topic(directory: &Directory, name: &str, topic: &Topic) -> MetadataResponseTopic {
-    let partitions = (0..topic.partitions).map(|index| {
-        let replicas = directory.replicas(name, index, topic.settings.replicas());
-        let (in_sync, offline) =
-            replicas.iter().map(|id| BrokerId(*id)).partition(|id| directory.serves(id.0));
-        message!(MetadataResponsePartition {
-            partition_index: index,
-            leader_id: BrokerId(replicas[0]),
-            replica_nodes: replicas.into_iter().map(BrokerId).collect(),
-            isr_nodes: in_sync,
-            offline_replicas: offline
-        })
-    });
+    let partitions = (0..topic.partitions).map(|it| describe_partition(directory, name, topic, it));
     message!(MetadataResponseTopic {
         name: Some(text(name).into()),
         topic_id: uuid(topic.id),
@@ -168,25 +171,41 @@ pub(super) async fn find_coordinator(
 ) -> FindCoordinatorResponse {
     if request.key_type == TRANSACTIONAL {
         call.session.note_transactional();
-    } else if request.key_type != GROUP {
-        let verdict: Verdict = Err(Refusal::new(
-            Code::InvalidRequest,
-            "only groups and transactions have coordinators",
-        ));
-        return message!(FindCoordinatorResponse {
-            error_code: call.code(&verdict),
-            error_message: why(&verdict),
-            node_id: BrokerId(-1)
-        });
     }
     let directory = directory(call.session).await;
-    let id = directory.coordinator(&request.key);
-    let address = &directory.all()[&id];
+    let find = |key: StrBytes| {
+        if ![GROUP, TRANSACTIONAL].contains(&request.key_type) {
+            let why_not = "only groups and transactions have coordinators";
+            let verdict: Verdict = Err(Refusal::new(Code::InvalidRequest, why_not));
+            return message!(Coordinator {
+                key: key,
+                error_code: call.code(&verdict),
+                error_message: why(&verdict),
+                node_id: BrokerId(-1),
+                port: -1
+            });
+        }
+        let id = directory.coordinator(&key);
+        let address = &directory.all()[&id];
+        message!(Coordinator {
+            key: key,
+            error_message: None,
+            node_id: BrokerId(id),
+            host: text(&address.host),
+            port: address.port.into()
+        })
+    };
+    if call.version >= FINDS_SEVERAL {
+        let all = distinct(request.coordinator_keys, StrBytes::clone).into_iter().map(find);
+        return message!(FindCoordinatorResponse { coordinators: all.collect() });
+    }
+    let found = find(request.key);
     message!(FindCoordinatorResponse {
-        error_message: None,
-        node_id: BrokerId(id),
-        host: text(&address.host),
-        port: address.port.into()
+        error_code: found.error_code,
+        error_message: found.error_message,
+        node_id: found.node_id,
+        host: found.host,
+        port: found.port
     })
 }
 

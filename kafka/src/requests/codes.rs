@@ -8,8 +8,18 @@ use crate::error::Code;
 /// What a request is about.
 const fn subject(key: ApiKey) -> Kind {
     match key {
-        JoinGroup | SyncGroup | Heartbeat | LeaveGroup | OffsetCommit | OffsetFetch
-        | ListGroups | DescribeGroups | DeleteGroups | OffsetDelete => Kind::Group,
+        JoinGroup
+        | SyncGroup
+        | Heartbeat
+        | LeaveGroup
+        | OffsetCommit
+        | OffsetFetch
+        | ListGroups
+        | DescribeGroups
+        | DeleteGroups
+        | OffsetDelete
+        | ConsumerGroupHeartbeat
+        | ConsumerGroupDescribe => Kind::Group,
         InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn
         | ListTransactions | DescribeTransactions => Kind::Transaction,
         _ => Kind::Topic,
@@ -33,6 +43,11 @@ pub(super) const fn as_understood(key: ApiKey, version: i16, code: Code) -> Code
         | Code::KafkaStorageError => as_repeated(key, code),
         Code::ProducerFenced => match (key, version) {
             (TxnOffsetCommit, _) | (InitProducerId, ..4) | (_, ..2) => Code::InvalidProducerEpoch,
+            _ => code,
+        },
+        Code::TransactionAbortable if version < 11 => Code::InvalidTxnState,
+        Code::GroupIdNotFound | Code::StaleMemberEpoch => match (key, version) {
+            (OffsetCommit, ..9) | (TxnOffsetCommit, ..6) => Code::IllegalGeneration,
             _ => code,
         },
         _ => code,

@@ -4,21 +4,27 @@ use std::collections::HashSet;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::*;
+use kafka_protocol::messages::list_config_resources_response::ConfigResource;
 use kafka_protocol::messages::*;
 use loglog_ingress::permissions::Kind;
+use loglog_ingress::rights::Right;
 
 use super::{Call, distinct, text, why};
 use crate::command::Command;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{SESSION_MS, TRANSACTION_MS_MAX};
 use crate::settings::Settings;
+use crate::state::groups::check_name;
+use crate::timing::Timing;
 
 // Kinds of resources.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
+const GROUP: i8 = 32;
 // Where a value comes from.
 const SET_FOR_TOPIC: i8 = 1;
 const DEFAULT: i8 = 5;
+const SET_FOR_GROUP: i8 = 8;
 // What IncrementalAlterConfigs does to a setting.
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -57,7 +63,10 @@ fn describe_one(
             name: name.into(),
             value: Some(text(value)),
             read_only: resource.resource_type == BROKER,
-            config_source: source(is_set),
+            config_source: match resource.resource_type {
+                GROUP if is_set => SET_FOR_GROUP,
+                _ => source(is_set),
+            },
             documentation: None,
         })
     };
@@ -67,6 +76,11 @@ fn describe_one(
             call.may_see_topic(name)?;
             state.topics.get(name)?.settings.all().map(describe).collect()
         }
+        GROUP => {
+            call.may(Right::Read, Kind::Group, name)?;
+            let all = state.groups.timing(name).all();
+            all.iter().map(|(name, value, is_set)| describe((name, value, *is_set))).collect()
+        }
         BROKER
             if name.is_empty() || state.brokers.all().keys().any(|id| id.to_string() == name) =>
         {
@@ -75,7 +89,7 @@ fn describe_one(
         _ => {
             return Err(Refusal::new(
                 Code::InvalidRequest,
-                "only topics and living brokers have settings",
+                "only topics, groups and living brokers have settings",
             ));
         }
     };
@@ -84,13 +98,39 @@ fn describe_one(
     Ok(all)
 }
 
+/// Version 0 lists only subscriptions to clients' metrics, of which there are none.
+pub(super) async fn list(
+    call: &Call<'_>,
+    request: ListConfigResourcesRequest,
+) -> ListConfigResourcesResponse {
+    let fresh = call.session.gateway.catch_up().await;
+    let (state, own) = (&call.session.gateway.replica().state, &call.permissions);
+    let topics = state.topics.all().keys().filter(|it| own.sees_topic(it));
+    let groups = state.groups.timings().keys().filter(|it| own.has(Right::Read, Kind::Group, it));
+    let brokers = state.brokers.all().keys().map(|id| (BROKER, id.to_string()));
+    let named = topics.map(|it| (TOPIC, it.clone())).chain(groups.map(|it| (GROUP, it.clone())));
+    let kinds: HashSet<_> = request.resource_types.into_iter().collect();
+    let wanted = named.chain(brokers).filter(|(kind, _)| {
+        fresh.is_ok() && call.version > 0 && (kinds.is_empty() || kinds.contains(kind))
+    });
+    let resources = wanted.map(|(kind, name)| {
+        message!(ConfigResource { resource_name: name.into(), resource_type: kind })
+    });
+    message!(ListConfigResourcesResponse {
+        error_code: call.code(&fresh),
+        config_resources: resources.collect()
+    })
+}
+
 /// What tools ask a broker before they create topics or begin transactions.
-fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 9] {
+fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 10] {
     let new_topics = &call.session.service.new_topics;
+    let delay = call.session.gateway.timers.group_delay;
     [
         ("auto.create.topics.enable", new_topics.on_first_use.to_string()),
         ("default.replication.factor", new_topics.settings.replicas().to_string()),
         ("delete.topic.enable", true.to_string()),
+        ("group.initial.rebalance.delay.ms", delay.as_millis().to_string()),
         ("group.max.session.timeout.ms", SESSION_MS.end().to_string()),
         ("group.min.session.timeout.ms", SESSION_MS.start().to_string()),
         ("log.cleanup.policy", "delete".to_owned()),
@@ -107,14 +147,15 @@ pub(super) async fn replace(call: &Call<'_>, request: AlterConfigsRequest) -> Al
             settings.reset();
             resource.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))
         };
-        let changed = change(
-            call,
-            resource.resource_type,
-            &resource.resource_name,
-            request.validate_only,
-            replace,
-        )
-        .await;
+        let replace_timing = |timing: &mut Timing| {
+            *timing = Timing::default();
+            resource.configs.iter().try_for_each(|it| timing.set(&it.name, it.value.as_deref()))
+        };
+        let (name, only_validates) = (&resource.resource_name, request.validate_only);
+        let changed = match resource.resource_type {
+            GROUP => change_timing(call, name, only_validates, replace_timing).await,
+            kind => change(call, kind, name, only_validates, replace).await,
+        };
         responses.push(message!(alter_configs_response::AlterConfigsResourceResponse {
             error_code: call.code(&changed),
             error_message: why(&changed),
@@ -146,14 +187,18 @@ pub(super) async fn edit(
                 }
             })
         };
-        let changed = change(
-            call,
-            resource.resource_type,
-            &resource.resource_name,
-            request.validate_only,
-            edit,
-        )
-        .await;
+        let edit_timing = |timing: &mut Timing| {
+            resource.configs.iter().try_for_each(|it| match (it.config_operation, &it.value) {
+                (SET, Some(value)) => timing.set(&it.name, Some(value)),
+                (DELETE, _) => timing.set(&it.name, None),
+                _ => Err(Refusal::new(Code::InvalidConfig, "set or delete a group's setting")),
+            })
+        };
+        let (name, only_validates) = (&resource.resource_name, request.validate_only);
+        let changed = match resource.resource_type {
+            GROUP => change_timing(call, name, only_validates, edit_timing).await,
+            kind => change(call, kind, name, only_validates, edit).await,
+        };
         responses.push(message!(
             incremental_alter_configs_response::AlterConfigsResourceResponse {
                 error_code: call.code(&changed),
@@ -166,6 +211,24 @@ pub(super) async fn edit(
     message!(IncrementalAlterConfigsResponse { responses: responses })
 }
 
+/// A member of a classic group chooses its timeouts itself, so `read` is enough here, too.
+async fn change_timing(
+    call: &Call<'_>,
+    group: &str,
+    only_validates: bool,
+    edit: impl Fn(&mut Timing) -> Verdict,
+) -> Verdict {
+    call.prepare(Right::Read, Kind::Group, group).await?;
+    check_name(group)?;
+    let mut timing = call.session.gateway.replica().state.groups.timing(group);
+    edit(&mut timing)?;
+    timing.check()?;
+    if !only_validates {
+        call.session.submit(Command::SetTiming { group: group.to_owned(), timing }).await?;
+    }
+    Ok(())
+}
+
 async fn change(
     call: &Call<'_>,
     kind: i8,
@@ -173,7 +236,7 @@ async fn change(
     only_validates: bool,
     edit: impl Fn(&mut Settings) -> Verdict,
 ) -> Verdict {
-    require!(kind == TOPIC, InvalidConfig, "only topics can be changed: a gateway has flags");
+    require!(kind == TOPIC, InvalidConfig, "only topics and groups change: a gateway has flags");
     call.may_see_topic(name)?;
     let gateway = &call.session.gateway;
     gateway.catch_up().await?;

@@ -16,6 +16,7 @@ use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch_answer::{self, Fetched};
+use super::topic_ids::{self, resolve};
 use super::{Answer, Call, check_not_moved};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
@@ -78,7 +79,8 @@ fn find(replica: &Replica, topic: &str, wanted: &FetchPartition) -> Verdict<(Par
 }
 
 pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> {
-    let (request, _permit) = call.decode::<FetchRequest>(&body).await?;
+    let (mut request, _permit) = call.decode::<FetchRequest>(&body).await?;
+    resolve(&call, &mut request.topics, |it| (it.topic_id, &mut it.topic)).await;
     let request = Arc::new(request);
     let may_read = |topic: &str| call.may(Right::Read, Kind::Topic, topic);
     let mut allowed = Arc::clone(&request);
@@ -90,8 +92,14 @@ pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> 
         Err(refusal) => (wanted(&allowed).map(|_| Err(refusal.clone())).collect(), None),
     };
     let mut found = found.into_iter();
-    let partitions = wanted(&request).map(|(topic, _)| {
-        may_read(topic).and_then(|()| found.next().expect("each allowed partition has a verdict"))
+    let each = request.topics.iter().flat_map(|it| std::iter::repeat_n(it, it.partitions.len()));
+    let partitions = each.map(|topic| {
+        may_read(&topic.topic)?;
+        let fetched = found.next().expect("each allowed partition has a verdict");
+        // The topic may have been deleted meanwhile, and another may have its name.
+        let by_id = topic_ids::are_used(call.key, call.version);
+        require!(!by_id || topic_ids::name_of(&call, topic.topic_id).is_some(), UnknownTopicId);
+        fetched
     });
     let pieces = fetch_answer::encode(&call, &request, partitions.collect());
     Ok(Answer { pieces, is_last: false, _permit: permit })

@@ -5,7 +5,7 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::FetchRequest;
 use loglog_gateway::blocks::INLINE_BYTES_MAX;
 
-use super::Call;
+use super::{Call, topic_ids};
 use crate::error::Verdict;
 use crate::records::{self, HEAD_BYTES};
 use crate::replica::Bounds;
@@ -45,8 +45,12 @@ pub(super) fn encode(
     out.length(request.topics.len(), 4);
     let mut partitions = partitions.into_iter();
     for topic in &request.topics {
-        out.length(topic.topic.len(), 2);
-        out.rest.put_slice(topic.topic.as_bytes());
+        if topic_ids::are_used(call.key, call.version) {
+            out.rest.put_slice(topic.topic_id.as_bytes());
+        } else {
+            out.length(topic.topic.len(), 2);
+            out.rest.put_slice(topic.topic.as_bytes());
+        }
         out.length(topic.partitions.len(), 4);
         for (wanted, fetched) in topic.partitions.iter().zip(&mut partitions) {
             out.rest.put_i32(wanted.partition);

@@ -1,5 +1,7 @@
 //! The requests by which operators list, describe and delete groups.
 
+use std::collections::HashSet;
+
 use bytes::Bytes;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
@@ -11,9 +13,13 @@ use tokio::time::sleep;
 
 use super::{Call, acls, distinct, text};
 use crate::command::Command;
-use crate::error::require;
+use crate::error::{Code, require};
 use crate::state::group::{Group, Phase};
 use crate::timers::LOOK_INTERVAL;
+
+/// From this version on, DescribeGroups has an error for what is no group with the classic
+/// protocol.
+const REFUSES_UNKNOWN: i16 = 6;
 
 pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGroupsResponse {
     let gateway = &call.session.gateway;
@@ -22,23 +28,24 @@ pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGro
         true => gateway.catch_up().await,
         false => call.prepare(Right::Read, Kind::Group, "").await,
     };
-    let (state, filter) = (&gateway.replica().state, &request.states_filter);
-    let mut phases = vec![Phase::Empty, Phase::Joining, Phase::Syncing, Phase::Stable];
-    phases.retain(|it| {
-        filter.is_empty() || filter.iter().any(|name| name.eq_ignore_ascii_case(it.kafka_name()))
-    });
+    let state = &gateway.replica().state;
+    let [states, types] = [&request.states_filter, &request.types_filter]
+        .map(|filter| filter.iter().map(|it| it.trim().to_lowercase()).collect::<HashSet<_>>());
+    let type_of = |group: &Group| if group.consumers().is_some() { "consumer" } else { "classic" };
     // Clients ask every gateway, and join the lists.
     let own = state.groups.all().iter().filter(|(name, group)| {
         prepared.is_ok()
             && call.permissions.has(Right::Read, Kind::Group, name)
-            && phases.contains(&group.phase())
+            && (states.is_empty() || states.contains(&group.phase().kafka_name().to_lowercase()))
+            && (types.is_empty() || types.contains(type_of(group)))
             && state.brokers.coordinates(gateway.presence.id, name)
     });
     let groups = own.map(|(name, group)| {
         message!(ListedGroup {
             group_id: text(name).into(),
             protocol_type: text(group.protocol_type()),
-            group_state: group.phase().kafka_name().into()
+            group_state: group.phase().kafka_name().into(),
+            group_type: type_of(group).into()
         })
     });
     message!(ListGroupsResponse { error_code: call.code(&prepared), groups: groups.collect() })
@@ -53,10 +60,16 @@ pub(super) async fn describe(
         let prepared = call.may(Right::Read, Kind::Group, &name).and(fresh.clone());
         let mut described = match call.session.gateway.replica().state.groups.get(&name) {
             _ if prepared.is_err() => message!(DescribedGroup { error_code: call.code(&prepared) }),
-            Some(group) => describe_group(group),
-            None => message!(DescribedGroup { group_state: "Dead".into() }),
+            Some(group) if group.consumers().is_none() => describe_group(group),
+            _ if call.version < REFUSES_UNKNOWN => {
+                message!(DescribedGroup { group_state: "Dead".into() })
+            }
+            _ => message!(DescribedGroup {
+                error_code: call.code::<()>(&Err(Code::GroupIdNotFound.into())),
+                group_state: "Dead".into()
+            }),
         };
-        if request.include_authorized_operations && prepared.is_ok() {
+        if request.include_authorized_operations && described.error_code == 0 {
             described.authorized_operations =
                 acls::authorized(&call.permissions, Kind::Group, &name);
         }

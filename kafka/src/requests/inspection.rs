@@ -12,7 +12,7 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use loglog_platform::clock::unix_ms;
 
-use super::{Call, distinct, text};
+use super::{Call, distinct, pattern, text};
 use crate::error::{Code, Verdict};
 use crate::reports;
 use crate::state::State;
@@ -140,7 +140,8 @@ pub(super) async fn list_transactions(
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
     let gateway = &call.session.gateway;
-    let fresh = gateway.catch_up().await;
+    let regex = request.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
+    let regex = gateway.catch_up().await.and_then(|()| regex.map(pattern::compile).transpose());
     let (known, unknown): (BTreeSet<_>, BTreeSet<_>) =
         request.state_filters.iter().map(|it| it.as_str()).partition(|it| STATES.contains(it));
     let producers: BTreeSet<_> = request.producer_id_filters.iter().map(|it| it.0).collect();
@@ -153,7 +154,7 @@ pub(super) async fn list_transactions(
     };
     let rights = [Right::Read, Right::Append];
     let own = state.transactions.all().filter(|(producer, holder)| {
-        fresh.is_ok()
+        regex.as_ref().is_ok_and(|regex| regex.iter().all(|it| it.is_match(&holder.name)))
             && rights.iter().any(|it| call.permissions.has(*it, Kind::Transaction, &holder.name))
             && state.brokers.coordinates(gateway.presence.id, &holder.name)
             && (request.state_filters.is_empty()
@@ -169,7 +170,7 @@ pub(super) async fn list_transactions(
         })
     });
     message!(ListTransactionsResponse {
-        error_code: call.code(&fresh),
+        error_code: call.code(&regex),
         unknown_state_filters: unknown.into_iter().map(text).collect(),
         transaction_states: listed.collect()
     })

@@ -24,6 +24,10 @@ use crate::store::{StoreResult, View};
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const HIGHEST_TIMESTAMP: i64 = -3;
+// The last three are about tiered storage. To clients, all records are local.
+const EARLIEST_LOCAL: i64 = -4;
+const LATEST_TIERED: i64 = -5;
+const EARLIEST_TO_UPLOAD: i64 = -6;
 
 /// An offset and its timestamp. Each is -1 if there is none.
 type Found = (i64, i64);
@@ -62,15 +66,16 @@ async fn find(
 ) -> Verdict<Found> {
     let (id, bounds) = call.session.gateway.replica().find(topic, wanted.partition_index)?;
     let (asker, offsets) = (call.session.asker(), bounds.start..bounds.end_for(reads_committed));
-    match wanted.timestamp {
-        LATEST => Ok((offsets.end, -1)),
-        EARLIEST => Ok((offsets.start, -1)),
-        HIGHEST_TIMESTAMP => find_highest(asker, id, offsets).await,
-        time @ 0.. => {
+    match (wanted.timestamp, call.version) {
+        (LATEST, _) => Ok((offsets.end, -1)),
+        (EARLIEST, _) | (EARLIEST_LOCAL, 8..) => Ok((offsets.start, -1)),
+        (LATEST_TIERED, 9..) | (EARLIEST_TO_UPLOAD, 11..) => Ok((-1, -1)),
+        (HIGHEST_TIMESTAMP, _) => find_highest(asker, id, offsets).await,
+        (time @ 0.., _) => {
             Ok(find_from(asker, id, offsets, time).await?.map_or((-1, -1), |it| it.first))
         }
-        other => {
-            Err(Refusal::new(Code::InvalidRequest, format!("timestamp {other} has no meaning")))
+        (other, _) => {
+            Err(Refusal::new(Code::UnsupportedVersion, format!("timestamp {other} has no meaning")))
         }
     }
 }

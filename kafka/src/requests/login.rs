@@ -1,20 +1,25 @@
-//! The requests that a client may send before it is known.
+//! The requests that a client may send before it is known, and the one that lists passwords.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
+use kafka_protocol::messages::describe_user_scram_credentials_response::*;
 use kafka_protocol::messages::*;
+use loglog_ingress::rights::Right;
+use loglog_ingress::scram::Mechanism;
 
-use super::{Answer, Call, OFFERED, why};
-use crate::error::Code;
+use super::{Answer, Call, OFFERED, text, why};
+use crate::error::{Code, require};
 use crate::sasl::{Awaited, MECHANISMS};
 use crate::session::{Close, Session};
 
-/// At level 2, clients add partitions by producing to them, and each end raises the epoch.
-const TRANSACTIONS: &str = "transaction.version";
+/// Each with its level. At that of transactions, clients add partitions by producing to them, and
+/// each end raises the epoch.
+const FEATURES: [(&str, i16); 2] = [("group.version", 1), ("transaction.version", 2)];
 
 pub(super) fn versions(
     mut call: Call<'_>,
@@ -35,14 +40,16 @@ pub(super) fn versions(
     }
     // Clients that know the feature send version 4. Some older ones cannot skip tagged fields.
     if call.version >= 4 {
-        response.supported_features =
-            vec![message!(SupportedFeatureKey { name: TRANSACTIONS.into(), max_version: 2 })];
         response.finalized_features_epoch = 1;
-        response.finalized_features = vec![message!(FinalizedFeatureKey {
-            name: TRANSACTIONS.into(),
-            min_version_level: 2,
-            max_version_level: 2
-        })];
+        for (name, level) in FEATURES {
+            let supported = message!(SupportedFeatureKey { name: name.into(), max_version: level });
+            response.supported_features.push(supported);
+            response.finalized_features.push(message!(FinalizedFeatureKey {
+                name: name.into(),
+                min_version_level: level,
+                max_version_level: level
+            }));
+        }
     }
     call.answer(&response)
 }
@@ -75,4 +82,48 @@ pub(super) async fn bare(session: &Session, message: &[u8]) -> Result<Answer, Cl
     frame.put_uint(answer.len() as u64, 4);
     frame.put(answer.as_bytes());
     Ok(Answer { pieces: vec![frame.freeze()], ..Answer::default() })
+}
+
+/// Tells who has a password for SCRAM. A caller without `manage` learns only of its own.
+pub(super) async fn describe_passwords(
+    call: &Call<'_>,
+    request: DescribeUserScramCredentialsRequest,
+) -> DescribeUserScramCredentialsResponse {
+    let file = call.session.gate().access_file();
+    let describe = |user: &str| {
+        require!(
+            call.permissions.rights.has(Right::Manage) || user == call.name,
+            ClusterAuthorizationFailed
+        );
+        // Kafka numbers the mechanisms in this order.
+        let each = (1..).zip(Mechanism::ALL).filter_map(|(number, mechanism)| {
+            let iterations = file.as_ref()?.verifier(user, mechanism)?.iterations.get();
+            Some(message!(CredentialInfo {
+                mechanism: number,
+                iterations: iterations.cast_signed()
+            }))
+        });
+        let all: Vec<_> = each.collect();
+        require!(!all.is_empty(), ResourceNotFound);
+        Ok(all)
+    };
+    let mut users: BTreeSet<_> =
+        request.users.iter().flatten().map(|it| it.name.as_str()).collect();
+    if users.is_empty() {
+        let all = file.iter().flat_map(|it| it.clients()).map(|(name, _)| name);
+        users.extend(all.filter(|it| describe(it).is_ok()));
+    }
+    let results = users.into_iter().map(|user| {
+        let found = describe(user);
+        message!(DescribeUserScramCredentialsResult {
+            user: text(user),
+            error_code: call.code(&found),
+            error_message: None,
+            credential_infos: found.unwrap_or_default()
+        })
+    });
+    message!(DescribeUserScramCredentialsResponse {
+        error_message: None,
+        results: results.collect()
+    })
 }

@@ -19,11 +19,15 @@ use crate::gateway::Gateway;
 use crate::limits::SESSION_MS;
 use crate::replica::{Replica, Watched};
 use crate::state::group::{Group, Phase};
+use crate::state::groups::check_name;
 
 /// How often a request that waits looks whether this gateway still coordinates its group.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// From this version on, a new member first gets its id, so that a repeated join adds no second one.
+/// From this version on, a new member first gets its id, so that a repeated join adds no second
+/// one.
 const ASKS_FOR_ID: i16 = 4;
+/// From this version on, a leader can be told to assign nothing.
+const SKIPS_ASSIGNMENT: i16 = 9;
 /// From this version on, LeaveGroup has a list of members.
 const LEAVES_SEVERAL: i16 = 3;
 
@@ -43,7 +47,7 @@ fn check_coordinator(gateway: &Gateway, replica: &Replica, group: &str) -> Verdi
 }
 
 /// Checks that the caller may use the group, and has come to its coordinator.
-async fn enter(call: &Call<'_>, group: &str) -> Verdict {
+pub(super) async fn enter(call: &Call<'_>, group: &str) -> Verdict {
     call.may(Right::Read, Kind::Group, group)?;
     let gateway = &call.session.gateway;
     require!(!gateway.presence.is_cut_off(&gateway.replica().state.brokers), NotCoordinator);
@@ -83,13 +87,21 @@ async fn join_as(
     id: &str,
 ) -> Verdict<JoinGroupResponse> {
     call.may(Right::Read, Kind::Group, &request.group_id)?;
+    check_name(&request.group_id)?;
     let (session, name, offer) = (call.session, request.group_id.as_str(), offer(call, request)?);
     enter(call, name).await?;
     if request.member_id.is_empty() && offer.instance.is_none() && call.version >= ASKS_FOR_ID {
+        let checking = session.gateway.look(|replica| {
+            let (group, none) = (replica.state.groups.get(name), Group::default());
+            group.unwrap_or(&none).check_newcomer(&request.protocol_type, &offer)
+        });
+        checking.await?;
         session.offer_id(id.to_owned());
         return Err(Code::MemberIdRequired.into());
     }
     let mut is_new = request.member_id.is_empty() || session.take_offered_id(id);
+    let waits = !session.gateway.timers.group_delay.is_zero()
+        && session.gateway.replica().state.version() > 1;
     loop {
         let join = Command::Join {
             group: name.to_owned(),
@@ -97,12 +109,13 @@ async fn join_as(
             is_new: std::mem::take(&mut is_new),
             protocol_type: request.protocol_type.to_string(),
             offer: offer.clone(),
+            waits,
         };
         session.submit(join).await?;
         let closed = wait(&session.gateway, name, |replica| {
             let group = replica.state.groups.get(name).ok_or(Code::UnknownMemberId)?;
             let is_open = group.member(id, offer.instance.as_ref())?.is_joining;
-            Ok((!is_open).then(|| describe_generation(group, id)))
+            Ok((!is_open).then(|| describe_generation(call, group, id)))
         });
         if let Some(response) = closed.await? {
             return Ok(response);
@@ -132,7 +145,7 @@ fn offer(call: &Call<'_>, request: &JoinGroupRequest) -> Verdict<Offer> {
 }
 
 /// `None` if the next round has begun already, which the member should then join at once.
-fn describe_generation(group: &Group, id: &str) -> Option<JoinGroupResponse> {
+fn describe_generation(call: &Call<'_>, group: &Group, id: &str) -> Option<JoinGroupResponse> {
     let members = group.members().iter().map(|(id, member)| {
         message!(JoinGroupResponseMember {
             member_id: text(id),
@@ -142,12 +155,16 @@ fn describe_generation(group: &Group, id: &str) -> Option<JoinGroupResponse> {
             ),
         })
     });
-    (group.phase() != Phase::Joining).then(|| {
+    (!group.phase().is_joining()).then(|| {
         message!(JoinGroupResponse {
             generation_id: group.generation(),
             protocol_type: Some(text(group.protocol_type())),
             protocol_name: Some(text(group.protocol())),
             leader: text(group.leader()),
+            // A static leader has returned, and its group keeps the assignment.
+            skip_assignment: call.version >= SKIPS_ASSIGNMENT
+                && group.phase() == Phase::Stable
+                && id == group.leader(),
             member_id: text(id),
             members: if id == group.leader() { members.collect() } else { Vec::new() },
         })
@@ -164,6 +181,7 @@ pub(super) async fn sync(call: &Call<'_>, request: SyncGroupRequest) -> SyncGrou
     );
     let syncing = async {
         let (phase, leads) = hear(call, &who).await?;
+        check_protocol(gateway, &who, &request)?;
         if leads && phase == Phase::Syncing {
             let assignments = request
                 .assignments
@@ -179,9 +197,21 @@ pub(super) async fn sync(call: &Call<'_>, request: SyncGroupRequest) -> SyncGrou
     synced.unwrap_or_else(|_| message!(SyncGroupResponse { error_code: code }))
 }
 
+/// From version 5 on, a member repeats what its join was told.
+fn check_protocol(gateway: &Gateway, who: &Membership, request: &SyncGroupRequest) -> Verdict {
+    let groups = &gateway.replica().state.groups;
+    let group = groups.of(who)?;
+    require!(
+        request.protocol_type.as_deref().is_none_or(|it| it == group.protocol_type())
+            && request.protocol_name.as_deref().is_none_or(|it| it == group.protocol()),
+        InconsistentGroupProtocol
+    );
+    Ok(())
+}
+
 /// `None` until the leader has assigned.
 fn assignment(group: &Group, who: &Membership) -> Verdict<Option<SyncGroupResponse>> {
-    require!(group.phase() != Phase::Joining, RebalanceInProgress);
+    require!(!group.phase().is_joining(), RebalanceInProgress);
     let member = group.member(&who.member, None)?;
     Ok((group.phase() == Phase::Stable).then(|| {
         message!(SyncGroupResponse {
@@ -193,7 +223,7 @@ fn assignment(group: &Group, who: &Membership) -> Verdict<Option<SyncGroupRespon
 }
 
 /// Renews a member's session. Returns its group's phase, and whether it is the leader.
-pub(super) async fn hear(call: &Call<'_>, who: &Membership) -> Verdict<(Phase, bool)> {
+async fn hear(call: &Call<'_>, who: &Membership) -> Verdict<(Phase, bool)> {
     enter(call, &who.group).await?;
     let gateway = &call.session.gateway;
     let looking = gateway.look(|replica| {
@@ -212,7 +242,7 @@ pub(super) async fn heartbeat(call: &Call<'_>, request: HeartbeatRequest) -> Hea
         request.generation_id,
     );
     let verdict = hear(call, &who).await.and_then(|(phase, _)| {
-        require!(phase != Phase::Joining, RebalanceInProgress);
+        require!(!phase.is_joining(), RebalanceInProgress);
         Ok(())
     });
     message!(HeartbeatResponse { error_code: call.code(&verdict) })

@@ -14,6 +14,7 @@ mod call;
 mod cluster;
 mod codes;
 mod configs;
+mod consumers;
 mod decode;
 mod fetch;
 mod fetch_answer;
@@ -24,7 +25,10 @@ mod login;
 mod membership;
 mod offsets;
 mod older;
+mod partitions;
+mod pattern;
 mod produce;
+pub(crate) mod topic_ids;
 mod topics;
 mod transactions;
 
@@ -56,46 +60,52 @@ macro_rules! offered {
 
 /// Each request with its name and versions.
 const OFFERED: &[(ApiKey, &str, RangeInclusive<i16>)] = offered! {
-    Produce 3..=12,
-    Fetch 4..=12,
-    ListOffsets 0..=7,
-    Metadata 0..=12,
-    OffsetCommit 0..=8,
-    OffsetFetch 0..=7,
-    FindCoordinator 0..=3,
-    JoinGroup 0..=7,
+    Produce 3..=13,
+    Fetch 4..=18,
+    ListOffsets 0..=11,
+    Metadata 0..=13,
+    OffsetCommit 0..=10,
+    OffsetFetch 0..=10,
+    FindCoordinator 0..=6,
+    JoinGroup 0..=9,
     Heartbeat 0..=4,
-    LeaveGroup 0..=4,
+    LeaveGroup 0..=5,
     SyncGroup 0..=5,
-    DescribeGroups 0..=5,
-    ListGroups 0..=4,
+    DescribeGroups 0..=6,
+    ListGroups 0..=5,
     SaslHandshake 0..=1,
     ApiVersions 0..=4,
     CreateTopics 0..=7,
-    DeleteTopics 0..=5,
+    DeleteTopics 0..=6,
     DeleteRecords 0..=2,
-    InitProducerId 0..=4,
+    InitProducerId 0..=5,
     AddPartitionsToTxn 0..=3,
-    AddOffsetsToTxn 0..=3,
+    AddOffsetsToTxn 0..=4,
     EndTxn 0..=5,
-    TxnOffsetCommit 0..=5,
+    TxnOffsetCommit 0..=6,
     DescribeAcls 1..=3,
     CreateAcls 1..=3,
     DeleteAcls 1..=3,
     DescribeConfigs 0..=4,
     AlterConfigs 0..=2,
-    DescribeLogDirs 0..=4,
+    DescribeLogDirs 0..=5,
     SaslAuthenticate 0..=2,
     CreatePartitions 0..=3,
-    DeleteGroups 0..=2,
+    DeleteGroups 0..=3,
+    ElectLeaders 0..=2,
     IncrementalAlterConfigs 0..=1,
     ListPartitionReassignments 0..=0,
     OffsetDelete 0..=0,
     DescribeClientQuotas 0..=1,
-    DescribeCluster 0..=1,
+    DescribeUserScramCredentials 0..=0,
+    DescribeCluster 0..=2,
     DescribeProducers 0..=0,
     DescribeTransactions 0..=0,
-    ListTransactions 0..=1,
+    ListTransactions 0..=2,
+    ConsumerGroupHeartbeat 0..=1,
+    ConsumerGroupDescribe 0..=1,
+    ListConfigResources 0..=1,
+    DescribeTopicPartitions 0..=0,
 };
 
 pub(crate) struct Begun<'a> {
@@ -209,10 +219,14 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::Metadata => by!(cluster::metadata),
         ApiKey::FindCoordinator => by!(cluster::find_coordinator),
         ApiKey::DescribeCluster => by!(cluster::describe),
+        ApiKey::DescribeTopicPartitions => by!(partitions::describe),
+        ApiKey::ElectLeaders => by!(partitions::elect),
         ApiKey::JoinGroup => by!(membership::join),
         ApiKey::SyncGroup => by!(membership::sync),
         ApiKey::Heartbeat => by!(membership::heartbeat),
         ApiKey::LeaveGroup => by!(membership::leave),
+        ApiKey::ConsumerGroupHeartbeat => by!(consumers::heartbeat),
+        ApiKey::ConsumerGroupDescribe => by!(consumers::describe),
         ApiKey::OffsetCommit => by!(offsets::commit),
         ApiKey::OffsetFetch => by!(offsets::fetch),
         ApiKey::OffsetDelete => by!(offsets::delete),
@@ -231,6 +245,7 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::DescribeConfigs => by!(configs::describe),
         ApiKey::AlterConfigs => by!(configs::replace),
         ApiKey::IncrementalAlterConfigs => by!(configs::edit),
+        ApiKey::ListConfigResources => by!(configs::list),
         ApiKey::DescribeLogDirs => by!(inspection::log_dirs),
         ApiKey::DescribeProducers => by!(inspection::producers),
         ApiKey::ListTransactions => by!(inspection::list_transactions),
@@ -238,6 +253,7 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::ListPartitionReassignments => by!(inspection::reassignments),
         ApiKey::DescribeClientQuotas => by!(inspection::quotas),
         ApiKey::DescribeAcls => by!(acls::describe),
+        ApiKey::DescribeUserScramCredentials => by!(login::describe_passwords),
         ApiKey::CreateAcls => by!(acls::create),
         ApiKey::DeleteAcls => by!(acls::delete),
         _ => return Err(call.close("this request is not supported")),

@@ -4,22 +4,63 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::offset_commit_response::*;
 use kafka_protocol::messages::offset_delete_response::*;
+use kafka_protocol::messages::offset_fetch_request::*;
 use kafka_protocol::messages::offset_fetch_response::*;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
+use uuid::Uuid;
 
-use super::membership::{hear, membership};
-use super::{Call, each_of, text};
-use crate::command::{Command, Position};
-use crate::error::require;
+use super::membership::{enter, membership};
+use super::topic_ids::{self, resolve};
+use super::{Call, distinct, each_of, text};
+use crate::command::{Command, Membership, Position};
+use crate::error::{Code, Verdict, require};
+use crate::state::State;
 
-pub(super) fn position(offset: i64, metadata: Option<&StrBytes>) -> Position {
-    Position { offset, metadata: metadata.map(StrBytes::to_string).unwrap_or_default() }
+/// From this version on, OffsetFetch has a list of groups.
+const FETCHES_SEVERAL: i16 = 8;
+/// From this version on, OffsetCommit knows the epochs of the new group protocol.
+const COMMITS_WITH_EPOCH: i16 = 9;
+
+/// Returns what makes the positions of a commit.
+pub(super) fn positions(
+    call: &Call<'_>,
+) -> impl Fn(i64, i32, Option<&StrBytes>) -> Position + use<> {
+    let keeps_epochs = call.session.gateway.replica().state.version() > 1;
+    move |offset, epoch, metadata| Position {
+        offset,
+        metadata: metadata.map(StrBytes::to_string).unwrap_or_default(),
+        leader_epoch: Some(epoch).filter(|it| keeps_epochs && *it >= 0),
+    }
 }
 
-pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> OffsetCommitResponse {
+/// A member's commits all pass through its coordinator, which also keeps them in order.
+async fn hear(call: &Call<'_>, who: &Membership) -> Verdict {
+    enter(call, &who.group).await?;
+    let gateway = &call.session.gateway;
+    let looking = gateway.look(|replica| {
+        let groups = &replica.state.groups;
+        match groups.get(&who.group).ok_or(Code::GroupIdNotFound)?.consumers() {
+            Some(consumers) => {
+                consumers.member(&who.member)?;
+                require!(call.version >= COMMITS_WITH_EPOCH, UnsupportedVersion);
+            }
+            None => {
+                gateway.timers.note_heartbeat(groups.of(who)?.member(&who.member, None)?.joined_at);
+            }
+        }
+        Ok(())
+    });
+    looking.await
+}
+
+pub(super) async fn commit(
+    call: &Call<'_>,
+    mut request: OffsetCommitRequest,
+) -> OffsetCommitResponse {
+    resolve(call, &mut request.topics, |it| (it.topic_id, &mut it.name)).await;
     let who = membership(
         &request.group_id,
         &request.member_id,
@@ -30,15 +71,16 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
         call.may(Right::Read, Kind::Group, &request.group_id)?;
         call.may(Right::Read, Kind::Topic, topic)
     };
+    let position = positions(call);
     let offsets = request.topics.iter().filter(|it| may_commit(&it.name).is_ok()).map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
-            (it.partition_index, position(it.committed_offset, it.committed_metadata.as_ref()))
+            let metadata = it.committed_metadata.as_ref();
+            (it.partition_index, position(it.committed_offset, it.committed_leader_epoch, metadata))
         });
         (topic.name.to_string(), partitions.collect())
     });
     let committing = async {
         call.may(Right::Read, Kind::Group, &request.group_id)?;
-        // A member's commits all pass through its coordinator, which also keeps them in order.
         if who.generation >= 0 {
             hear(call, &who).await?;
         }
@@ -52,28 +94,86 @@ pub(super) async fn commit(call: &Call<'_>, request: OffsetCommitRequest) -> Off
                 error_code: call.code(&may_commit(&topic.name).and_then(|()| next()))
             })
         });
-        message!(OffsetCommitResponseTopic { partitions: partitions.collect(), name: topic.name })
+        message!(OffsetCommitResponseTopic {
+            partitions: partitions.collect(),
+            name: topic.name,
+            topic_id: topic.topic_id
+        })
     });
     message!(OffsetCommitResponse { topics: topics.collect() })
 }
 
 pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> OffsetFetchResponse {
-    let prepared = call.prepare(Right::Read, Kind::Group, &request.group_id).await;
-    let state = &call.session.gateway.replica().state;
-    let committed: BTreeMap<_, _> = state.offsets.of(&request.group_id).collect();
-    let pending = match request.require_stable {
-        true => state.offsets.pending_of(&request.group_id),
-        false => BTreeSet::new(),
-    };
-    let mut wanted = BTreeMap::<&str, BTreeSet<i32>>::new();
-    for topic in request.topics.iter().flatten() {
-        wanted.entry(&topic.name).or_default().extend(&topic.partition_indexes);
+    let (gateway, waits) = (&call.session.gateway, request.require_stable);
+    let fresh = gateway.catch_up().await;
+    if call.version >= FETCHES_SEVERAL {
+        let mut groups = Vec::new();
+        for mut wanted in distinct(request.groups, |it| it.group_id.clone()) {
+            let topics = wanted.topics.as_deref_mut().unwrap_or_default();
+            resolve(call, topics, |it| (it.topic_id, &mut it.name)).await;
+            let mut group = fetch_group(call, &fresh, wanted, waits);
+            group.topics.retain(|_| group.error_code == 0);
+            groups.push(group);
+        }
+        return message!(OffsetFetchResponse { groups: groups });
     }
-    if request.topics.is_none() && prepared.is_ok() {
-        let names = state.topics.names_by_id();
+    let topics = request.topics.map(|topics| {
+        let each = topics.into_iter().map(|it| {
+            message!(OffsetFetchRequestTopics {
+                name: it.name,
+                partition_indexes: it.partition_indexes
+            })
+        });
+        each.collect()
+    });
+    let wanted = message!(OffsetFetchRequestGroup { group_id: request.group_id, topics: topics });
+    let group = fetch_group(call, &fresh, wanted, waits);
+    let topics = group.topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|it| {
+            message!(OffsetFetchResponsePartition {
+                partition_index: it.partition_index,
+                error_code: it.error_code,
+                committed_offset: it.committed_offset,
+                committed_leader_epoch: it.committed_leader_epoch,
+                metadata: it.metadata,
+            })
+        });
+        message!(OffsetFetchResponseTopic { name: topic.name, partitions: partitions.collect() })
+    });
+    message!(OffsetFetchResponse { error_code: group.error_code, topics: topics.collect() })
+}
+
+/// A member with the new protocol names itself, and an operator does not.
+fn check_reader(state: &State, wanted: &OffsetFetchRequestGroup) -> Verdict {
+    let is_operator = wanted.member_id.is_none() && wanted.member_epoch < 0;
+    if let (Ok(consumers), false) = (state.groups.consumers(&wanted.group_id), is_operator) {
+        let member = consumers.member(wanted.member_id.as_deref().unwrap_or_default())?;
+        require!(member.holding.epoch == wanted.member_epoch, StaleMemberEpoch);
+    }
+    Ok(())
+}
+
+/// If it `waits`, an offset that an open transaction may still move is refused.
+fn fetch_group(
+    call: &Call<'_>,
+    fresh: &Verdict,
+    wanted: OffsetFetchRequestGroup,
+    waits: bool,
+) -> OffsetFetchResponseGroup {
+    let (state, group) = (&call.session.gateway.replica().state, wanted.group_id.as_str());
+    let prepared = call.may(Right::Read, Kind::Group, group).and(fresh.clone());
+    let prepared = prepared.and_then(|()| check_reader(state, &wanted));
+    let committed: BTreeMap<_, _> = state.offsets.of(group).collect();
+    let pending = if waits { state.offsets.pending_of(group) } else { BTreeSet::new() };
+    let mut topics = BTreeMap::<(&str, Uuid), BTreeSet<i32>>::new();
+    for topic in wanted.topics.iter().flatten() {
+        topics.entry((&topic.name, topic.topic_id)).or_default().extend(&topic.partition_indexes);
+    }
+    if wanted.topics.is_none() && prepared.is_ok() {
         for id in committed.keys().chain(&pending) {
-            if let Some(name) = names.get(&id.topic).filter(|it| call.permissions.sees_topic(it)) {
-                wanted.entry(name).or_default().insert(id.index);
+            let name = state.topics.name_of(id.topic).filter(|it| call.permissions.sees_topic(it));
+            if let Some(name) = name {
+                topics.entry((name, topic_ids::uuid(id.topic))).or_default().insert(id.index);
             }
         }
     }
@@ -85,21 +185,27 @@ pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> Offse
             Ok(committed.get(&id))
         });
         let (code, position) = (call.code(&found), found.ok().flatten());
-        message!(OffsetFetchResponsePartition {
+        message!(OffsetFetchResponsePartitions {
             partition_index: index,
             error_code: code,
             committed_offset: position.map_or(-1, |it| it.offset),
+            committed_leader_epoch: position.and_then(|it| it.leader_epoch).unwrap_or(-1),
             metadata: Some(text(position.map_or("", |it| &it.metadata))),
         })
     };
-    let topics = wanted.into_iter().map(|(name, indexes)| {
+    let topics = topics.into_iter().map(|((name, uuid), indexes)| {
         let partitions = indexes.into_iter().map(|index| answer(name, index));
-        message!(OffsetFetchResponseTopic {
+        message!(OffsetFetchResponseTopics {
             name: text(name).into(),
+            topic_id: uuid,
             partitions: partitions.collect()
         })
     });
-    message!(OffsetFetchResponse { error_code: call.code(&prepared), topics: topics.collect() })
+    message!(OffsetFetchResponseGroup {
+        error_code: call.code(&prepared),
+        topics: topics.collect(),
+        group_id: wanted.group_id.clone()
+    })
 }
 
 pub(super) async fn delete(call: &Call<'_>, request: OffsetDeleteRequest) -> OffsetDeleteResponse {

@@ -11,6 +11,7 @@ use loglog_ingress::rights::Right;
 use loglog_platform::clock::unix_ms;
 use tokio::time::{Instant, timeout_at};
 
+use super::topic_ids::resolve;
 use super::{Answer, Begun, Call, check_not_moved, each_of, why};
 use crate::command::{ByTopic, Command, Produced, Summary};
 use crate::error::{Code, Refusal, Verdict, require};
@@ -62,7 +63,9 @@ type Sent<'a> = (Verdict<Submitted<'a>>, usize);
 
 pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
     let began = Instant::now();
-    let (request, permit) = call.decode::<ProduceRequest>(&body).await?;
+    let (mut request, permit) = call.decode::<ProduceRequest>(&body).await?;
+    resolve(&call, &mut request.topic_data, |it| (it.topic_id, &mut it.name)).await;
+    let uuids: Vec<_> = request.topic_data.iter().map(|it| it.topic_id).collect();
     let (acks, mut parts) = (request.acks, ByTopic::new());
     // A producer that gets no answers would not repeat its request.
     let timeout_ms = if acks == 0 { i32::MAX } else { request.timeout_ms };
@@ -99,7 +102,8 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         // A closed connection makes the client look for another gateway.
         let is_in_doubt =
             offsets.iter().any(|it| it.as_ref().is_err_and(|it| it.code == Code::RequestTimedOut));
-        let response = respond(&call, parts, offsets);
+        let mut response = respond(&call, parts, offsets);
+        response.responses.iter_mut().zip(uuids).for_each(|(topic, uuid)| topic.topic_id = uuid);
         if acks != 0 {
             let answer = call.answer(&response)?;
             let is_last = answer.is_last || is_in_doubt || has_waited_in_vain;

@@ -1,5 +1,6 @@
 //! The requests that create, grow and delete topics, and delete their records.
 
+use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::create_topics_response::*;
@@ -9,12 +10,13 @@ use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
 use kafka_protocol::messages::*;
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
+use uuid::Uuid;
 
-use super::cluster::uuid;
 use super::configs::source;
+use super::topic_ids::{self, uuid};
 use super::{Call, distinct, each_of, text, why};
 use crate::command::Command;
-use crate::error::{Verdict, require};
+use crate::error::{Code, Verdict, require};
 use crate::limits::PARTITIONS_MAX;
 use crate::state::topics::{Topics, check_not_internal};
 
@@ -92,7 +94,7 @@ pub(super) async fn grow(
         let mut grown = call
             .may(Right::Append, Kind::Topic, &name)
             .and(fresh.clone())
-            .and_then(|()| gateway.replica().state.topics.check_growth(&name, total));
+            .and_then(|()| check_growth(&gateway.replica().state.topics, &topic));
         if grown.is_ok() && !request.validate_only {
             grown = call.session.submit(Command::AddPartitions { name, total }).await.map(drop);
         }
@@ -105,18 +107,47 @@ pub(super) async fn grow(
     message!(CreatePartitionsResponse { results: results })
 }
 
+/// Assigned replicas have no effect, but must fit the request.
+fn check_growth(topics: &Topics, wanted: &CreatePartitionsTopic) -> Verdict {
+    topics.check_growth(&wanted.name, wanted.count)?;
+    let added = wanted.count - topics.get(&wanted.name)?.partitions;
+    let assigned = wanted.assignments.as_deref().unwrap_or_default();
+    require!(
+        assigned.is_empty() || assigned.len().try_into() == Ok(added),
+        InvalidReplicaAssignment,
+        "{added} partitions are added: assign replicas to each of them, or to none"
+    );
+    Ok(())
+}
+
 pub(super) async fn delete(call: &Call<'_>, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
     let (gateway, fresh, mut results) =
         (&call.session.gateway, call.session.gateway.catch_up().await, Vec::new());
-    for name in distinct(request.topic_names, TopicName::clone) {
+    let named = request.topic_names.into_iter().map(|name| (Some(name), Uuid::nil()));
+    let wanted = named.chain(request.topics.into_iter().map(|it| (it.name, it.topic_id)));
+    for (named, mut topic_id) in distinct(wanted.collect(), Clone::clone) {
+        let name = named.clone().or_else(|| topic_ids::name_of(call, topic_id));
         let deleting = async {
-            call.may(Right::Trim, Kind::Topic, &name).and(fresh.clone())?;
-            let id = gateway.replica().state.topics.get(&name)?.id;
-            call.session.submit(Command::DeleteTopic { name: name.to_string(), id }).await
+            require!(
+                named.is_some() == topic_id.is_nil(),
+                InvalidRequest,
+                "give a topic's name or its id"
+            );
+            let name =
+                name.as_ref().ok_or(fresh.clone().err().unwrap_or(Code::UnknownTopicId.into()))?;
+            call.may(Right::Trim, Kind::Topic, name).and(fresh.clone())?;
+            let id = match topic_ids::id_of(topic_id) {
+                Some(id) => id,
+                None => gateway.replica().state.topics.get(name)?.id,
+            };
+            call.session.submit(Command::DeleteTopic { name: name.to_string(), id }).await?;
+            Ok(id)
         };
         let deleted = deleting.await;
+        topic_id = deleted.as_ref().map_or(topic_id, |id| uuid(*id));
         results.push(message!(DeletableTopicResult {
-            name: Some(name),
+            name: name,
+            topic_id: topic_id,
             error_code: call.code(&deleted),
             error_message: why(&deleted)
         }));

@@ -7,7 +7,8 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 
 use super::membership::membership;
-use super::offsets::position;
+use super::offsets::positions;
+use super::topic_ids::resolve;
 use super::{Call, each_of};
 use crate::command::{ByTopic, Command, ProducerEpoch, Transactional};
 use crate::error::{Code, Refusal, Verdict, require};
@@ -164,8 +165,9 @@ async fn submit_within(
 
 pub(super) async fn commit_offsets(
     call: &Call<'_>,
-    request: TxnOffsetCommitRequest,
+    mut request: TxnOffsetCommitRequest,
 ) -> TxnOffsetCommitResponse {
+    resolve(call, &mut request.topics, |it| (it.topic_id, &mut it.name)).await;
     let by = transactional(&request.transactional_id, request.producer_id, request.producer_epoch);
     let who = membership(
         &request.group_id,
@@ -176,9 +178,11 @@ pub(super) async fn commit_offsets(
     let permitted =
         may_transact(call, &by.name).and(call.may(Right::Read, Kind::Group, &who.group));
     let may_commit = |topic: &str| permitted.clone().and(call.may(Right::Read, Kind::Topic, topic));
+    let position = positions(call);
     let offsets = request.topics.iter().filter(|it| may_commit(&it.name).is_ok()).map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
-            (it.partition_index, position(it.committed_offset, it.committed_metadata.as_ref()))
+            let metadata = it.committed_metadata.as_ref();
+            (it.partition_index, position(it.committed_offset, it.committed_leader_epoch, metadata))
         });
         (topic.name.to_string(), partitions.collect())
     });
@@ -194,7 +198,8 @@ pub(super) async fn commit_offsets(
         });
         message!(TxnOffsetCommitResponseTopic {
             partitions: partitions.collect(),
-            name: topic.name
+            name: topic.name,
+            topic_id: topic.topic_id
         })
     });
     message!(TxnOffsetCommitResponse { topics: topics.collect() })

@@ -1,4 +1,5 @@
-//! One group's members and rounds, by Kafka's classic protocol.
+//! One group, and its members and rounds by Kafka's classic protocol. An empty group takes the
+//! protocol of the next member that joins.
 //!
 //! ```text
 //!     Empty ─ a join ─► Joining ─ all have joined ─► Syncing ─ the leader assigns ─► Stable
@@ -11,6 +12,7 @@ use bytes::Buf as _;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
+use super::consumers::Consumers;
 use crate::command::{Membership, Offer};
 use crate::error::{Code, Verdict, require};
 use crate::limits::{
@@ -18,7 +20,7 @@ use crate::limits::{
 };
 
 /// What a member takes in memory beside its texts.
-const MEMBER_BYTES: usize = 1024;
+pub(super) const MEMBER_BYTES: usize = 1024;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Phase {
@@ -27,6 +29,10 @@ pub(crate) enum Phase {
     Joining,
     Syncing,
     Stable,
+    /// Like `Joining`, but the round waits for members that are not known yet.
+    Gathering,
+    /// With the new protocol: a member does not have its target yet.
+    Reconciling,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -39,6 +45,9 @@ pub(crate) struct Group {
     protocol: String,
     leader: String,
     members: BTreeMap<String, Member>,
+    /// Only with the new protocol, which leaves the four fields before empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    consumers: Option<Box<Consumers>>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -50,14 +59,29 @@ pub(crate) struct Member {
     pub(crate) is_joining: bool,
 }
 
+/// The fields of a `Join`.
+pub(super) struct Joiner {
+    pub(super) id: String,
+    pub(super) is_new: bool,
+    pub(super) waits: bool,
+    pub(super) protocol_type: String,
+    pub(super) offer: Offer,
+}
+
 impl Phase {
     pub(crate) const fn kafka_name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
-            Self::Joining => "PreparingRebalance",
+            Self::Joining | Self::Gathering => "PreparingRebalance",
             Self::Syncing => "CompletingRebalance",
             Self::Stable => "Stable",
+            Self::Reconciling => "Reconciling",
         }
+    }
+
+    /// Whether a round is open.
+    pub(crate) const fn is_joining(self) -> bool {
+        matches!(self, Self::Joining | Self::Gathering)
     }
 }
 
@@ -72,7 +96,7 @@ fn bytes_of(offer: &Offer) -> usize {
     MEMBER_BYTES + protocols + offer.client.len() + offer.host.len()
 }
 
-fn check_room(needed: usize, room: usize) -> Verdict {
+pub(super) fn check_room(needed: usize, room: usize) -> Verdict {
     require!(
         needed <= room,
         GroupMaxSizeReached,
@@ -97,7 +121,7 @@ impl Group {
     }
 
     pub(crate) fn protocol_type(&self) -> &str {
-        &self.protocol_type
+        if self.consumers.is_some() { "consumer" } else { &self.protocol_type }
     }
 
     pub(crate) fn protocol(&self) -> &str {
@@ -112,6 +136,43 @@ impl Group {
         &self.members
     }
 
+    /// `None` with the classic protocol.
+    pub(crate) fn consumers(&self) -> Option<&Consumers> {
+        self.consumers.as_deref()
+    }
+
+    /// The id, client and host of each member, with either protocol.
+    pub(crate) fn roster(&self) -> impl Iterator<Item = [&String; 3]> {
+        let classic = self.members.iter().map(|(id, it)| [id, &it.offer.client, &it.offer.host]);
+        let new = self.consumers.iter().flat_map(|it| it.members());
+        classic.chain(new.map(|(id, it)| [id, &it.client, &it.host]))
+    }
+
+    /// Gives the group the new protocol, unless `change` refuses.
+    pub(super) fn change_consumers(
+        &mut self,
+        change: impl FnOnce(&mut Consumers) -> Verdict,
+    ) -> Verdict {
+        require!(
+            self.members.is_empty(),
+            GroupIdNotFound,
+            "the group has members with group.protocol=classic: stop all of them first"
+        );
+        if let Some(consumers) = &mut self.consumers {
+            change(consumers)?;
+        } else {
+            let mut consumers = Box::default();
+            change(&mut consumers)?;
+            *self = Self { consumers: Some(consumers), ..Self::default() };
+        }
+        self.phase = match self.consumers().filter(|it| !it.members().is_empty()) {
+            Some(consumers) if consumers.is_settled() => Phase::Stable,
+            Some(_) => Phase::Reconciling,
+            None => Phase::Empty,
+        };
+        Ok(())
+    }
+
     pub(crate) fn is_unused_since(&self, offset: u64) -> bool {
         self.phase == Phase::Empty && self.used_at < offset
     }
@@ -121,7 +182,8 @@ impl Group {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.members.values().map(|it| bytes_of(&it.offer) + it.assignment.len()).sum()
+        let classic = self.members.values().map(|it| bytes_of(&it.offer) + it.assignment.len());
+        classic.chain(self.consumers().map(Consumers::bytes)).sum()
     }
 
     /// The present id of a static member.
@@ -143,7 +205,7 @@ impl Group {
 
     /// `None` if the members are no consumers, so that their subscriptions mean something else.
     pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<&str>> {
-        let mut topics = BTreeSet::new();
+        let mut topics = self.consumers().map(Consumers::subscribed_topics).unwrap_or_default();
         for (_, subscription) in self.members.values().flat_map(|it| &it.offer.protocols) {
             // Every version begins with its number and a list of topics.
             let mut rest = subscription.get(2..).filter(|_| self.protocol_type == "consumer")?;
@@ -158,17 +220,19 @@ impl Group {
     pub(super) fn join(
         &mut self,
         at: u64,
-        id: String,
-        is_new: bool,
-        protocol_type: String,
-        offer: Offer,
+        Joiner { id, is_new, waits, protocol_type, offer }: Joiner,
         room: usize,
     ) -> Verdict {
+        self.check_classic()?;
         if !is_new || self.members.contains_key(&id) {
             self.member(&id, offer.instance.as_ref())?;
         }
         let former_id = self.id_of(offer.instance.as_ref()).unwrap_or(&id).clone();
         self.check_offer(&former_id, &protocol_type, &offer, room)?;
+        self.consumers = None;
+        if waits && self.phase == Phase::Empty {
+            (self.phase, self.phase_at) = (Phase::Gathering, at);
+        }
         let former = self.members.remove(&former_id);
         let is_unchanged = former.as_ref().is_some_and(|it| it.offer.protocols == offer.protocols);
         let has_returned = former_id != id;
@@ -180,7 +244,7 @@ impl Group {
         self.members
             .insert(id.clone(), Member { offer, assignment, joined_at: at, is_joining: false });
         let keeps_generation = match self.phase {
-            Phase::Empty | Phase::Joining => false,
+            Phase::Empty | Phase::Joining | Phase::Gathering | Phase::Reconciling => false,
             // The leader would assign to the former id.
             Phase::Syncing => is_unchanged && !has_returned,
             Phase::Stable if has_returned => self.choose_protocol() == self.protocol,
@@ -192,6 +256,21 @@ impl Group {
             self.rebalance(at);
         }
         Ok(())
+    }
+
+    fn check_classic(&self) -> Verdict {
+        require!(
+            self.consumers.is_none() || self.phase == Phase::Empty,
+            InconsistentGroupProtocol,
+            "the group has members with group.protocol=consumer: stop all of them first"
+        );
+        Ok(())
+    }
+
+    /// Checks whether a new member with this offer would be taken.
+    pub(crate) fn check_newcomer(&self, protocol_type: &str, offer: &Offer) -> Verdict {
+        self.check_classic()?;
+        self.check_offer("", protocol_type, offer, GROUP_BYTES_MAX)
     }
 
     /// Checks an offer that replaces the one of `id`, if that is a member.
@@ -239,6 +318,9 @@ impl Group {
 
     /// Opens a round unless one is open, and closes it if no member is missing.
     fn rebalance(&mut self, at: u64) {
+        if self.phase == Phase::Gathering && !self.members.is_empty() {
+            return;
+        }
         if self.phase != Phase::Joining {
             (self.phase, self.phase_at) = (Phase::Joining, at);
         }
@@ -264,7 +346,7 @@ impl Group {
     pub(super) fn close_round(&mut self, at: u64, since: u64) -> Verdict {
         require!(since == self.phase_at, IllegalGeneration);
         match self.phase {
-            Phase::Joining => {
+            Phase::Joining | Phase::Gathering => {
                 // A static member keeps its share until its session ends.
                 self.members.retain(|_, it| it.is_joining || it.offer.instance.is_some());
                 self.phase_at = at;
@@ -276,7 +358,7 @@ impl Group {
                 self.members.remove(&self.leader);
                 self.rebalance(at);
             }
-            Phase::Empty | Phase::Stable => {}
+            Phase::Empty | Phase::Stable | Phase::Reconciling => {}
         }
         Ok(())
     }
@@ -289,7 +371,7 @@ impl Group {
         room: usize,
     ) -> Verdict {
         self.check(who)?;
-        require!(self.phase != Phase::Joining, RebalanceInProgress);
+        require!(!self.phase.is_joining(), RebalanceInProgress);
         if self.phase == Phase::Syncing && who.member == self.leader {
             check_room(assignments.iter().map(|(_, it)| it.len()).sum(), room)?;
             for (id, assignment) in assignments {

@@ -2,36 +2,80 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::consumers::Consumers;
 use super::group::{Group, Phase};
 use super::table::{Stored, Table};
+use super::topics::PartitionId;
 use crate::command::Membership;
 use crate::error::{Code, Verdict, require};
 use crate::limits::{GROUP_BYTES_MAX, GROUPS_BYTES_MAX, GROUPS_MAX, NAME_BYTES_MAX};
+use crate::timing::Timing;
 
-pub(crate) struct Groups(Table<String, Group>);
+pub(crate) struct Groups {
+    groups: Table<String, Group>,
+    /// As in Kafka, they may precede their groups, and outlast them.
+    timings: Table<String, Timing>,
+}
 
 impl Default for Groups {
     fn default() -> Self {
-        Self(Table::weighed(b'G', |_, group| group.bytes()))
+        Self { groups: Table::weighed(b'G', |_, it| it.bytes()), timings: Table::new(b'U') }
     }
 }
 
+pub(crate) fn check_name(name: &str) -> Verdict {
+    require!(
+        (1..=NAME_BYTES_MAX).contains(&name.len()),
+        InvalidGroupId,
+        "group.id must have 1 to {NAME_BYTES_MAX} bytes"
+    );
+    Ok(())
+}
+
 impl Groups {
-    pub(super) fn table(&mut self) -> &mut dyn Stored {
-        &mut self.0
+    pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
+        [&mut self.groups, &mut self.timings]
     }
 
     pub(crate) fn all(&self) -> &BTreeMap<String, Group> {
-        &self.0
+        &self.groups
     }
 
     /// Whether nine tenths of the limit are reached.
     pub(crate) fn is_nearly_full(&self) -> bool {
-        self.0.len() >= GROUPS_MAX / 10 * 9
+        self.groups.len() >= GROUPS_MAX / 10 * 9
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Group> {
-        self.0.get(name)
+        self.groups.get(name)
+    }
+
+    /// Refuses a group with the classic protocol, too.
+    pub(crate) fn consumers(&self, name: &str) -> Verdict<&Consumers> {
+        Ok(self.get(name).and_then(Group::consumers).ok_or(Code::GroupIdNotFound)?)
+    }
+
+    pub(crate) fn timings(&self) -> &BTreeMap<String, Timing> {
+        &self.timings
+    }
+
+    pub(crate) fn timing(&self, name: &str) -> Timing {
+        self.timings.get(name).copied().unwrap_or_default()
+    }
+
+    pub(super) fn set_timing(&mut self, name: String, timing: Timing) -> Verdict {
+        check_name(&name)?;
+        if timing == Timing::default() {
+            self.timings.remove(&name);
+            return Ok(());
+        }
+        require!(
+            self.timings.len() < GROUPS_MAX || self.timings.contains_key(&name),
+            PolicyViolation,
+            "{GROUPS_MAX} groups have settings: delete those that you no longer need"
+        );
+        self.timings.insert(name, timing);
+        Ok(())
     }
 
     /// The group, if `who` is a member of its present generation.
@@ -47,8 +91,8 @@ impl Groups {
         name: &str,
         change: impl FnOnce(&mut Group, usize) -> Verdict,
     ) -> Verdict {
-        let room = GROUPS_BYTES_MAX.saturating_sub(self.0.weight());
-        let changed = self.0.update(&name.to_owned(), |group| {
+        let room = GROUPS_BYTES_MAX.saturating_sub(self.groups.weight());
+        let changed = self.groups.update(&name.to_owned(), |group| {
             change(group, room.min(GROUP_BYTES_MAX.saturating_sub(group.bytes())))?;
             group.note_use(at);
             Ok(())
@@ -62,27 +106,24 @@ impl Groups {
         name: &str,
         change: impl FnOnce(&mut Group, usize) -> Verdict,
     ) -> Verdict {
-        if self.0.contains_key(name) {
+        if self.groups.contains_key(name) {
             return self.change(at, name, change);
         }
+        check_name(name)?;
         require!(
-            (1..=NAME_BYTES_MAX).contains(&name.len()),
-            InvalidGroupId,
-            "group.id must have 1 to {NAME_BYTES_MAX} bytes"
-        );
-        require!(
-            self.0.len() < GROUPS_MAX,
+            self.groups.len() < GROUPS_MAX,
             PolicyViolation,
             "there are {GROUPS_MAX} groups: delete those that you no longer need"
         );
-        self.0.insert(name.to_owned(), Group::default());
-        self.change(at, name, change).inspect_err(|_| drop(self.0.remove(name)))
+        self.groups.insert(name.to_owned(), Group::default());
+        self.change(at, name, change).inspect_err(|_| drop(self.groups.remove(name)))
     }
 
     pub(super) fn admit_commit(
         &mut self,
         at: u64,
         who: &Membership,
+        partitions: impl Iterator<Item = PartitionId>,
         is_transactional: bool,
     ) -> Verdict {
         let has_members = self.get(&who.group).is_some_and(|it| it.phase() != Phase::Empty);
@@ -93,6 +134,9 @@ impl Groups {
             (true, true) if is_transactional && who.member.is_empty() => return Ok(()),
             _ => {}
         }
+        if let Some(consumers) = self.get(&who.group).ok_or(Code::GroupIdNotFound)?.consumers() {
+            return consumers.check_commit(who, partitions);
+        }
         require!(self.of(who)?.phase() != Phase::Syncing || is_transactional, RebalanceInProgress);
         Ok(())
     }
@@ -102,15 +146,15 @@ impl Groups {
             self.get(name).ok_or(Code::GroupIdNotFound)?.phase() == Phase::Empty,
             NonEmptyGroup
         );
-        self.0.remove(name);
+        self.groups.remove(name);
         Ok(())
     }
 
     pub(super) fn forget(&mut self, before: u64) {
-        self.0.remove_where(|_, group| group.is_unused_since(before));
+        self.groups.remove_where(|_, group| group.is_unused_since(before));
     }
 
     pub(super) fn forget_named(&mut self, names: &BTreeSet<String>) {
-        self.0.remove_where(|name, _| names.contains(name));
+        self.groups.remove_where(|name, _| names.contains(name));
     }
 }

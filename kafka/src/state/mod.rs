@@ -4,12 +4,14 @@
 //! `_at` is the offset of an entry in the log. The tables' rows are a format: they lie in stores
 //! and in checkpoints.
 
+pub(crate) mod assignors;
 pub(crate) mod brokers;
 pub(crate) mod cleaning;
 mod clock;
+pub(crate) mod consumers;
 mod expiry;
 pub(crate) mod group;
-mod groups;
+pub(crate) mod groups;
 mod offsets;
 mod producers;
 pub(crate) mod table;
@@ -21,6 +23,8 @@ use loglog_gateway::blocks::Sequences;
 use self::brokers::Brokers;
 use self::cleaning::Cleaning;
 use self::clock::Clock;
+use self::consumers::JOINS;
+use self::group::Joiner;
 use self::groups::Groups;
 use self::offsets::Offsets;
 use self::producers::Producers;
@@ -96,7 +100,8 @@ pub(crate) struct Effects {
 
 impl State {
     pub(crate) fn tables(&mut self) -> Vec<&mut dyn Stored> {
-        let mut tables = vec![self.brokers.table(), self.clock.table(), self.groups.table()];
+        let mut tables = vec![self.brokers.table(), self.clock.table()];
+        tables.extend(self.groups.tables());
         tables.extend(self.topics.tables());
         tables.extend(self.producers.tables());
         tables.extend(self.transactions.tables());
@@ -206,10 +211,9 @@ impl State {
                     self.conclude(at, producer, ended, effects);
                 }
             }
-            Command::Join { group, member, is_new, protocol_type, offer } => {
-                self.groups.change_or_create(at, &group, |it, room| {
-                    it.join(at, member, is_new, protocol_type, offer, room)
-                })?;
+            Command::Join { group, member, is_new, protocol_type, offer, waits } => {
+                let joiner = Joiner { id: member, is_new, waits, protocol_type, offer };
+                self.groups.change_or_create(at, &group, |it, room| it.join(at, joiner, room))?;
                 effects.groups.push(group);
             }
             Command::CloseRound { group, timer } => {
@@ -225,8 +229,11 @@ impl State {
             Command::Leave { who, timer } => {
                 let may = timer.is_none_or(|it| self.brokers.coordinates(it.sender, &who.group));
                 require!(may, NotCoordinator);
-                self.groups
-                    .change(at, &who.group, |it, _| it.leave(at, &who, timer.map(|it| it.since)))?;
+                let since = timer.map(|it| it.since);
+                self.groups.change(at, &who.group, |group, _| match group.consumers() {
+                    Some(_) => group.change_consumers(|it| it.evict(&who, since, &self.topics)),
+                    None => group.leave(at, &who, since),
+                })?;
                 effects.groups.push(who.group);
             }
             Command::Commit { who, within, offsets } => {
@@ -257,6 +264,16 @@ impl State {
                 self.cleaning.note_pass(at, pass);
             }
             Command::UseArchive => self.cleaning.use_archive(at),
+            Command::Beat { group, sender, beat } => {
+                require!(self.brokers.coordinates(sender, &group), NotCoordinator);
+                if beat.epoch != JOINS {
+                    self.groups.consumers(&group)?;
+                }
+                self.groups.change_or_create(at, &group, |group, room| {
+                    group.change_consumers(|it| it.beat(at, *beat, &self.topics, room))
+                })?;
+            }
+            Command::SetTiming { group, timing } => self.groups.set_timing(group, timing)?,
         }
         Ok(outcome)
     }
@@ -329,7 +346,7 @@ impl State {
                 }
                 require!(
                     self.transactions.covers(producer.id, id),
-                    InvalidTxnState,
+                    TransactionAbortable,
                     "the batch is transactional, but its partition is in no open transaction"
                 );
             }
@@ -382,16 +399,22 @@ impl State {
         within: Option<(Transactional, Option<u64>)>,
         offsets: ByTopic<Position>,
     ) -> Verdict<Vec<Verdict<i64>>> {
+        let found = self.topics.find_all(offsets);
+        // As in Kafka, such a commit creates no group and opens no transaction.
+        if self.version() > 1 && found.iter().all(Result::is_err) {
+            return Ok(found.into_iter().map(|it| it.map(|_| 0)).collect());
+        }
         if let Some((producer, began_before)) = &within {
             self.transactions.admit_offsets(at, producer, *began_before)?;
         }
         let producer = within.map(|(it, _)| it.producer.id);
-        self.groups.admit_commit(at, who, producer.is_some())?;
+        let partitions = found.iter().flatten().map(|(id, _)| *id);
+        self.groups.admit_commit(at, who, partitions, producer.is_some())?;
         let commit = |found: Verdict<_>| {
             let (id, position) = found?;
             self.offsets.commit(at, &who.group, id, position, producer).map(|()| 0)
         };
-        Ok(self.topics.find_all(offsets).into_iter().map(commit).collect())
+        Ok(found.into_iter().map(commit).collect())
     }
 
     fn delete_offsets(
@@ -403,10 +426,14 @@ impl State {
         let topics = group.subscribed_topics().ok_or(Code::NonEmptyGroup)?;
         let in_use: Vec<_> =
             topics.iter().flat_map(|it| self.topics.get(it)).map(|it| it.id).collect();
+        let drops_pending = self.version() > 1;
         let delete = |found: Verdict<(PartitionId, ())>| {
             let (id, ()) = found?;
             require!(!in_use.contains(&id.topic), GroupSubscribedToTopic);
             self.offsets.delete(name, id);
+            if drops_pending {
+                self.offsets.delete_pending(name, id);
+            }
             Ok(0)
         };
         Ok(self.topics.find_all(partitions).into_iter().map(delete).collect())

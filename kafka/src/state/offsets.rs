@@ -124,6 +124,10 @@ impl Offsets {
         self.committed.remove(&(group.to_owned(), id));
     }
 
+    pub(super) fn delete_pending(&mut self, group: &str, id: PartitionId) {
+        self.pending.remove_where(|(_, key), _| key.0 == group && key.1 == id);
+    }
+
     pub(super) fn remove_where(&mut self, goes: impl Fn(&str, PartitionId) -> bool) {
         self.committed.remove_where(|(group, id), _| goes(group, *id));
         self.pending.remove_where(|(_, (group, id)), _| goes(group, *id));

@@ -1,5 +1,6 @@
 //! Topics, and where each partition begins and ends.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -18,6 +19,15 @@ use crate::settings::Settings;
 pub(crate) struct Topics {
     topics: Table<String, Topic>,
     partitions: Table<PartitionId, Partition>,
+    /// By id. Whatever may add or remove a topic empties it.
+    names: OnceCell<BTreeMap<u64, String>>,
+}
+
+/// It differs whenever the set of topics does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Stamp {
+    count: usize,
+    newest: Option<u64>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -79,7 +89,7 @@ impl Partition {
 
 impl Default for Topics {
     fn default() -> Self {
-        Self { topics: Table::new(b'T'), partitions: Table::new(b'P') }
+        Self { topics: Table::new(b'T'), partitions: Table::new(b'P'), names: OnceCell::new() }
     }
 }
 
@@ -108,6 +118,7 @@ pub(crate) fn check_not_internal(name: &str) -> Verdict {
 
 impl Topics {
     pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
+        self.names.take();
         [&mut self.topics, &mut self.partitions]
     }
 
@@ -121,6 +132,19 @@ impl Topics {
 
     pub(crate) fn names_by_id(&self) -> BTreeMap<u64, &str> {
         self.topics.iter().map(|(name, topic)| (topic.id, name.as_str())).collect()
+    }
+
+    fn names(&self) -> &BTreeMap<u64, String> {
+        self.names
+            .get_or_init(|| self.topics.iter().map(|(name, it)| (it.id, name.clone())).collect())
+    }
+
+    pub(crate) fn name_of(&self, id: u64) -> Option<&str> {
+        self.names().get(&id).map(String::as_str)
+    }
+
+    pub(crate) fn stamp(&self) -> Stamp {
+        Stamp { count: self.topics.len(), newest: self.names().keys().next_back().copied() }
     }
 
     pub(crate) fn get(&self, name: &str) -> Verdict<&Topic> {
@@ -182,6 +206,7 @@ impl Topics {
         settings: Settings,
     ) -> Verdict {
         self.check_new(&name, partitions)?;
+        self.names.take();
         self.topics
             .insert(name.clone(), Topic { id: at, partitions: 0, settings, configured_at: at });
         self.grow(&name, partitions)
@@ -201,6 +226,7 @@ impl Topics {
 
     pub(super) fn delete(&mut self, name: &str, id: u64) -> Verdict {
         require!(self.get(name)?.id == id, UnknownTopicOrPartition);
+        self.names.take();
         self.topics.remove(name);
         self.partitions.remove_where(|partition, _| partition.topic == id);
         Ok(())

@@ -94,7 +94,7 @@ pub(crate) fn offer(member: &str, protocols: &[&str]) -> Offer {
 
 pub(crate) fn join_with(member: &str, is_new: bool, offer: Offer) -> Command {
     let (group, protocol_type) = ("g".into(), "consumer".into());
-    Command::Join { group, member: member.into(), is_new, protocol_type, offer }
+    Command::Join { group, member: member.into(), is_new, protocol_type, offer, waits: false }
 }
 
 pub(crate) fn join(member: &str) -> Command {
@@ -119,8 +119,34 @@ pub(crate) fn close_round(sender: i32, since: u64) -> Command {
     Command::CloseRound { group: "g".into(), timer: Timer { sender, since } }
 }
 
+/// A full one, of a member that subscribes to `t` and reads nothing.
+pub(crate) fn heartbeat(member: &str, epoch: i32) -> Beat {
+    Beat {
+        member: member.into(),
+        epoch,
+        instance: who(member, 0).instance,
+        rebalance_ms: Some(30_000),
+        names: Some(["t".into()].into()),
+        owned: Some([].into()),
+        ..Beat::default()
+    }
+}
+
+pub(crate) fn beat_with(beat: Beat) -> Command {
+    Command::Beat { group: "g".into(), sender: 1, beat: Box::new(beat) }
+}
+
+/// The join of a new member that waits for others.
+pub(crate) fn gather(member: &str) -> Command {
+    let (group, protocol_type, offer) = ("g".into(), "consumer".into(), offer(member, &["range"]));
+    Command::Join { group, member: member.into(), is_new: true, protocol_type, offer, waits: true }
+}
+
 pub(crate) fn offsets(offset: i64, metadata: &str) -> ByTopic<Position> {
-    vec![("t".into(), vec![(0, Position { offset, metadata: metadata.into() })])]
+    vec![(
+        "t".into(),
+        vec![(0, Position { offset, metadata: metadata.into(), leader_epoch: None })],
+    )]
 }
 
 pub(crate) fn commit(who: Membership, offset: i64) -> Command {

@@ -82,8 +82,9 @@ impl Rig {
             (tempfile::tempdir().unwrap(), slog::Logger::root(slog::Discard, slog::o!()));
         let (store, replica) = Folder::lock(folder.path())?.build(log, false, &logger).await?;
         let presence = Presence::new(1, commands::address());
+        let options = crate::Options { cleaner_unit: Some(UNIT), ..Default::default() };
         let (gateway, inboxes) =
-            Gateway::new(log.as_service(), logger, presence, store, replica, Some(UNIT));
+            Gateway::new(log.as_service(), logger, presence, store, replica, &options);
         let (mut tasks, running) = (JoinSet::new(), Arc::clone(&gateway).run(inboxes));
         tasks.spawn(async { panic!("{}", running.await) });
         tasks.spawn(Arc::clone(&gateway.progress).run());

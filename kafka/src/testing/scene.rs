@@ -1,13 +1,15 @@
 //! A valid request of every kind and version. The tests with real processes use this file, too.
 
 use std::fmt::Debug;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Request, StrBytes};
 use kafka_protocol::records::Record;
+use uuid::Uuid;
 
-use super::wire::{Connection, batch, decode, encode, make, record, text};
+use super::wire::{Connection, DEADLINE, batch, decode, encode, make, record, text};
 
 /// A topic with records, a stable group and an open transaction, all of one name, and a group that
 /// has only offsets.
@@ -16,6 +18,7 @@ pub(crate) struct Scene {
     pub(crate) name: String,
     pub(crate) member: StrBytes,
     pub(crate) producer: i64,
+    pub(crate) topic_id: Uuid,
 }
 
 pub(crate) struct Sample {
@@ -45,13 +48,14 @@ pub(crate) fn login(token: &str) -> SaslAuthenticateRequest {
 impl Scene {
     /// One of which nothing exists yet.
     pub(crate) fn named(name: &str) -> Self {
-        Self { name: name.to_owned(), member: text("nobody"), producer: 1 }
+        Self { name: name.to_owned(), member: text("nobody"), producer: 1, topic_id: Uuid::max() }
     }
 
     /// Partition 0 then has the offsets 1 and 2. Partition 1 is empty, and in the transaction.
     pub(crate) fn set_up(connection: &mut Connection, name: &str) -> Self {
         let mut scene = Self::named(name);
         connection.ask(7, &scene.create("delete"));
+        scene.topic_id = connection.ask(12, &scene.metadata()).topics[0].topic_id;
         connection.ask(9, &scene.produce(0, batch(["a", "b", "c"].map(|it| record(it, "early")))));
         scene.member = connection.ask(3, &scene.join(text(""))).member_id;
         scene.producer = connection.ask(4, &scene.init()).producer_id.0;
@@ -60,6 +64,33 @@ impl Scene {
         }
         connection.ask(8, &scene.commit().with_group_id(scene.other().into()));
         scene
+    }
+
+    /// Adds a third group, which has a member with the new protocol.
+    pub(crate) fn with_consumer(self, connection: &mut Connection) -> Self {
+        let began = Instant::now();
+        // A new log refuses it until the switch.
+        while connection.ask(1, &self.beat(0)).error_code != 0 {
+            assert!(began.elapsed() < DEADLINE);
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        self
+    }
+
+    pub(crate) fn beat(&self, epoch: i32) -> ConsumerGroupHeartbeatRequest {
+        make!(ConsumerGroupHeartbeatRequest {
+            group_id: text(&format!("{}-new", self.name)),
+            member_id: "member",
+            member_epoch: epoch,
+            rebalance_timeout_ms: 600_000,
+            subscribed_topic_names: vec![TopicName(self.name())],
+            topic_partitions: Vec::new(),
+        })
+    }
+
+    fn metadata(&self) -> MetadataRequest {
+        let topic = make!(metadata_request::MetadataRequestTopic { name: TopicName(self.name()) });
+        make!(MetadataRequest { topics: vec![topic] })
     }
 
     fn name(&self) -> StrBytes {
@@ -85,7 +116,11 @@ impl Scene {
     pub(crate) fn produce(&self, index: i32, batch: Bytes) -> ProduceRequest {
         use produce_request::{PartitionProduceData, TopicProduceData};
         let partition = make!(PartitionProduceData { index: index, records: batch });
-        let topic = make!(TopicProduceData { name: self.name(), partition_data: [partition] });
+        let topic = make!(TopicProduceData {
+            name: self.name(),
+            topic_id: self.topic_id,
+            partition_data: [partition]
+        });
         make!(ProduceRequest { acks: -1_i16, timeout_ms: 90_000, topic_data: [topic] })
     }
 
@@ -96,7 +131,11 @@ impl Scene {
             fetch_offset: from,
             partition_max_bytes: i32::MAX
         });
-        let topic = make!(FetchTopic { topic: self.name(), partitions: [partition] });
+        let topic = make!(FetchTopic {
+            topic: self.name(),
+            topic_id: self.topic_id,
+            partitions: [partition]
+        });
         make!(FetchRequest { isolation_level: 1_i8, topics: [topic] })
     }
 
@@ -136,7 +175,11 @@ impl Scene {
     pub(crate) fn commit(&self) -> OffsetCommitRequest {
         use offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
         let partition = make!(OffsetCommitRequestPartition { committed_offset: 2 });
-        let topic = make!(OffsetCommitRequestTopic { name: self.name(), partitions: [partition] });
+        let topic = make!(OffsetCommitRequestTopic {
+            name: self.name(),
+            topic_id: self.topic_id,
+            partitions: [partition]
+        });
         make!(OffsetCommitRequest { group_id: self.name(), topics: [topic] })
     }
 
@@ -151,10 +194,29 @@ impl Scene {
             ApiKey::SaslHandshake => of!(SaslHandshakeRequest { mechanism: "PLAIN" }),
             ApiKey::SaslAuthenticate => sample(version, login("all")),
             ApiKey::DescribeCluster => sample(version, DescribeClusterRequest::default()),
-            ApiKey::FindCoordinator => of!(FindCoordinatorRequest { key: name }),
-            ApiKey::Metadata => {
-                let topic = make!(metadata_request::MetadataRequestTopic { name: TopicName(name) });
-                of!(MetadataRequest { topics: vec![topic] })
+            ApiKey::FindCoordinator if version < 4 => of!(FindCoordinatorRequest { key: name }),
+            ApiKey::FindCoordinator => of!(FindCoordinatorRequest { coordinator_keys: [name] }),
+            ApiKey::Metadata => sample(version, self.metadata()),
+            ApiKey::DescribeTopicPartitions => {
+                let topic = make!(describe_topic_partitions_request::TopicRequest { name: name });
+                of!(DescribeTopicPartitionsRequest { topics: [topic] })
+            }
+            ApiKey::ElectLeaders => {
+                use elect_leaders_request::TopicPartitions as Topic;
+                of!(ElectLeadersRequest {
+                    topic_partitions: vec![make!(Topic { topic: name, partitions: [0] })]
+                })
+            }
+            ApiKey::ConsumerGroupHeartbeat => {
+                let pattern = (version > 0).then(|| format!("{name}-.+").into());
+                sample(version, self.beat(2).with_subscribed_topic_regex(pattern))
+            }
+            ApiKey::ConsumerGroupDescribe => {
+                of!(ConsumerGroupDescribeRequest { group_ids: [self.beat(0).group_id] })
+            }
+            ApiKey::ListConfigResources => sample(version, ListConfigResourcesRequest::default()),
+            ApiKey::DescribeUserScramCredentials => {
+                sample(version, DescribeUserScramCredentialsRequest::default())
             }
             ApiKey::Produce => sample(version, self.produce(0, batch([record("k", "v")]))),
             ApiKey::Fetch => sample(version, self.fetch(0, 1)),
@@ -184,6 +246,17 @@ impl Scene {
                 version,
                 self.commit().with_member_id(member).with_generation_id_or_member_epoch(1),
             ),
+            ApiKey::OffsetFetch if version >= 8 => {
+                use offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
+                let topic = make!(OffsetFetchRequestTopics {
+                    name: name,
+                    topic_id: self.topic_id,
+                    partition_indexes: [0]
+                });
+                let topics = (version % 2 == 0).then(|| vec![topic]);
+                let group = make!(OffsetFetchRequestGroup { group_id: other, topics: topics });
+                of!(OffsetFetchRequest { groups: [group] })
+            }
             ApiKey::OffsetFetch => {
                 use offset_fetch_request::OffsetFetchRequestTopic as Topic;
                 let topics = vec![make!(Topic { name: name, partition_indexes: [0] })];
@@ -221,12 +294,22 @@ impl Scene {
                     transactional_id: self.name(),
                     producer_id: self.producer,
                     group_id: other,
-                    topics: [make!(Topic { name: name, partitions: [Default::default()] })],
+                    topics: [make!(Topic {
+                        name: name,
+                        topic_id: self.topic_id,
+                        partitions: [Default::default()]
+                    })],
                 })
             }
             ApiKey::EndTxn => sample(version, self.end(true)),
             ApiKey::CreateTopics => sample(version, Self::named(&other).create("compact")),
-            ApiKey::DeleteTopics => of!(DeleteTopicsRequest { topic_names: [TopicName(name)] }),
+            ApiKey::DeleteTopics if version < 6 => {
+                of!(DeleteTopicsRequest { topic_names: [TopicName(name)] })
+            }
+            ApiKey::DeleteTopics => {
+                use delete_topics_request::DeleteTopicState as Topic;
+                of!(DeleteTopicsRequest { topics: [make!(Topic { topic_id: self.topic_id })] })
+            }
             ApiKey::CreatePartitions => {
                 use create_partitions_request::CreatePartitionsTopic as Topic;
                 of!(CreatePartitionsRequest { topics: [make!(Topic { name: name, count: 3 })] })

@@ -87,7 +87,13 @@ impl Served {
             std::fs::write(&access, access_file()).unwrap();
             std::fs::set_permissions(&access, PermissionsExt::from_mode(0o600)).unwrap();
             let listen = vec!["127.0.0.1:0".parse().unwrap()];
-            let options = Options { listen, data, access: Some(access), ..options };
+            let options = Options {
+                listen,
+                data,
+                access: Some(access),
+                group_delay: Duration::ZERO,
+                ..options
+            };
             let server = Server::new(client, options, logger).unwrap();
             let (ready, address, service) =
                 (server.ready(), server.addresses().to_vec(), server.service());

@@ -51,11 +51,9 @@ impl Trial {
         let path = |name| other.as_ref().map_or(program(name), |it| Path::new(it).join(name));
         let node = DaemonOptions::new(path("loglogd"), folder.path().join("node"));
         let node = node.set("listen.peer=").set("data.free_min=1 MiB").start();
-        let gateway = Kafka::start(
-            Command::new(path("loglog-kafka")),
-            node.address(),
-            &folder.path().join("kafka"),
-        );
+        let mut command = Command::new(path("loglog-kafka"));
+        command.arg("--group-delay=0s");
+        let gateway = Kafka::start(command, node.address(), &folder.path().join("kafka"));
         let (mut client, scene) = (gateway.connect(), Scene::named(WITNESS));
         client.ask(7, &scene.create("delete"));
         for value in witnesses() {

@@ -15,7 +15,7 @@ use crate::kit::kafka::wire::{Codec, Connection, HEADER, batch, encode, make, re
 
 const CLIENTS: usize = 32;
 /// Requests wear a scene out, so a client tries only a few kinds on each.
-const KINDS_PER_ROUND: usize = 7;
+const KINDS_PER_ROUND: usize = 8;
 const REQUESTS_PER_ROUND: usize = 400;
 /// A Fetch may wait for long, and `acks=0` gets no answer.
 const PATIENCE: Duration = Duration::from_millis(200);
@@ -85,7 +85,7 @@ fn send_round(
     for _ in 0..REQUESTS_PER_ROUND {
         let request = if random.random_bool(0.2) {
             let request = scene.produce(random.random_range(0..2), mutated_batch(random, scene));
-            encode(random.random_range(3..=12), &request)
+            encode(random.random_range(3..=13), &request)
         } else {
             // Most mutations leave the request's header alone.
             let (&(key, version), spared) =
@@ -113,16 +113,17 @@ fn tidy(client: &mut Connection) {
     client.ask(5, &DeleteTopicsRequest::default().with_topic_names(names.collect()));
     let groups = client.ask(4, &ListGroupsRequest::default()).groups;
     let names: Vec<_> = groups.into_iter().map(|it| it.group_id).collect();
+    let mut members = Vec::new();
     for group in client.ask(5, &make!(DescribeGroupsRequest { groups: names.clone() })).groups {
-        for member in group.members {
-            client.ask(
-                0,
-                &make!(LeaveGroupRequest {
-                    group_id: group.group_id.clone(),
-                    member_id: member.member_id
-                }),
-            );
-        }
+        members.extend(group.members.into_iter().map(|it| (group.group_id.clone(), it.member_id)));
+    }
+    for group in
+        client.ask(1, &make!(ConsumerGroupDescribeRequest { group_ids: names.clone() })).groups
+    {
+        members.extend(group.members.into_iter().map(|it| (group.group_id.clone(), it.member_id)));
+    }
+    for (group, member) in members {
+        client.ask(0, &make!(LeaveGroupRequest { group_id: group, member_id: member }));
     }
     client.ask(2, &make!(DeleteGroupsRequest { groups_names: names }));
 }
@@ -140,7 +141,9 @@ fn a_million_mutated_requests_do_no_harm() {
     let (mut read, mut answered) = (0, 0);
     while read < wanted {
         let names = (0..CLIENTS).map(|_| format!("{:08x}", random.random::<u32>()));
-        let scenes: Vec<_> = names.map(|name| Scene::set_up(&mut client, &name)).collect();
+        let scenes: Vec<_> = names
+            .map(|name| Scene::set_up(&mut client, &name).with_consumer(&mut client))
+            .collect();
         kinds.shuffle(&mut random);
         let before = trial.requests_read();
         answered += thread::scope(|scope| {

@@ -1,0 +1,55 @@
+//! Topics' UUIDs, by which the newest versions of some requests name them.
+
+use kafka_protocol::messages::{ApiKey, TopicName};
+use uuid::Uuid;
+
+use super::{Call, text};
+
+/// The upper half of a topic's UUID. Kafka reserves some in which it is 0.
+const PREFIX: u64 = u64::from_be_bytes(*b"LogLog\0\0");
+
+pub(crate) const fn uuid(topic: u64) -> Uuid {
+    Uuid::from_u64_pair(PREFIX, topic)
+}
+
+/// `None` if no topic can have this UUID.
+pub(super) fn id_of(uuid: Uuid) -> Option<u64> {
+    let (prefix, topic) = uuid.as_u64_pair();
+    (prefix == PREFIX).then_some(topic)
+}
+
+/// Whether this request names its topics by their UUIDs alone.
+pub(crate) const fn are_used(key: ApiKey, version: i16) -> bool {
+    matches!(
+        (key, version),
+        (ApiKey::Produce | ApiKey::Fetch, 13..)
+            | (ApiKey::OffsetCommit | ApiKey::OffsetFetch, 10..)
+            | (ApiKey::TxnOffsetCommit, 6..)
+    )
+}
+
+/// `None` also if the caller may not see the topic.
+pub(super) fn name_of(call: &Call<'_>, uuid: Uuid) -> Option<TopicName> {
+    let replica = call.session.gateway.replica();
+    let name = replica.state.topics.name_of(id_of(uuid)?)?;
+    call.permissions.sees_topic(name).then(|| text(name).into())
+}
+
+/// Gives topics their names, if the request has none. That of an unknown one stays empty, which
+/// [`Call::may`] refuses.
+pub(super) async fn resolve<T>(
+    call: &Call<'_>,
+    topics: &mut [T],
+    fields: fn(&mut T) -> (Uuid, &mut TopicName),
+) {
+    let mut is_fresh = false;
+    for (uuid, name) in topics.iter_mut().map(fields).filter(|_| are_used(call.key, call.version)) {
+        let mut found = name_of(call, uuid);
+        if found.is_none() && !std::mem::replace(&mut is_fresh, true) {
+            // Clients take an unknown UUID as a reason to ask for Metadata, and to try again.
+            let _ = call.session.gateway.catch_up().await;
+            found = name_of(call, uuid);
+        }
+        *name = found.unwrap_or_default();
+    }
+}
