@@ -58,14 +58,14 @@ def is_ready(address):
         return False
 
 
-def java(main, *arguments, heap="256m", log="info"):
+def java(main, *arguments, heap="256m", log="info", kafka=KAFKA):
     """The command for a class of Kafka or of the folder java. It spares the processor."""
-    assert (KAFKA / "libs").is_dir(), f"{KAFKA} has no Kafka: run java/install"
+    assert (kafka / "libs").is_dir(), f"{kafka} has no Kafka: run java/install"
     options = [f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
     options += ["-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
     logs = {"defaultLogLevel": log, "showDateTime": "true", "dateTimeFormat": "HH:mm:ss.SSS"}
     options += [f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in logs.items()]
-    return ["java", *options, "-cp", f"{KAFKA}/libs/*:{KAFKA}/classes", main, *map(str, arguments)]
+    return ["java", *options, "-cp", f"{kafka}/libs/*:{kafka}/classes", main, *map(str, arguments)]
 
 
 class Server:
@@ -293,9 +293,10 @@ class Kafka(System):
     they get a controller of its own.
     """
 
-    def __init__(self, brokers=1, settings=()):
+    def __init__(self, brokers=1, settings=(), installation=KAFKA):
         assert brokers in (1, 2, 3), f"{brokers} brokers"
         super().__init__()
+        self._installation = installation
         self._brokers = range(1, brokers + 1)
         self._controllers = [3] if brokers == 2 else self._brokers
         servers = {it: self._server(it, settings) for it in {*self._brokers, *self._controllers}}
@@ -330,12 +331,14 @@ class Kafka(System):
         }
         file = data.with_suffix(".properties")
         file.write_text("\n".join([*(f"{name}={value}" for name, value in own.items()), *settings]))
-        return Broker(address, data, java("kafka.Kafka", file, heap="512m"))
+        command = java("kafka.Kafka", file, heap="512m", kafka=self._installation)
+        return Broker(address, data, command)
 
     def _start(self):
         for broker in self.servers:
             file = broker.data.with_suffix(".properties")
-            command = java("kafka.tools.StorageTool", "format", "-c", file, "-t", CLUSTER_ID)
+            arguments = ["format", "-c", file, "-t", CLUSTER_ID]
+            command = java("kafka.tools.StorageTool", *arguments, kafka=self._installation)
             done = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
             assert done.returncode == 0, done.stdout + done.stderr
         for broker in self.servers:
