@@ -1,17 +1,18 @@
 #!/usr/bin/env python3
-"""Runs librdkafka's own tests against three gateways on three nodes.
+"""Runs librdkafka's own tests against three daemons, or with LOGLOG_SYSTEM=kafka against Kafka.
 
 librdkafka.toml says which tests run, and why the others do not. The first run builds the suite in
-target/librdkafka, which needs make, g++, libssl-dev, libzstd-dev, rapidjson-dev and zlib1g-dev. The
-suite and the servers run in a network namespace that has only loopback. No test is tried twice.
+target/librdkafka, which needs make, g++, libssl-dev, libzstd-dev, rapidjson-dev and zlib1g-dev.
+Some tests need java/install. The suite and the servers run in a network namespace that has only
+loopback. No test is tried twice.
 """
 
 import argparse
 import json
 import os
 import re
+import shlex
 import shutil
-import socket
 import subprocess
 import sys
 import time
@@ -19,7 +20,8 @@ import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import ROOT, Cluster, until
+from cluster import KAFKA, ROOT, SYSTEM, Daemons, Kafka, System, java, until
+from isolation import isolate
 
 # Of the crate rdkafka-sys, which contains librdkafka 2.16.0.
 VERSION = "4.11.1"
@@ -29,6 +31,13 @@ LIST = Path(__file__).with_suffix(".toml")
 TESTS = tomllib.loads(LIST.read_text())
 # Each test has a shorter timeout of its own. This one ends a runner that hangs.
 SECONDS_MAX = 1200
+# Those with which the suite's own launcher starts Kafka.
+KAFKA_SETTINGS = [
+    "num.partitions=4",
+    "group.min.session.timeout.ms=1000",
+    "group.consumer.min.session.timeout.ms=1000",
+    "group.consumer.min.heartbeat.interval.ms=500",
+]
 MANIFEST = f"""
 package = {{ name = "suite", edition = "2024" }}
 lib = {{ path = "unused.rs" }}
@@ -67,7 +76,7 @@ def build() -> Path:
     return suite
 
 
-def listed(suite: Path) -> list[str]:
+def listed(suite: Path, protocol: str) -> list[str]:
     """The tests to run: a number for a whole test, and NUMBER:SUBTEST for a part of one."""
     whole = " ".join(TESTS["run"].values()).split()
     left_out = [number for entry in TESTS["left_out"] for number in entry["tests"].split()]
@@ -76,7 +85,8 @@ def listed(suite: Path) -> list[str]:
     wrong = known ^ set(named) | {number for number in named if named.count(number) > 1}
     if wrong:
         sys.exit(f"{LIST} must name each test of the suite once: check {' '.join(sorted(wrong))}")
-    return whole + parts_of("parts_that_run")
+    common = [it for it in whole + parts_of("parts_that_run") if it not in TESTS["only"]["classic"]]
+    return common + TESTS["only"][protocol]
 
 
 def parts_of(key: str) -> list[str]:
@@ -96,22 +106,37 @@ def failure(output: str, code: int, part: str) -> str | None:
     return None
 
 
-def passes(test: str, suite: Path, cluster: Cluster) -> bool:
+def install_scripts(folder: Path) -> None:
+    """Makes the folder look like an installation of Kafka."""
+    (folder / "bin").mkdir()
+    (folder / "libs").symlink_to(KAFKA / "libs")
+    topics = shlex.join(java("org.apache.kafka.tools.TopicCommand", log="warn"))
+    any_class = f'java -cp "{KAFKA}/libs/*:$CLASSPATH"'
+    for name, command in ("kafka-topics.sh", topics), ("kafka-run-class.sh", any_class):
+        (folder / "bin" / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+        (folder / "bin" / name).chmod(0o755)
+
+
+def passes(test: str, suite: Path, cluster: System, protocol: str, logs: Path) -> bool:
     number, _, part = test.partition(":")
     creates = number not in TESTS["run"]["without_creation"]
     settings = cluster.folder / f"{test}.conf"
     creation = "" if creates else "allow.auto.create.topics=false\n"
     settings.write_text(f"bootstrap.servers={cluster.bootstrap}\n{creation}")
-    # Nothing is inherited, since variables can change the tests and give them other addresses.
+    # Little is inherited, since variables can change the tests and give them other addresses.
     environment = {
         "LD_LIBRARY_PATH": f"{suite}/src:{suite}/src-cpp",
         "RDKAFKA_TEST_CONF": str(settings),
-        "TEST_KAFKA_VERSION": "3.9.0",
+        "TEST_KAFKA_VERSION": "4.4.0",
+        "TEST_CONSUMER_GROUP_PROTOCOL": protocol,
+        "KAFKA_PATH": str(cluster.folder),
+        "BROKERS": cluster.bootstrap,
+        "PATH": os.environ["PATH"],
         "TEST_SCENARIO": "default" if creates else "noautocreate",
         "TESTS": number,
         **({"SUBTESTS": part} if part else {}),
     }
-    log, start = LOGS / f"{re.sub('[: ]+', '-', test)}.log", time.monotonic()
+    log, start = logs / f"{re.sub('[: ]+', '-', test)}.log", time.monotonic()
     try:
         with log.open("wb") as output:
             # -L leaves out the test's variants that need no broker.
@@ -126,7 +151,7 @@ def passes(test: str, suite: Path, cluster: Cluster) -> bool:
     return cause is None
 
 
-def check_agreement(cluster: Cluster) -> None:
+def check_agreement(cluster: System) -> None:
     def at_one_offset() -> list[dict] | None:
         states = [json.loads(gateway.http("/state")[1]) for gateway in cluster.gateways]
         return states if len({state["offset"] for state in states}) == 1 else None
@@ -135,12 +160,12 @@ def check_agreement(cluster: Cluster) -> None:
     assert len({state["digest"] for state in states}) == 1, states
 
 
-def run(tests: list[str], suite: Path, jobs: int) -> None:
-    if [name for _, name in socket.if_nameindex()] != ["lo"]:
-        sys.exit("the suite runs only in a network namespace that has nothing but loopback")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    LOGS.mkdir(parents=True, exist_ok=True)
-    with Cluster(nodes=3, gateways=3, flags=["--partitions=4"]) as cluster:
+def run(tests: list[str], suite: Path, protocol: str, jobs: int) -> None:
+    logs = LOGS / f"{SYSTEM}-{protocol}"
+    logs.mkdir(parents=True, exist_ok=True)
+    is_ours = SYSTEM != "kafka"
+    with Daemons(3, ["kafka.partitions=4"]) if is_ours else Kafka(3, KAFKA_SETTINGS) as cluster:
+        install_scripts(cluster.folder)
         passed: dict[str, bool] = {}
         bulk = [test for test in tests if test in TESTS["run"]["bulk"]]
         timed = TESTS["run"]["timed"].split() + parts_of("timed_parts")
@@ -148,14 +173,16 @@ def run(tests: list[str], suite: Path, jobs: int) -> None:
         # High numbers begin, since they take longest.
         for batch in sorted(set(tests) - {*bulk, *timed}, reverse=True), bulk, timed:
             with ThreadPoolExecutor(jobs) as pool:
-                passed.update(zip(batch, pool.map(lambda it: passes(it, suite, cluster), batch)))
+                verdicts = pool.map(lambda it: passes(it, suite, cluster, protocol, logs), batch)
+                passed.update(zip(batch, verdicts))
         whole = [passed[test] for test in tests if ":" not in test]
         parts = [passed[test] for test in tests if ":" in test]
         print(f"passed: {sum(whole)} of {len(whole)} tests, {sum(parts)} of {len(parts)} parts")
-        for server in cluster.nodes + cluster.gateways:
-            shutil.copy(server.log, LOGS)
+        for server in cluster.servers:
+            shutil.copy(server.log, logs)
             assert server.is_running() and "panicked" not in server.output(), server.log.name
-        check_agreement(cluster)
+        if is_ours:
+            check_agreement(cluster)
     if failed := [test for test in tests if not passed[test]]:
         sys.exit(f"failed: {' '.join(failed)}")
 
@@ -165,19 +192,15 @@ def main() -> None:
     parser.add_argument("tests", nargs="*", help="numbers such as 0103; by default all that run")
     parser.add_argument("--jobs", type=int, default=12, help="how many tests run at a time")
     parser.add_argument("--suite", type=Path, help="a folder in which the suite is built already")
-    parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--protocol", choices=["classic", "consumer"], default="classic")
     options = parser.parse_args()
     suite = options.suite.resolve() if options.suite else build()
-    tests = listed(suite)
+    tests = listed(suite, options.protocol)
     if unknown := set(options.tests) - {test[:4] for test in tests}:
         parser.error(f"not among the tests that run: {' '.join(sorted(unknown))}; see {LIST}")
-    if not options.in_namespace:
-        # With a namespace for processes, no server or test outlives this script.
-        unshare = ["unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
-        unshare += ["--map-root-user"] if os.getuid() != 0 else []
-        os.execvp("unshare", [*unshare, sys.executable, __file__, "--in-namespace", *sys.argv[1:]])
+    isolate()
     chosen = [test for test in tests if not options.tests or test[:4] in options.tests]
-    run(chosen, suite, options.jobs)
+    run(chosen, suite, options.protocol, options.jobs)
 
 
 if __name__ == "__main__":

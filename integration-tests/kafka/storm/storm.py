@@ -16,10 +16,17 @@ from typing import TypeVar
 
 import finales
 import network
+import timeouts
 from checker import GROUP, check
 from churn import Churn
 from cluster import SYSTEM, Cluster, Daemons, Gateway, Kafka, Server, System, owners
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewTopic,
+)
 from faults import FREE_MIN, Faults
 from history import History, Partition, Reading
 from probe import Probe
@@ -28,6 +35,7 @@ from streamer import Streamer, archiver
 from timeouts import HANG_SECONDS, NO_ANSWER, Stalled, wait_for
 from trimmer import Trimmer
 from workload import (
+    IS_CLASSIC,
     PROCESSORS,
     Committer,
     Idempotent,
@@ -51,6 +59,7 @@ LOGGED = {
 }
 CLEANER_UNIT = 131072
 CLEANER = [f"--cleaner-unit={CLEANER_UNIT}"]
+DELAY = f"{timeouts.GROUP_DELAY_MS}ms"
 T = TypeVar("T")
 
 
@@ -63,14 +72,18 @@ def finish(*workers: Worker) -> None:
 
 def system_for(seed: int) -> System:
     if SYSTEM == "kafka":
-        # Its default is above the scaled timeout of a session.
-        return Kafka(3, ["group.min.session.timeout.ms=1000"])
+        # Its defaults are above the scaled times.
+        least = ["min.session.timeout.ms=1000", "consumer.min.session.timeout.ms=1000"]
+        least.append("consumer.min.heartbeat.interval.ms=100")
+        return Kafka(3, [f"group.{it}" for it in least])
     settings = ["segment.bytes_max=64 KiB", f"network.threads={1 + seed % 2}"]
     settings.append(f"data.free_min={FREE_MIN} B")
     if os.environ.get("STORM_DAEMONS") == "1":
-        cluster = Daemons(3, [*settings, f"debug.cleaner_unit={CLEANER_UNIT}"])
+        settings += [f"debug.cleaner_unit={CLEANER_UNIT}", f"kafka.group_delay={DELAY}"]
+        cluster = Daemons(3, settings)
     else:
-        cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=CLEANER)
+        flags = [*CLEANER, f"--group-delay={DELAY}"]
+        cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=flags)
     # A disk that a fault can fill. It goes with the run's namespace.
     (disk := cluster.folder / "disk").mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128M", "tmpfs", disk], check=True)
@@ -78,6 +91,14 @@ def system_for(seed: int) -> System:
         node.data = disk / node.data.name
         node.command.append(f"--set=data.dir={node.data}")
     return cluster
+
+
+def sets_times(admin: AdminClient, group: str) -> bool:
+    """False until a new log has switched to the commands that have such settings."""
+    how = {"incremental_operation": AlterConfigOpType.SET}
+    entries = [ConfigEntry(name, str(value), **how) for name, value in timeouts.GROUP.items()]
+    change = ConfigResource("group", group, incremental_configs=entries)
+    return admin.incremental_alter_configs([change])[change].exception() is None
 
 
 class Storm:
@@ -140,6 +161,8 @@ class Storm:
         topics += [NewTopic(name, 1, config=it) for name, it in CHURNED.items()]
         for created in admin.create_topics(topics).values():
             created.result()
+        for group in [] if IS_CLASSIC else [GROUP, PROCESSORS]:
+            wait_for("the groups' settings", lambda group=group: sets_times(admin, group))
         # A JVM can take long to start, and the others would use processor time meanwhile.
         self.writers[-1].start()
         wait_for("a first record", lambda: self.history.sent)

@@ -34,12 +34,14 @@ CONSUMER = _scaled(
     {
         "auto.commit.interval.ms": 5000,
         "coordinator.query.interval.ms": 600_000,
-        "heartbeat.interval.ms": 3000,
         "max.poll.interval.ms": 300_000,
-        "session.timeout.ms": 45_000,
         "socket.timeout.ms": 60_000,
     }
 )
+# Members of classic groups bring these times. With the new protocol they are the group's settings.
+CLASSIC = _scaled({"heartbeat.interval.ms": 3000, "session.timeout.ms": 45_000})
+GROUP = _scaled({"consumer.heartbeat.interval.ms": 5000, "consumer.session.timeout.ms": 45_000})
+GROUP_DELAY_MS = 3000 // SCALE
 DELIVERY_SECONDS = IDEMPOTENT["message.timeout.ms"] / 1000
 
 # A client or a server that takes longer for one step hangs.

@@ -20,6 +20,7 @@ from records import INPUTS, OUTPUTS, PARTITIONS, TOPICS, checked_key, value_of
 from remote import JavaProducer, Jvm
 
 PROCESSORS = "processors"
+IS_CLASSIC = os.environ.get("STORM_PROTOCOL") != "consumer"
 
 
 class Worker(threading.Thread):
@@ -65,6 +66,7 @@ class Client(Worker):
 
     def new_consumer(self, group: str, more: dict[str, Any]) -> Consumer:
         own = {"group.id": group, "auto.offset.reset": "earliest", "check.crcs": True}
+        own |= timeouts.CLASSIC if IS_CLASSIC else {"group.protocol": "consumer"}
         return Consumer({**self.settings, **timeouts.CONSUMER, **own, **more})
 
 
@@ -307,7 +309,8 @@ class Processor(Transactor):
     def work(self) -> None:
         self.producer = self.new_instance()
         while not self.stopping.is_set():
-            source = Source(self, PROCESSORS, {"enable.auto.commit": False})
+            assignor = {} if IS_CLASSIC else {"group.remote.assignor": "range"}
+            source = Source(self, PROCESSORS, {"enable.auto.commit": False, **assignor})
             source.subscribe({topic for topic, _ in INPUTS})
             while self.goes_on(0.3) and not self.restarts(0.008):
                 if source.take() and not self.transact(source):
@@ -320,7 +323,8 @@ class Member(Client):
 
     def work(self) -> None:
         while not self.stopping.is_set():
-            source = Source(self, GROUP, {"partition.assignment.strategy": "cooperative-sticky"})
+            strategy = {"partition.assignment.strategy": "cooperative-sticky"}
+            source = Source(self, GROUP, strategy if IS_CLASSIC else {})
             source.subscribe(set(TOPICS))
             while self.goes_on(0.2) and not self.restarts(0.01):
                 source.take()
