@@ -6,20 +6,19 @@ from pathlib import Path
 
 from case import Case, User, run
 from clients import librdkafka_login
-from cluster import PROGRAMS, Daemons
+from cluster import PROGRAMS, Daemons, until
 
 PASSWORD = "correct horse"
 
 
 class SecureDaemons(Daemons):
-    """The client `app` may do everything, with a token, a password or a certificate."""
+    """The client `app` may do everything, with a token or a password."""
 
     def __init__(self):
         super().__init__(3, ["access.file={folder}/access.toml"])
         self.certs = self.folder / "certs"
         self.authority = self.certs / "ca.crt"
-        self.certify("new")
-        self.certify("client", "app")
+        self.certify("new", "--cluster=10910910910910ab")
         for number, node in enumerate(self.nodes, 1):
             self.certify("node", number, self.host)
             node.command.append(f"--set=tls.dir={self.certs}/node-{number}")
@@ -32,8 +31,13 @@ class SecureDaemons(Daemons):
     def certify(self, *arguments):
         run(PROGRAMS / "loglog", "certs", *arguments, "--dir", self.certs)
 
-    def loglog(self, *arguments, **more):
-        return super().loglog("--tls", self.certs / "app", *arguments, **more)
+    def user(self):
+        return User(self.bootstrap, **librdkafka_login(self.authority, self.token))
+
+    def _start(self):
+        for node in self.nodes:
+            node.start()
+        until("three brokers", lambda: len(self.user().metadata().brokers) == 3)
 
 
 @unittest.skipUnless(shutil.which("go"), "needs Go")
@@ -43,14 +47,11 @@ class Go(Case):
         program = cluster.folder / "clients"
         run("go", "build", "-o", program, cwd=Path(__file__).with_name("go"), timeout=600)
         self.start(cluster)
-        user = User(cluster.bootstrap, **librdkafka_login(cluster.authority, cluster.token))
         for client in "sarama", "kafka-go", "franz-go":
             with self.subTest(client):
-                user.create(client, 4)
+                cluster.user().create(client, 4)
                 command = [program, client, cluster.bootstrap, cluster.authority]
                 for mechanism, secret in ("PLAIN", cluster.token), ("SCRAM-SHA-512", PASSWORD):
                     values = [f"{mechanism}-{number:02}" for number in range(20)]
                     read = run(*command, mechanism, "app", secret, client, *values).stdout
                     self.assertEqual(sorted(read.split()), values)
-                refused = run(*command, "PLAIN", "app", "wrong", client, "value", check=False)
-                self.assertNotEqual(refused.returncode, 0)

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use crate::command::{Beat, Command, Pattern, Timer};
 use crate::error::Code::{self, *};
+use crate::limits::NAME_BYTES_MAX;
 use crate::state::assignors::{Assignor, Share};
 use crate::state::consumers::{Consumers, JOINS, PAUSES};
 use crate::state::group::Phase;
@@ -82,9 +83,14 @@ fn a_static_member_returns_to_its_partitions_without_a_rebalance() {
     let machine = &mut machine();
     hear(machine, "a/1", JOINS, &[]).unwrap();
     assert_eq!(hear(machine, "a/2", JOINS, &[]), Err(UnreleasedInstanceId));
+    let pattern = Some(Pattern { text: "old-.*".into(), ..Pattern::default() });
+    machine.all([beat_with(Beat { pattern, ..heartbeat("a/1", 2) })]);
     hear(machine, "a/1", PAUSES, &[]).unwrap();
-    assert_eq!(hear(machine, "a/2", JOINS, &[]), Ok((2, vec![0, 1])));
-    for epoch in [2, LEAVES, PAUSES] {
+    assert_eq!(hear(machine, "a/3", JOINS, &[]), Ok((4, vec![0, 1])));
+    assert_eq!(consumers(machine).member("a/3").unwrap().subscription.pattern, Pattern::default());
+    hear(machine, "a/3", PAUSES, &[]).unwrap();
+    assert_eq!(hear(machine, "a/2", JOINS, &[]), Ok((4, vec![0, 1])));
+    for epoch in [4, LEAVES, PAUSES] {
         assert_eq!(hear(machine, "a/1", epoch, &[]), Err(FencedInstanceId));
     }
 }
@@ -167,6 +173,36 @@ fn a_member_goes_if_it_is_silent_or_does_not_revoke_in_time() {
     assert_eq!(phase(machine), Phase::Empty);
 }
 
+#[test]
+fn a_shorter_session_counts_from_the_next_heartbeat() {
+    let (machine, timers, began) = (&mut machine(), Timers::default(), Instant::now());
+    let joined_at = machine.all([beat_with(heartbeat("a", JOINS))]);
+    let due =
+        |machine: &Machine, it| timers.due(&machine.state, 1, began + Duration::from_secs(it));
+    assert_eq!(due(machine, 0), []);
+    let mut timing = Timing::default();
+    timing.set("consumer.session.timeout.ms", Some("2000")).unwrap();
+    machine.all([Command::SetTiming { group: "g".into(), timing }]);
+    assert_eq!(due(machine, 40), []);
+    timers.note_heartbeat(joined_at);
+    assert_eq!(due(machine, 40).len(), 1);
+}
+
+#[test]
+fn later_heartbeats_meet_the_limits_too() {
+    let machine = &mut machine();
+    let of = |number: usize, epoch| Command::Beat {
+        group: number.to_string(),
+        sender: 1,
+        beat: Box::new(heartbeat("a", epoch)),
+    };
+    machine.all((0..130).map(|it| of(it, JOINS)).chain([beat_with(heartbeat("a", JOINS))]));
+    let rack = Some("r".repeat(NAME_BYTES_MAX + 1));
+    assert_eq!(machine.apply(beat_with(Beat { rack, ..heartbeat("a", 2) })), Err(InvalidRequest));
+    machine.all([Command::AddPartitions { name: "t".into(), total: 10_000 }]);
+    assert_eq!((0..130).find_map(|it| machine.apply(of(it, 2)).err()), Some(GroupMaxSizeReached));
+}
+
 /// Members join, leave, change their subscriptions and miss answers, while topics grow.
 #[test]
 fn no_partition_ever_has_two_readers_and_all_find_one() {
@@ -224,7 +260,7 @@ fn a_pattern_follows_the_topics_that_its_caller_sees_and_idle_heartbeats_write_n
     let [first, ..] = ["own-1", "secret-1", "own-1-not"].map(&mut create);
     let mut request = scene.beat(JOINS).with_subscribed_topic_names(None);
     request.group_id = text("own-pattern").into();
-    for wrong in ["(", "a)|(b"] {
+    for wrong in ["(", "a)|(b", &"()".repeat(101), "(?:a{1000}){1000}"] {
         request.subscribed_topic_regex = Some(text(wrong));
         assert_eq!(limited.ask(1, &request).error_code, InvalidRegularExpression.code());
     }

@@ -47,6 +47,8 @@ pub(crate) const SESSION_MS: std::ops::RangeInclusive<i32> = 1000..=1_800_000;
 /// The `consumer.heartbeat.interval.ms` of a group.
 pub(crate) const HEARTBEAT_MS_MIN: i32 = 100;
 /// A regular expression. librdkafka joins all patterns of a consumer into one.
-pub(crate) const PATTERN_BYTES_MAX: usize = 16 << 10;
+pub(crate) const PATTERN_BYTES_MAX: usize = 4096;
+/// Its capturing groups. librdkafka makes one of each pattern.
+pub(crate) const PATTERN_GROUPS_MAX: usize = 100;
 /// Of a partition in Metadata, whose size grows with them.
 pub(crate) const REPLICAS_MAX: u8 = 16;

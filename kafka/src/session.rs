@@ -38,6 +38,9 @@ const OFFSETS_WAIT: Duration = Duration::from_millis(2500);
 /// For how long after a gateway has gone its clients open connections to its successors.
 const UNSETTLED: Duration = Duration::from_secs(15);
 
+/// A pattern is matched again after this time, since its caller's permissions may have changed.
+const MATCH_LIFE: Duration = Duration::from_secs(30);
+
 /// Why a connection ends.
 #[derive(Debug)]
 pub(crate) enum Close {
@@ -68,8 +71,8 @@ struct Memory {
     is_login_bare: bool,
     /// Ids that new members have got, and with which they will join.
     offered_ids: VecDeque<String>,
-    /// The member whose heartbeat was last answered here, and the topics that its pattern has met.
-    matched: Option<(String, Stamp)>,
+    /// The member whose pattern was last matched here, with which topics, and when.
+    matched: Option<(String, Stamp, Instant)>,
     /// The entry with which this connection last added to a transaction.
     added_at: Option<(ProducerEpoch, u64)>,
     /// The producer that has announced offsets here, and their group, until its transaction ends.
@@ -289,11 +292,14 @@ impl Session {
     }
 
     pub(crate) fn note_matched(&self, member: &str, topics: Stamp) {
-        self.memory.lock().matched = Some((member.to_owned(), topics));
+        self.memory.lock().matched = Some((member.to_owned(), topics, Instant::now()));
     }
 
     pub(crate) fn has_matched(&self, member: &str, topics: Stamp) -> bool {
-        self.memory.lock().matched.as_ref().is_some_and(|it| it.0 == member && it.1 == topics)
+        let matched = &self.memory.lock().matched;
+        matched
+            .as_ref()
+            .is_some_and(|it| it.0 == member && it.1 == topics && it.2.elapsed() < MATCH_LIFE)
     }
 
     pub(crate) fn note_added(&self, added_at: Option<(ProducerEpoch, u64)>) {

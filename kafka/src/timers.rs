@@ -33,10 +33,14 @@ enum Key {
     Transaction(u64),
 }
 
+/// When a timer began, and the longest limit that it has had since. A member that was told a long
+/// interval for its heartbeats must not suffer from a session that is shortened meanwhile.
+type Running = (Instant, Duration);
+
 /// The timers of this gateway.
 #[derive(Default)]
 pub(crate) struct Timers {
-    began: Mutex<HashMap<Key, Instant>>,
+    began: Mutex<HashMap<Key, Running>>,
     /// How long the first round of an empty group waits for one more member.
     pub(crate) group_delay: Duration,
 }
@@ -45,8 +49,8 @@ pub(crate) struct Timers {
 struct Look {
     id: i32,
     now: Instant,
-    before: HashMap<Key, Instant>,
-    running: HashMap<Key, Instant>,
+    before: HashMap<Key, Running>,
+    running: HashMap<Key, Running>,
     due: Vec<Command>,
 }
 
@@ -60,7 +64,7 @@ impl Timers {
     }
 
     pub(crate) fn note_heartbeat(&self, joined_at: u64) {
-        self.began.lock().insert(Key::Session(joined_at), Instant::now());
+        self.began.lock().insert(Key::Session(joined_at), (Instant::now(), Duration::ZERO));
     }
 
     /// The commands that the gateway `id` must append now.
@@ -102,8 +106,9 @@ impl Timers {
 
 impl Look {
     fn has_passed(&mut self, key: Key, limit: Duration) -> bool {
-        let began = self.before.get(&key).copied().unwrap_or(self.now);
-        self.running.insert(key, began);
+        let (began, earlier) = self.before.get(&key).copied().unwrap_or((self.now, limit));
+        let limit = limit.max(earlier);
+        self.running.insert(key, (began, limit));
         self.now.duration_since(began) > limit
     }
 

@@ -14,6 +14,7 @@ use loglog_ingress::rights::Right;
 use super::decode::decode;
 use super::{codes, older, topic_ids};
 use crate::error::{Code, Refusal, Verdict, require};
+use crate::gateway::timed_out;
 use crate::limits::COMMAND_BYTES_MAX;
 use crate::session::{Close, Session};
 
@@ -33,6 +34,8 @@ pub(super) struct Call<'a> {
     pub(super) bytes: usize,
     /// Whether the answer has a code after which a client asks the same gateway again.
     pub(super) repeats_here: AtomicBool,
+    /// Whether topics' UUIDs were looked up in a state that may be old.
+    pub(super) is_stale: AtomicBool,
 }
 
 /// The bytes of an answer, with its length.
@@ -82,8 +85,10 @@ impl Call<'_> {
 
     /// Refuses a topic to which [`topic_ids::resolve`] has given no name.
     fn check_resolved(&self, topic: &str) -> Verdict {
-        require!(!topic.is_empty() || !topic_ids::are_used(self.key, self.version), UnknownTopicId);
-        Ok(())
+        if !topic.is_empty() || !topic_ids::are_used(self.key, self.version) {
+            return Ok(());
+        }
+        Err(if self.is_stale.load(Relaxed) { timed_out() } else { Code::UnknownTopicId.into() })
     }
 
     /// Checks the permission, and catches up with the log.

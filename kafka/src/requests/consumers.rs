@@ -81,7 +81,7 @@ fn beat_of(call: &Call<'_>, request: &ConsumerGroupHeartbeatRequest) -> Verdict<
     })
 }
 
-/// Matches the member's pattern, if that is new or topics have come or gone. Apply could not,
+/// Matches the member's pattern, if that is new or its topics may have changed. Apply could not,
 /// since the result depends on the caller's permissions.
 async fn matched(
     call: &Call<'_>,
@@ -93,7 +93,10 @@ async fn matched(
         let known = state.groups.consumers(&request.group_id).and_then(|it| it.member(member));
         let text = match (&request.subscribed_topic_regex, known) {
             (Some(text), _) => text.to_string(),
-            (None, Ok(known)) if !call.session.has_matched(member, state.topics.stamp()) => {
+            (None, Ok(known))
+                if request.member_epoch > JOINS
+                    && !call.session.has_matched(member, state.topics.stamp()) =>
+            {
                 known.subscription.pattern.text.clone()
             }
             (None, _) => return Ok(None),
@@ -112,13 +115,8 @@ async fn matched(
                 .collect(),
         )
     };
-    let caller = call.name.clone();
-    let matching = move || {
-        let regex = pattern::compile(&text)?;
-        let topics = names.into_iter().filter(|it| regex.is_match(it)).collect();
-        Ok(Some(Pattern { text, caller, topics }))
-    };
-    call.session.asker().unpacking(matching).await
+    let topics = pattern::filter(call, &text, names, String::as_str).await?.into_iter().collect();
+    Ok(Some(Pattern { text, caller: call.name.clone(), topics }))
 }
 
 pub(super) async fn heartbeat(
@@ -158,12 +156,14 @@ async fn hear(
         let is_idle = consumers.is_idle(member, &beat, &state.topics);
         Ok((Some(member.holding.assigned.clone()), is_idle))
     });
-    let (before, is_idle) = looking.await?;
+    let ((before, is_idle), has_matched) = (looking.await?, beat.pattern.is_some());
     if !is_idle {
         let (group, sender, beat) = (name.to_owned(), gateway.presence.id, Box::new(beat));
         call.session.submit(Command::Beat { group, sender, beat }).await?;
     }
-    call.session.note_matched(&id, stamp);
+    if has_matched {
+        call.session.note_matched(&id, stamp);
+    }
     let mut response = message!(ConsumerGroupHeartbeatResponse {
         member_id: Some(text(&id)),
         member_epoch: epoch

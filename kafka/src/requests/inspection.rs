@@ -139,11 +139,30 @@ pub(super) async fn list_transactions(
     call: &Call<'_>,
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
+    let listing = async {
+        call.session.gateway.catch_up().await?;
+        let all = own_transactions(call, &request);
+        match request.transactional_id_pattern.as_deref() {
+            None | Some("") => Ok(all),
+            Some(text) => pattern::filter(call, text, all, |it| &it.transactional_id).await,
+        }
+    };
+    let listed = listing.await;
+    let states = request.state_filters.iter().map(|it| it.as_str());
+    let unknown: BTreeSet<_> = states.filter(|it| !STATES.contains(it)).collect();
+    message!(ListTransactionsResponse {
+        error_code: call.code(&listed),
+        unknown_state_filters: unknown.into_iter().map(text).collect(),
+        transaction_states: listed.unwrap_or_default()
+    })
+}
+
+fn own_transactions(
+    call: &Call<'_>,
+    request: &ListTransactionsRequest,
+) -> Vec<list_transactions_response::TransactionState> {
     let gateway = &call.session.gateway;
-    let regex = request.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
-    let regex = gateway.catch_up().await.and_then(|()| regex.map(pattern::compile).transpose());
-    let (known, unknown): (BTreeSet<_>, BTreeSet<_>) =
-        request.state_filters.iter().map(|it| it.as_str()).partition(|it| STATES.contains(it));
+    let states: BTreeSet<_> = request.state_filters.iter().map(|it| it.as_str()).collect();
     let producers: BTreeSet<_> = request.producer_id_filters.iter().map(|it| it.0).collect();
     let began_before = unix_ms().cast_signed().saturating_sub(request.duration_filter);
     let state = &gateway.replica().state;
@@ -154,11 +173,9 @@ pub(super) async fn list_transactions(
     };
     let rights = [Right::Read, Right::Append];
     let own = state.transactions.all().filter(|(producer, holder)| {
-        regex.as_ref().is_ok_and(|regex| regex.iter().all(|it| it.is_match(&holder.name)))
-            && rights.iter().any(|it| call.permissions.has(*it, Kind::Transaction, &holder.name))
+        rights.iter().any(|it| call.permissions.has(*it, Kind::Transaction, &holder.name))
             && state.brokers.coordinates(gateway.presence.id, &holder.name)
-            && (request.state_filters.is_empty()
-                || known.contains(state_name(state, *producer, holder)))
+            && (states.is_empty() || states.contains(state_name(state, *producer, holder)))
             && (producers.is_empty() || producers.contains(producer))
             && is_old_enough(*producer)
     });
@@ -169,11 +186,7 @@ pub(super) async fn list_transactions(
             transaction_state: state_name(state, producer, holder).into()
         })
     });
-    message!(ListTransactionsResponse {
-        error_code: call.code(&regex),
-        unknown_state_filters: unknown.into_iter().map(text).collect(),
-        transaction_states: listed.collect()
-    })
+    listed.collect()
 }
 
 pub(super) async fn describe_transactions(

@@ -201,6 +201,7 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
         permissions,
         bytes,
         repeats_here,
+        is_stale: AtomicBool::new(false),
     })
 }
 

@@ -1,5 +1,7 @@
 //! Topics' UUIDs, by which the newest versions of some requests name them.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use kafka_protocol::messages::{ApiKey, TopicName};
 use uuid::Uuid;
 
@@ -46,8 +48,7 @@ pub(super) async fn resolve<T>(
     for (uuid, name) in topics.iter_mut().map(fields).filter(|_| are_used(call.key, call.version)) {
         let mut found = name_of(call, uuid);
         if found.is_none() && !std::mem::replace(&mut is_fresh, true) {
-            // Clients take an unknown UUID as a reason to ask for Metadata, and to try again.
-            let _ = call.session.gateway.catch_up().await;
+            call.is_stale.store(call.session.gateway.catch_up().await.is_err(), Relaxed);
             found = name_of(call, uuid);
         }
         *name = found.unwrap_or_default();

@@ -221,6 +221,12 @@ impl Consumers {
     }
 
     pub(super) fn beat(&mut self, at: u64, beat: Beat, topics: &Topics, room: usize) -> Verdict {
+        let names = beat.instance.iter().chain(&beat.rack).chain([&beat.member]);
+        require!(
+            names.map(String::len).max() <= Some(NAME_BYTES_MAX),
+            InvalidRequest,
+            "a member's ids and rack may have {NAME_BYTES_MAX} bytes"
+        );
         let former_id = match beat.epoch {
             JOINS => self.admit(&beat)?,
             PAUSES if beat.instance.is_some() => return self.pause(&beat),
@@ -233,7 +239,9 @@ impl Consumers {
         };
         let (former, nobody) = (self.members.get(&former_id), Consumer::default());
         let before = &former.unwrap_or(&nobody).subscription;
-        let subscription = before.after(&beat);
+        // A static member that returns does not inherit what its predecessor has subscribed to.
+        let subscription =
+            if beat.epoch == JOINS { &nobody.subscription } else { before }.after(&beat);
         let needed = former.map_or(MEMBER_BYTES, |_| 0) + self.bytes_for(&subscription, topics);
         let growth = subscription.pattern.bytes().saturating_sub(before.pattern.bytes());
         let shares = |it: &Consumer| it.subscription.pattern.has_source_of(&subscription.pattern);
@@ -263,23 +271,18 @@ impl Consumers {
         Ok(())
     }
 
-    /// What a subscription takes, with the partitions of topics that are new to the group.
+    /// What a subscription takes, with the partitions that are new to the group.
     fn bytes_for(&self, subscription: &Subscription, topics: &Topics) -> usize {
-        let new = subscription.topics().filter(|it| !self.topics.contains_key(*it));
-        let sizes =
-            new.filter_map(|it| shape_of(topics, it)).map(|it| it.1.cast_unsigned() as usize);
+        let new = subscription.topics().filter_map(|name| {
+            let known = self.topics.get(name).map_or(0, |it| it.1);
+            usize::try_from(shape_of(topics, name)?.1 - known).ok()
+        });
         // Each is in a target and in an assignment.
-        subscription.bytes() + 2 * ITEM_BYTES * sizes.sum::<usize>()
+        subscription.bytes() + 2 * ITEM_BYTES * new.sum::<usize>()
     }
 
     /// Returns the id that the joining member has had so far.
     fn admit(&self, beat: &Beat) -> Verdict<String> {
-        let mut names = beat.instance.iter().chain(&beat.rack).chain([&beat.member]);
-        require!(
-            names.all(|it| it.len() <= NAME_BYTES_MAX),
-            InvalidRequest,
-            "a member's ids and rack may have {NAME_BYTES_MAX} bytes"
-        );
         let id = beat.instance.as_ref().and_then(|it| self.id_of(it)).unwrap_or(&beat.member);
         if *id != beat.member {
             require!(
