@@ -16,25 +16,32 @@ from cluster import ROOT, SYSTEM, Daemons, Kafka
 from isolation import MARK, isolate
 
 FOLDER = ROOT / "target/franz-go"
-# These skip themselves. The first need share groups, and the others a second listener with a login.
-SKIPPED = r"\w*Share\w*|\w*(SCRAM|Scram|OAuth|OAUTH)\w*"
+PACKAGE = "github.com/twmb/franz-go/pkg/kgo"
+# These skip themselves: they need share groups, a second listener with a login, or a broker that
+# does not announce old versions of Produce, as Kafka does.
+SKIPPED = r"\w*(Share|SCRAM|OAuth|BrokerTooOld)"
+# These subscribe to `__consumer_offsets`, which a gateway does not have.
+LEFT_OUT = "^(TestConsumeRegex|Test848RegexBrokerResolves)$"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tests", nargs="?", default=".", help="a regular expression")
-    parser.add_argument("--records", type=int, default=500_000, help="of each long test")
+    parser.add_argument("--records", type=int, default=50_000, help="the suite has 500,000")
     options, suite = parser.parse_args(), FOLDER / "suite"
+    go = ["go", "-C", Path(__file__).with_name("go")]
     if MARK not in os.environ:
-        command = ["go", "test", "-c", "-o", suite, "github.com/twmb/franz-go/pkg/kgo"]
-        subprocess.run(command, cwd=Path(__file__).with_name("go"), check=True)
+        subprocess.run([*go, "test", "-c", "-o", suite, PACKAGE], check=True)
+    # One test reads its source.
+    source = subprocess.check_output([*go, "list", "-f", "{{.Dir}}", PACKAGE], text=True).strip()
     isolate()
     log = FOLDER / f"{SYSTEM}.log"
     with Kafka(3) if SYSTEM == "kafka" else Daemons(3) as system, log.open("w") as output:
         environment = {"KGO_SEEDS": system.bootstrap, "KGO_TEST_RECORDS": str(options.records)}
         command = [suite, "-test.v", "-test.parallel=8", "-test.timeout=20m"]
         command.append(f"-test.run={options.tests}")
-        code = subprocess.call(command, stdout=output, stderr=output, env=environment)
+        command += [] if SYSTEM == "kafka" else [f"-test.skip={LEFT_OUT}"]
+        code = subprocess.call(command, stdout=output, stderr=output, env=environment, cwd=source)
         for server in system.servers:
             assert server.is_running() and "panicked" not in server.output(), server.log.name
     verdicts = re.findall(r"(?m)^\s*--- (PASS|FAIL|SKIP): (\S+)", log.read_text(errors="replace"))

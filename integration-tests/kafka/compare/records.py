@@ -89,11 +89,13 @@ class Records(Steps):
             return {"Partition": index, "FetchOffset": offset, "PartitionMaxBytes": limit}
 
         topics = self.by_topic("Partitions", partition)
-        self.ask("Fetch", {"IsolationLevel": self.one(0, 1), "Topics": topics}, first=4)
+        request = {"IsolationLevel": self.one(0, 1), "Topics": topics}
+        self.ask("Fetch", request, self.remark_on(topics), first=4)
 
     def remark_on(self, topics):
         names = {it["Name"] for it in topics}
-        return "markers" if names & {*self.holder.topics} else "deleted" * bool(names & self.cut)
+        remarks = {"markers": self.holder.topics, "deleted": self.cut}
+        return " ".join(remark for remark, among in remarks.items() if names & {*among})
 
     def list_offsets(self):
         times = self.random.sample(range(YESTERDAY, YESTERDAY + 1100), 4)
