@@ -123,6 +123,9 @@ class Source:
         self.taken: list[Message] = []
         # The partitions that have given no record since the last rebalance.
         self.resumed: set[Partition] = set()
+        # With the new protocol, each poll after too long a pause puts librdkafka's next heartbeat
+        # off by its backoff. After an outage that is so long that it never joins again.
+        self.is_stranded = False
 
     def subscribe(self, topics: set[str]) -> None:
         self.consumer.subscribe(sorted(topics), on_assign=self._assigned, on_revoke=self._forget)
@@ -155,6 +158,7 @@ class Source:
         while (message := self.consumer.poll(0)) is not None:
             if error := message.error():
                 self.history.note(f"consumer's error {error.name()}", self.client.name)
+                self.is_stranded |= error.code() == KafkaError._MAX_POLL_EXCEEDED and not IS_CLASSIC
                 continue
             partition = (message.topic(), message.partition())
             if partition in self.resumed:
@@ -312,7 +316,7 @@ class Processor(Transactor):
             assignor = {} if IS_CLASSIC else {"group.remote.assignor": "range"}
             source = Source(self, PROCESSORS, {"enable.auto.commit": False, **assignor})
             source.subscribe({topic for topic, _ in INPUTS})
-            while self.goes_on(0.3) and not self.restarts(0.008):
+            while self.goes_on(0.3) and not self.restarts(0.008) and not source.is_stranded:
                 if source.take() and not self.transact(source):
                     break
             source.consumer.close()
