@@ -130,9 +130,11 @@ class Source:
     def subscribe(self, topics: set[str]) -> None:
         self.consumer.subscribe(sorted(topics), on_assign=self._assigned, on_revoke=self._forget)
 
-    def _committed(self, error: KafkaError | None, offsets: list[TopicPartition]) -> None:
+    def _committed(self, _: KafkaError | None, offsets: list[TopicPartition]) -> None:
+        """Commits end out of order only if librdkafka has repeated one. A failed one counts, too,
+        since only its answer may have been lost."""
         for it in offsets:
-            if error or it.error or it.offset < 0:
+            if it.offset < 0:
                 continue
             partition = (it.topic, it.partition)
             if it.offset < self.highest_commits.get(partition, 0):
