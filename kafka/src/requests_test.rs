@@ -320,6 +320,32 @@ fn a_refused_batch_does_not_stop_the_others_of_its_request() {
 }
 
 #[test]
+fn a_commit_that_was_delayed_on_an_older_connection_does_not_rewind_its_group() {
+    let served = Served::start();
+    let mut owner = served.connect("all");
+    let scene = Scene::set_up(&mut owner, "t").with_consumer(&mut owner);
+    answer(&mut owner, &scene, (SyncGroup, 0));
+    for (group, member, epoch) in [("t", scene.member.as_str(), 1), ("t-new", "member", 2)] {
+        let commit = |offset| {
+            let mut request = scene.commit().with_generation_id_or_member_epoch(epoch);
+            (request.group_id, request.member_id) = (text(group).into(), text(member));
+            request.topics[0].partitions[0].committed_offset = offset;
+            encode(9, &request)
+        };
+        let committed =
+            || served.gateway().replica().state.offsets.of(group).next().unwrap().1.offset;
+        let (mut old, mut new) = (served.connect("all"), served.connect("all"));
+        new.exchange(&commit(5)).unwrap();
+        old.exchange(&commit(6)).unwrap();
+        old.send(&commit(4)).unwrap();
+        assert_closed(old);
+        assert_eq!(committed(), 6);
+        new.exchange(&commit(1)).unwrap();
+        assert_eq!(committed(), 1);
+    }
+}
+
+#[test]
 fn a_new_member_first_gets_its_id() {
     let served = Served::start();
     let (mut client, scene) = (served.connect("all"), Scene::named("g"));

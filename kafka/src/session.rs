@@ -55,7 +55,7 @@ pub(crate) struct Session {
     pub(crate) host: String,
     /// How far the gateway had applied the log when the connection began.
     pub(crate) began_at: u64,
-    opened: Instant,
+    pub(crate) opened: Instant,
     current: Current,
     slot: Slot,
     entrance: Entrance,

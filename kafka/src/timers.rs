@@ -33,9 +33,21 @@ enum Key {
     Transaction(u64),
 }
 
-/// When a timer began, and the longest limit that it has had since. A member that was told a long
-/// interval for its heartbeats must not suffer from a session that is shortened meanwhile.
-type Running = (Instant, Duration);
+#[derive(Clone, Copy)]
+struct Running {
+    began: Instant,
+    /// The longest that it has had since. A member that was told a long interval for its heartbeats
+    /// must not suffer from a session that is shortened meanwhile.
+    limit: Duration,
+    /// For a session: when the newest connection was opened on which its member has committed.
+    committer: Option<std::time::Instant>,
+}
+
+impl Running {
+    const fn since(began: Instant) -> Self {
+        Self { began, limit: Duration::ZERO, committer: None }
+    }
+}
 
 /// The timers of this gateway.
 #[derive(Default)]
@@ -64,7 +76,18 @@ impl Timers {
     }
 
     pub(crate) fn note_heartbeat(&self, joined_at: u64) {
-        self.began.lock().insert(Key::Session(joined_at), (Instant::now(), Duration::ZERO));
+        let (mut timers, new) = (self.began.lock(), Running::since(Instant::now()));
+        let session = timers.entry(Key::Session(joined_at)).or_insert(new);
+        *session = Running { committer: session.committer, ..new };
+    }
+
+    /// Notes a commit on a connection that was `opened` then. Returns whether the member has
+    /// committed on a newer one.
+    pub(crate) fn note_commit(&self, joined_at: u64, opened: std::time::Instant) -> bool {
+        let (mut timers, new) = (self.began.lock(), Running::since(Instant::now()));
+        let newest = &mut timers.entry(Key::Session(joined_at)).or_insert(new).committer;
+        *newest = Some(opened).max(*newest);
+        *newest > Some(opened)
     }
 
     /// The commands that the gateway `id` must append now.
@@ -106,10 +129,10 @@ impl Timers {
 
 impl Look {
     fn has_passed(&mut self, key: Key, limit: Duration) -> bool {
-        let (began, earlier) = self.before.get(&key).copied().unwrap_or((self.now, limit));
-        let limit = limit.max(earlier);
-        self.running.insert(key, (began, limit));
-        self.now.duration_since(began) > limit
+        let mut timer = self.before.get(&key).copied().unwrap_or(Running::since(self.now));
+        timer.limit = timer.limit.max(limit);
+        self.running.insert(key, timer);
+        self.now.duration_since(timer.began) > timer.limit
     }
 
     fn evict(&mut self, group: &str, member: &str, since: u64) {

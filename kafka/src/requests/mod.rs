@@ -228,7 +228,7 @@ fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
         ApiKey::LeaveGroup => by!(membership::leave),
         ApiKey::ConsumerGroupHeartbeat => by!(consumers::heartbeat),
         ApiKey::ConsumerGroupDescribe => by!(consumers::describe),
-        ApiKey::OffsetCommit => by!(offsets::commit),
+        ApiKey::OffsetCommit => Begun::alone(offsets::commit(call, body)),
         ApiKey::OffsetFetch => by!(offsets::fetch),
         ApiKey::OffsetDelete => by!(offsets::delete),
         ApiKey::ListGroups => by!(group_care::list),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use kafka_protocol::messages::offset_commit_response::*;
 use kafka_protocol::messages::offset_delete_response::*;
 use kafka_protocol::messages::offset_fetch_request::*;
@@ -14,9 +15,10 @@ use uuid::Uuid;
 
 use super::membership::{enter, membership};
 use super::topic_ids::{self, resolve};
-use super::{Call, distinct, each_of, text};
-use crate::command::{Command, Membership, Position};
+use super::{Answer, Call, distinct, each_of, text};
+use crate::command::{ByTopic, Command, Membership, Position};
 use crate::error::{Code, Verdict, require};
+use crate::session::Close;
 use crate::state::State;
 
 /// From this version on, OffsetFetch has a list of groups.
@@ -36,30 +38,40 @@ pub(super) fn positions(
     }
 }
 
-/// A member's commits all pass through its coordinator, which also keeps them in order.
-async fn hear(call: &Call<'_>, who: &Membership) -> Verdict {
+/// A member's commits all pass through its coordinator, which also keeps them in order. Returns
+/// whether the member has committed on a newer connection.
+async fn hear(call: &Call<'_>, who: &Membership) -> Verdict<bool> {
     enter(call, &who.group).await?;
     let gateway = &call.session.gateway;
     let looking = gateway.look(|replica| {
         let groups = &replica.state.groups;
         match groups.get(&who.group).ok_or(Code::GroupIdNotFound)?.consumers() {
             Some(consumers) => {
-                consumers.member(&who.member)?;
+                let member = consumers.member(&who.member)?;
                 require!(call.version >= COMMITS_WITH_EPOCH, UnsupportedVersion);
+                Ok(member.joined_at)
             }
             None => {
-                gateway.timers.note_heartbeat(groups.of(who)?.member(&who.member, None)?.joined_at);
+                let joined_at = groups.of(who)?.member(&who.member, None)?.joined_at;
+                gateway.timers.note_heartbeat(joined_at);
+                Ok(joined_at)
             }
         }
-        Ok(())
     });
-    looking.await
+    Ok(gateway.timers.note_commit(looking.await?, call.session.opened))
 }
 
-pub(super) async fn commit(
-    call: &Call<'_>,
-    mut request: OffsetCommitRequest,
-) -> OffsetCommitResponse {
+fn rewinds(state: &State, group: &str, offsets: &ByTopic<Position>) -> bool {
+    let committed: BTreeMap<_, _> = state.offsets.of(group).collect();
+    let is_lower = |topic, (index, new): &(i32, Position)| {
+        let found = state.topics.find(topic, *index).ok();
+        found.and_then(|(id, _)| committed.get(&id)).is_some_and(|old| new.offset < old.offset)
+    };
+    offsets.iter().any(|(topic, partitions)| partitions.iter().any(|it| is_lower(topic, it)))
+}
+
+pub(super) async fn commit(call: Call<'_>, body: Bytes) -> Result<Answer, Close> {
+    let (call, (mut request, _permit)) = (&call, call.decode::<OffsetCommitRequest>(&body).await?);
     resolve(call, &mut request.topics, |it| (it.topic_id, &mut it.name)).await;
     let who = membership(
         &request.group_id,
@@ -79,14 +91,19 @@ pub(super) async fn commit(
         });
         (topic.name.to_string(), partitions.collect())
     });
-    let committing = async {
-        call.may(Right::Read, Kind::Group, &request.group_id)?;
-        if who.generation >= 0 {
-            hear(call, &who).await?;
-        }
-        call.session.submit(Command::Commit { who, within: None, offsets: offsets.collect() }).await
+    let offsets = offsets.collect();
+    let heard = match call.may(Right::Read, Kind::Group, &request.group_id) {
+        Ok(()) if who.generation >= 0 => hear(call, &who).await,
+        permitted => permitted.map(|()| false),
     };
-    let mut next = each_of(committing.await);
+    // Its client has most likely given it up. If not, it repeats it on a new connection.
+    if heard == Ok(true) && rewinds(&call.session.gateway.replica().state, &who.group, &offsets) {
+        return Err(call.close("it would undo a commit that came on a newer connection"));
+    }
+    let mut next = each_of(match heard {
+        Ok(_) => call.session.submit(Command::Commit { who, within: None, offsets }).await,
+        Err(refusal) => Err(refusal),
+    });
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             message!(OffsetCommitResponsePartition {
@@ -100,7 +117,7 @@ pub(super) async fn commit(
             topic_id: topic.topic_id
         })
     });
-    message!(OffsetCommitResponse { topics: topics.collect() })
+    call.answer(&message!(OffsetCommitResponse { topics: topics.collect() }))
 }
 
 pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> OffsetFetchResponse {
