@@ -20,6 +20,7 @@ import timeouts
 from checker import GROUP, check
 from churn import Churn
 from cluster import SYSTEM, Cluster, Daemons, Gateway, Kafka, Server, System, owners
+from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import (
     AdminClient,
     AlterConfigOpType,
@@ -101,6 +102,16 @@ def sets_times(admin: AdminClient, group: str) -> bool:
     return admin.incremental_alter_configs([change])[change].exception() is None
 
 
+def commits_start(admin: AdminClient, group: str) -> bool:
+    """Spares the members their query for the start. If a rebalance overtakes that query, librdkafka
+    repeats it half a second later and reads the partition again, also on Kafka."""
+    starts = ConsumerGroupTopicPartitions(group, [TopicPartition(*it, 0) for it in PARTITIONS])
+    committed = admin.alter_consumer_group_offsets([starts])[group]
+    if committed.exception():
+        return False
+    return not any(it.error for it in committed.result().topic_partitions)
+
+
 class Storm:
     """Any twelve seeds in a row combine each finale with both kinds of nodes and transactors."""
 
@@ -163,6 +174,8 @@ class Storm:
             created.result()
         for group in [] if IS_CLASSIC else [GROUP, PROCESSORS]:
             wait_for("the groups' settings", lambda group=group: sets_times(admin, group))
+        for group in GROUP, PROCESSORS:
+            wait_for("the groups' first offsets", lambda group=group: commits_start(admin, group))
         # A JVM can take long to start, and the others would use processor time meanwhile.
         self.writers[-1].start()
         wait_for("a first record", lambda: self.history.sent)
