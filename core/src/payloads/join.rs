@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use bytes::Bytes;
 use foldhash::quality::RandomState;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::{Index, Length, LogId, Sequence, WriterId, crc32c, peer, request};
+use loglog_proto::{Index, LogId, Sequence, WriterId, crc32c, peer, request};
 
 use super::missing::Want;
 use super::seek::{Appender, Seek};
@@ -28,9 +28,12 @@ const BATCHES_MAX: usize = 4096;
 /// A writer of whom nothing was uploaded here for so long does not upload: its payloads are
 /// fetched at once.
 const UPLOADER_MS: u64 = 1000;
-/// Larger batches are not fetched at once: an upload that is still on its way would
-/// be carried twice.
-const FETCHED_AT_ONCE: Length = Length::new(64 << 10);
+/// A larger payload of a new writer is not fetched at once: an upload that is still on its way
+/// would be carried twice.
+const FETCHED_AT_ONCE: u32 = 64 << 10;
+/// A writer is new for so long after its first payload was missed. Consensus has fetched that one by
+/// then in any case.
+const NEW_WRITER_MS: u64 = 16;
 
 /// Holds the payloads that this node keeps by itself. No connection gets this number.
 const NODE_AS_CLIENT: ClientId = ClientId::MAX;
@@ -79,6 +82,8 @@ struct Batches {
     delivered: HashMap<WriterId, Sequence, RandomState>,
     /// When something of a writer was uploaded here last.
     uploaders: HashMap<WriterId, u64, RandomState>,
+    /// When a large payload of a writer was first missed, with no upload of that writer since.
+    missed: HashMap<WriterId, u64, RandomState>,
 }
 
 /// What becomes of an append whose payload is not here.
@@ -349,6 +354,7 @@ impl<T> Join<T> {
             Refusal::new(Code::BadRequest, request::BadRequest::Parts.to_string())
         })?;
         self.batches.uploaders.insert(writer, now_ms);
+        self.batches.missed.remove(&writer);
         let delivered = self.batches.delivered.get(&writer).copied();
         if delivered.is_some_and(|delivered| delivered >= last) {
             return Ok(Vec::new());
@@ -406,6 +412,7 @@ impl<T> Join<T> {
             // It may be asked for once more.
             self.batches.waiting.remove(&log_id);
             wanted.delivered.extend(self.deliver(want, 0));
+            self.note_missed(log_id, now_ms);
             let waiting = self.batches.waiting.get(&log_id).map(|(want, _)| want);
             wanted.unlikely.extend(waiting.filter(|want| self.is_unlikely(want, now_ms)).cloned());
         }
@@ -476,6 +483,17 @@ impl<T> Join<T> {
         }
     }
 
+    fn note_missed(&mut self, batch: LogId, now_ms: u64) {
+        let Batches { waiting, missed, .. } = &mut self.batches;
+        if missed.len() > WRITERS_MAX {
+            missed.clear();
+        }
+        let references = waiting.get(&batch).into_iter().flat_map(|(want, _)| &want.references);
+        for large in references.filter(|it| it.payload_len > FETCHED_AT_ONCE) {
+            missed.entry(large.writer).or_insert(now_ms);
+        }
+    }
+
     /// Whether waiting for clients to bring what a batch lacks would be in vain.
     fn is_unlikely(&self, want: &Want, now_ms: u64) -> bool {
         if !want.may_be_uploaded() {
@@ -485,9 +503,16 @@ impl<T> Join<T> {
             self.batches.uploaders.get(writer).is_some_and(|at| now_ms < *at + UPLOADER_MS)
         };
         let is_missing = |it: &Reference| !self.uploads.holds((it.writer, it.sequence));
-        let is_small = want.log_len <= FETCHED_AT_ONCE;
-        let is_in_vain = |it: &Reference| (want.is_old || !uploads(&it.writer)) && is_missing(it);
-        is_small && want.references.iter().any(is_in_vain)
+        let is_known = |it: &Reference| {
+            let missed_at = self.batches.missed.get(&it.writer);
+            it.payload_len <= FETCHED_AT_ONCE
+                || missed_at.is_some_and(|at| now_ms >= *at + NEW_WRITER_MS)
+        };
+        let is_small = want.log_len.get() <= u64::from(FETCHED_AT_ONCE);
+        let is_in_vain = |it: &Reference| {
+            ((want.is_old && is_small) || (!uploads(&it.writer) && is_known(it))) && is_missing(it)
+        };
+        want.references.iter().any(is_in_vain)
     }
 }
 

@@ -234,6 +234,26 @@ fn a_batch_is_fetched_at_once_if_its_writer_does_not_upload() {
     assert_eq!(join.want(vec![want(3, &[3])], 60_000).unlikely.len(), 1, "not any more");
 }
 
+/// Regression: a follower waited 8 to 16 ms for each batch above 64 KiB that nobody uploaded.
+#[test]
+fn a_large_batch_waits_only_for_large_payloads_of_a_new_writer() {
+    let many: Vec<u64> = (1..=40).collect();
+    let many = Want { log_len: Length::of(40 * (INLINE_BYTES_MAX + 33)), ..want(1, &many) };
+    assert_eq!(join().want(vec![many], 0).unlikely.len(), 1);
+
+    let is_fetched = |join: &mut Join<u64>, number, now_ms| {
+        let mut large = want(number, &[number]);
+        large.references[0].payload_len = FETCHED_AT_ONCE + 1;
+        large.log_len = Length::new(u64::from(FETCHED_AT_ONCE) + 33);
+        !join.want(vec![large], now_ms).unlikely.is_empty()
+    };
+    let join = &mut join();
+    assert!(!is_fetched(join, 1, 100) && !is_fetched(join, 2, 100 + NEW_WRITER_MS - 1));
+    assert!(is_fetched(join, 3, 100 + NEW_WRITER_MS));
+    upload(join, 9, 200);
+    assert!(!is_fetched(join, 4, 60_000), "it may upload again after a pause");
+}
+
 #[test]
 fn a_payload_that_does_not_come_with_its_append_is_paid_for() {
     let mut join = join();
