@@ -1,4 +1,4 @@
-//! What the comparisons of `bench/run` share: starting servers, Redis's protocol, and ratios.
+//! What the comparisons of `bench/run` share: starting servers, Redis's protocol, and numbers.
 //! Errors are messages for the user.
 
 pub mod cluster;

@@ -18,7 +18,7 @@ use crate::{Result, check_signals};
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 /// How soon a condition is checked again if no socket is ready.
 const TICK: Duration = Duration::from_millis(10);
-pub(crate) const PAYLOAD_BYTES_MAX: usize = 64 << 10;
+pub(crate) const PAYLOAD_BYTES_MAX: usize = 1 << 20;
 
 /// Random bytes, from another place for each `number`.
 pub(crate) fn payload(number: u64, length: usize) -> &'static [u8] {
@@ -42,6 +42,18 @@ pub(crate) trait Session {
     /// Adds to `input` what it needs of the `received` bytes.
     fn keep(&mut self, received: &[u8], input: &mut BytesMut) {
         input.extend_from_slice(received);
+    }
+}
+
+/// Repeats `attempt` while servers start, and returns its last error after [`TIMEOUT`].
+pub(crate) fn until<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    let began = Instant::now();
+    loop {
+        check_signals()?;
+        match attempt() {
+            Err(_) if began.elapsed() < TIMEOUT => std::thread::sleep(TICK),
+            result => return result,
+        }
     }
 }
 

@@ -1,6 +1,8 @@
 //! `bench/run many`: its flags, and the order of rounds. bench/README.md says how it measures.
 
 mod client;
+mod kafka;
+mod library;
 mod loglog;
 mod nats;
 mod parts;
@@ -8,6 +10,8 @@ mod redis;
 mod slow;
 mod system;
 mod table;
+mod tools;
+mod topics;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -27,7 +31,7 @@ use table::Table;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-/// Measures LogLog with many connections, beside Redis and NATS, with one cheap client for all.
+/// Measures LogLog beside Redis, NATS and Kafka, with one cheap client for all.
 #[derive(Parser, Clone)]
 #[command(bin_name = "bench/run many")]
 struct Args {
@@ -63,6 +67,14 @@ struct Args {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = up_to(4096))]
     depth: usize,
 
+    /// Partitions of a topic, instead of each part's own.
+    #[arg(long, value_name = "N", value_delimiter = ',', value_parser = up_to(1000))]
+    partitions: Option<Vec<usize>>,
+
+    /// The sizes of the clusters in the parts "kafka" and "tools".
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "1,3", value_parser = up_to(5))]
+    nodes: Vec<usize>,
+
     /// The folder below which the servers keep their data. Its disk is what is measured.
     #[arg(long, value_name = "DIR", default_value = ".")]
     data: PathBuf,
@@ -82,12 +94,21 @@ struct Args {
     /// NATS, a version that knows `sync_interval: always`.
     #[arg(long, value_name = "PATH", default_value = "nats-server")]
     nats_server: PathBuf,
+
+    /// Apache Kafka, as integration-tests/kafka/java/install leaves it.
+    #[arg(long, value_name = "DIR", env = "LOGLOG_KAFKA", default_value = "target/kafka")]
+    kafka: PathBuf,
+
+    /// How long Kafka gets loads before it is measured, so that its JVM has compiled them.
+    #[arg(long, value_name = "TIME", default_value = "40s", value_parser = duration)]
+    kafka_warmup: Duration,
 }
 
 impl Args {
     fn program(&self, kind: Kind) -> PathBuf {
         match kind {
-            Kind::LogLog => self.folder.join("loglogd"),
+            Kind::LogLog | Kind::Gateway => self.folder.join("loglogd"),
+            Kind::Kafka => "java".into(),
             Kind::Redis => self.redis_server.clone(),
             Kind::Nats => self.nats_server.clone(),
         }
@@ -125,7 +146,10 @@ fn main() -> ExitCode {
 
 fn version(args: &Args, kind: Kind) -> Result<String> {
     let cure = match kind {
-        Kind::LogLog => "Run `cargo build --release`, or name the folder that has it",
+        Kind::Kafka => return kafka_version(args),
+        Kind::LogLog | Kind::Gateway => {
+            "Run `cargo build --release`, or name the folder that has it"
+        }
         Kind::Redis => "Name it with --redis-server, or choose other --parts",
         Kind::Nats => "Name it with --nats-server, or choose other --parts",
     };
@@ -133,6 +157,14 @@ fn version(args: &Args, kind: Kind) -> Result<String> {
     let failed = |error| format!("cannot run {}: {error}. {cure}.", program.display());
     let output = Command::new(&program).arg("--version").output().map_err(failed)?;
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+fn kafka_version(args: &Args) -> Result<String> {
+    let libraries = std::fs::read_dir(args.kafka.join("libs")).into_iter().flatten().flatten();
+    let mut names = libraries.filter_map(|it| it.file_name().into_string().ok());
+    let found = names.find_map(|it| Some(it.strip_prefix("kafka-clients-")?.replace(".jar", "")));
+    let cure = "Run integration-tests/kafka/java/install, or name its folder with --kafka";
+    Ok(found.ok_or_else(|| format!("{} has no Kafka. {cure}.", args.kafka.display()))?)
 }
 
 fn run(args: &Args) -> Result<()> {
@@ -163,10 +195,7 @@ fn run(args: &Args) -> Result<()> {
     save(&tables)?;
     for part in &args.parts {
         let mut table = Table::new(*part);
-        for round in 1..=args.rounds {
-            eprintln!("{}: round {round} of {}", part.title(), args.rounds);
-            part.run(args, round, &mut table)?;
-        }
+        part.run(args, &mut table)?;
         println!("{table}");
         tables.push(table);
         save(&tables)?;

@@ -1,4 +1,4 @@
-//! One round of each part of the benchmark.
+//! The parts of the benchmark, and the rounds of those with native loads.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use loglog_bench_kit::quantiles::{Latencies, median};
 use loglog_bench_many::stats::{bytes_text, grouped};
 
-use crate::client::{PAYLOAD_BYTES_MAX, TIMEOUT};
+use crate::client::TIMEOUT;
 use crate::loglog::{Reader, Writer};
 use crate::slow::with_slow_syncs;
 use crate::system::{Kind, System};
 use crate::table::Table;
-use crate::{Args, Result};
+use crate::{Args, Result, tools, topics};
 
 const SYNC_DELAY: Duration = Duration::from_millis(2);
 /// The time between two samples of the followers' lag, and so its resolution.
@@ -32,6 +32,10 @@ pub(crate) enum Part {
     Followers,
     Cold,
     Threads,
+    Gateway,
+    Sizes,
+    Kafka,
+    Tools,
 }
 
 impl Part {
@@ -43,6 +47,10 @@ impl Part {
             Self::Followers => "Writers alone and beside 1,000 followers",
             Self::Cold => "One writer alone and beside a reader of cold data",
             Self::Threads => "A node with four threads for sockets",
+            Self::Gateway => "The Kafka gateway beside native appends, on one node",
+            Self::Sizes => "Three nodes with 40 payloads in flight, by their size",
+            Self::Kafka => "Batches per second beside Kafka, by nodes, partitions and load",
+            Self::Tools => "Kafka's own clients against both, by nodes",
         }
     }
 
@@ -50,22 +58,36 @@ impl Part {
         match self {
             Self::Single | Self::Slow => Some(Kind::Redis),
             Self::Three => Some(Kind::Nats),
-            Self::Followers | Self::Cold | Self::Threads => None,
+            Self::Kafka | Self::Tools => Some(Kind::Kafka),
+            Self::Followers | Self::Cold | Self::Threads | Self::Gateway | Self::Sizes => None,
         }
     }
 
-    pub(crate) fn run(self, args: &Args, round: usize, table: &mut Table) -> Result<()> {
+    pub(crate) fn run(self, args: &Args, table: &mut Table) -> Result<()> {
+        match self {
+            Self::Kafka => topics::beside_kafka(args, table),
+            Self::Tools => tools::beside_kafka(args, table),
+            _ => (1..=args.rounds).try_for_each(|round| self.run_round(args, round, table)),
+        }
+    }
+
+    fn run_round(self, args: &Args, round: usize, table: &mut Table) -> Result<()> {
+        eprintln!("{}: round {round} of {}", self.title(), args.rounds);
         match (self, self.peer()) {
             (_, Some(peer)) => compare(self, peer, args, round, table),
             (Self::Followers, _) => followers(args, round, table),
             (Self::Cold, _) => cold(args, round, table),
-            _ => threads(args, table),
+            (Self::Gateway, _) => topics::beside_native(args, round, table),
+            (Self::Sizes, _) => topics::sizes(args, round, table),
+            _ => [Kind::LogLog, Kind::Gateway]
+                .into_iter()
+                .try_for_each(|it| threads(args, it, table)),
         }
     }
 }
 
 /// Runs both. They take turns at going first.
-fn in_turns<A, B>(
+pub(crate) fn in_turns<A, B>(
     round: usize,
     a: impl FnOnce() -> Result<A>,
     b: impl FnOnce() -> Result<B>,
@@ -77,7 +99,7 @@ fn in_turns<A, B>(
     Ok((a()?, b))
 }
 
-fn load_name(connections: usize, bytes: usize) -> String {
+pub(crate) fn load_name(connections: usize, bytes: usize) -> String {
     format!("{} × {}", bytes_text(bytes), grouped(connections as f64))
 }
 
@@ -112,14 +134,15 @@ fn compare(part: Part, peer: Kind, args: &Args, round: usize, table: &mut Table)
     Ok(())
 }
 
-fn threads(args: &Args, table: &mut Table) -> Result<()> {
+fn threads(args: &Args, kind: Kind, table: &mut Table) -> Result<()> {
     let mut args = args.clone();
     args.set.push("network.threads=4".to_owned());
-    let node = System::start(&args, Kind::LogLog, 1)?;
+    let node = System::start(&args, kind, 1)?;
     node.break_in(&args)?;
     for (count, bytes) in args.loads(&[256], &[100]) {
         let figures = node.append(&args, count, bytes)?;
-        let load = load_name(count, bytes);
+        let way = if kind == Kind::Gateway { ", through the gateway" } else { "" };
+        let load = load_name(count, bytes) + way;
         table.row("appends/s").add_with_range(&load, figures.rate);
         table.row("all threads, µs").add_with_range(&load, figures.threads_us.values().sum());
         for (name, micros) in figures.threads_us {
@@ -206,7 +229,7 @@ fn beside_followers(args: &Args, node: &System, count: usize, bytes: usize) -> R
 
 fn cold(args: &Args, round: usize, table: &mut Table) -> Result<()> {
     let node = System::start(args, Kind::LogLog, 1)?;
-    let mut filler = Writer::connect(node.leader(), 32, PAYLOAD_BYTES_MAX)?;
+    let mut filler = Writer::connect(node.leader(), 32, 64 << 10)?;
     filler.run(1, |filler, _| Writer::end(filler) >= COLD_BYTES + WARM_BYTES)?;
     filler.drain()?;
     drop(filler);

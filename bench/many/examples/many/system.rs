@@ -11,11 +11,15 @@ use loglog_bench_many::launch;
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::client::{Client, Session, TIMEOUT};
+use crate::kafka::{Producer, Topic};
 use crate::{Args, Result, check_signals, loglog, nats, redis};
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     LogLog,
+    /// LogLog's daemon, at the port of its Kafka gateway.
+    Gateway,
+    Kafka,
     Redis,
     Nats,
 }
@@ -23,7 +27,8 @@ pub(crate) enum Kind {
 impl Kind {
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Self::LogLog => "LogLog",
+            Self::LogLog | Self::Gateway => "LogLog",
+            Self::Kafka => "Kafka",
             Self::Redis => "Redis",
             Self::Nats => "NATS",
         }
@@ -44,6 +49,7 @@ pub(crate) struct System {
     kind: Kind,
     cluster: Cluster,
     leader: SocketAddr,
+    start_took: Duration,
 }
 
 impl System {
@@ -51,18 +57,26 @@ impl System {
     pub(crate) fn start(args: &Args, kind: Kind, nodes: usize) -> Result<Self> {
         let mut cluster = Cluster::new(&args.data)?;
         let program = args.program(kind);
+        let mut began = Instant::now();
         match kind {
             Kind::LogLog => launch::loglog(&mut cluster, &program, nodes, &args.set)?,
+            Kind::Gateway => launch::gateways(&mut cluster, &program, nodes, &args.set)?,
+            Kind::Kafka => {
+                let commands = launch::kafka(&mut cluster, &args.kafka, nodes)?;
+                began = Instant::now();
+                commands.into_iter().try_for_each(|mut it| cluster.start(&mut it))?;
+            }
             Kind::Redis => launch::redis(&mut cluster, &program)?,
             Kind::Nats => launch::nats(&mut cluster, &program, nodes)?,
         }
-        let began = Instant::now();
         let mut at = 0;
         loop {
             check_signals()?;
             cluster.alive()?;
             match try_append(kind, &cluster.clients, at) {
-                Ok(leader) => return Ok(Self { kind, cluster, leader }),
+                Ok(leader) => {
+                    return Ok(Self { kind, cluster, leader, start_took: began.elapsed() });
+                }
                 Err(error) if began.elapsed() > TIMEOUT => {
                     let (name, words) = (kind.name(), cluster.last_words());
                     return Err(format!("{name} does not answer: {error}\n{words}").into());
@@ -75,6 +89,25 @@ impl System {
 
     pub(crate) fn leader(&self) -> SocketAddr {
         self.leader
+    }
+
+    pub(crate) fn clients(&self) -> &[SocketAddr] {
+        &self.cluster.clients
+    }
+
+    /// From the start of the servers to the first acknowledgement.
+    pub(crate) fn start_took(&self) -> Duration {
+        self.start_took
+    }
+
+    /// Of all servers together.
+    pub(crate) fn resident_mb(&self) -> Result<f64> {
+        let of = |pid: &u32| -> Result<f64> {
+            let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
+            let kib = status.split_once("VmRSS:").and_then(|it| it.1.split_whitespace().next());
+            Ok(kib.ok_or("a server has no VmRSS")?.parse::<f64>()? * 1024.0 / 1e6)
+        };
+        self.cluster.pids().iter().map(of).sum()
     }
 
     /// Fills the buffers and caches of a fresh server, for whose memory it pays only once.
@@ -96,7 +129,26 @@ impl System {
             Kind::Nats => {
                 self.measure(args, &mut nats::Writer::connect(to, count, bytes)?, |_, _| ())
             }
+            Kind::Gateway | Kind::Kafka => {
+                return self.produce(args, &Topic::create(self.clients(), 1, &[])?, count, bytes);
+            }
         };
+        self.finish(count, figures)
+    }
+
+    /// The same with Kafka's protocol.
+    pub(crate) fn produce(
+        &self,
+        args: &Args,
+        topic: &Topic,
+        count: usize,
+        bytes: usize,
+    ) -> Result<Figures> {
+        let figures = self.measure(args, &mut Producer::connect(topic, count, bytes)?, |_, _| ());
+        self.finish(count, figures)
+    }
+
+    fn finish(&self, count: usize, figures: Result<Figures>) -> Result<Figures> {
         let figures = figures.map_err(|error| {
             let (name, words) = (self.kind.name(), self.cluster.last_words());
             format!("{name}, {count} connections: {error}\n{words}")
@@ -142,6 +194,10 @@ impl System {
     /// Waits up to 2 s until the servers use under a tenth of a core, so that the next load does
     /// not pay for this one.
     pub(crate) fn settle(&self) -> Result<()> {
+        if self.kind == Kind::Kafka {
+            // What it has left in the page cache would be written during the next load.
+            rustix::fs::syncfs(fs::File::open(self.cluster.path())?)?;
+        }
         let used = || self.threads().map(|all| Duration::from_nanos(all.values().sum()));
         let step = Duration::from_millis(10);
         for _ in 0..200 {
@@ -204,6 +260,7 @@ fn try_append(kind: Kind, servers: &[SocketAddr], at: usize) -> Result<SocketAdd
     let mut server = servers[at];
     match kind {
         Kind::LogLog => loglog::Writer::connect(server, 1, 1)?.once()?,
+        Kind::Gateway | Kind::Kafka => drop(Topic::create(servers, 1, &[])?),
         Kind::Redis => redis::Writer::connect(server, 1, 1)?.once()?,
         Kind::Nats => {
             server = nats::leader(servers)?;

@@ -54,6 +54,15 @@ impl Row {
         self.push(column, figure, true);
     }
 
+    /// Adds the figures of LogLog, of a Kafka that syncs, and of Kafka with its defaults.
+    pub(crate) fn add_beside_kafka(&mut self, [ours, syncing, plain]: [f64; 3]) {
+        self.add_with_range("Ratio", ours / syncing);
+        self.add_with_range("Ratio to defaults", ours / plain);
+        self.add("LogLog", ours);
+        self.add("Kafka, syncing", syncing);
+        self.add("Kafka's defaults", plain);
+    }
+
     fn push(&mut self, name: &str, figure: f64, shows_range: bool) {
         match self.cells.iter_mut().find(|cell| cell.name == name) {
             Some(cell) => cell.rounds.push(figure),

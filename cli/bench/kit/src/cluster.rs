@@ -38,11 +38,17 @@ impl Layout {
 
     /// So many nodes on ports that are free now.
     pub fn on_free_ports(count: usize) -> Result<Self, String> {
-        let ports = free_ports(2 * count)?;
+        Self::with_further_ports(count).map(|(layout, _)| layout)
+    }
+
+    /// The same, with one more free port for each node.
+    pub fn with_further_ports(count: usize) -> Result<(Self, Vec<SocketAddr>), String> {
+        let mut ports = free_ports(3 * count)?;
+        let further = ports.split_off(2 * count);
         let nodes = ports.chunks(2).map(|two| Addresses { client: two[0], peer: two[1] }).collect();
         // A cluster id of its own, in case another node connects by mistake.
         let id = format!("{:016x}", u64::from(std::process::id()) << 20 | 0xbe);
-        Ok(Self { id: (count > 1).then_some(id), nodes })
+        Ok((Self { id: (count > 1).then_some(id), nodes }, further))
     }
 
     pub fn clients(&self) -> Vec<SocketAddr> {

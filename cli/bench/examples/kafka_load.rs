@@ -1,19 +1,14 @@
-//! The load of `bench/kafka`: the native client, and a client of Kafka's protocol that is as cheap.
-//!
-//! Both have one thread, and compute and check every CRC. Each command prints one JSON object.
-//! Connecting is not timed. A refusal or a missing record ends it with an error.
+//! Fills and reads topics for `bench/kafka`. A refusal or a missing record ends it with an error.
 
 use std::collections::VecDeque;
 use std::error::Error;
 use std::io::{BufReader, Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::{Buf, BufMut, Bytes};
 use clap::{Args, Parser};
-use loglog_client::{Client, Offset, PipelineOptions};
 use loglog_proto::crc32c;
-use serde_json::{Value, json};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -37,14 +32,6 @@ const TIMEOUT_MS: u32 = 60_000;
 
 #[derive(Parser)]
 enum Command {
-    /// Append one entry for each batch, with the native client
-    Append {
-        endpoints: String,
-        #[command(flatten)]
-        load: Load,
-    },
-    /// Read so many entries between two offsets, with the native client
-    Entries { endpoints: String, start: u64, end: u64, count: u64 },
     /// Send one batch in each request, to the partitions in turn, as an idempotent producer
     Produce {
         #[command(flatten)]
@@ -85,22 +72,11 @@ struct Load {
 }
 
 fn main() -> Result<()> {
-    let report = match Command::parse() {
-        Command::Append { endpoints, load } => append(&endpoints, &load),
-        Command::Entries { endpoints, start, end, count } => entries(&endpoints, start, end, count),
+    match Command::parse() {
         Command::Produce { topic, load } => produce(&topic, &load),
         Command::Fetch { topic, count } => fetch(&topic, count),
         Command::Commit { topic, groups } => commit(&topic, groups),
-    };
-    println!("{}", report?);
-    Ok(())
-}
-
-fn report(began: Instant, mut latencies: Vec<Duration>) -> Value {
-    let seconds = began.elapsed().as_secs_f64();
-    latencies.sort_unstable();
-    let median = latencies.get(latencies.len() / 2).map(|it| it.as_secs_f64() * 1e6);
-    json!({ "seconds": seconds, "median_us": median })
+    }
 }
 
 fn check(what: &str, found: impl Into<u64>, expected: u64) -> Result<()> {
@@ -114,41 +90,7 @@ fn random(bytes: usize) -> Bytes {
     rand::random_iter::<u8>().take(bytes).collect()
 }
 
-#[tokio::main(flavor = "current_thread")]
-async fn append(endpoints: &str, load: &Load) -> Result<Value> {
-    let client = Client::connect(endpoints).await?;
-    let pipeline = client.pipeline(PipelineOptions::default());
-    let payload = random(load.record_bytes * load.records_per_batch as usize);
-    let start = client.end().await?;
-    let (began, mut in_flight, mut latencies) = (Instant::now(), VecDeque::new(), Vec::new());
-    let mut unsent = 0..load.batches;
-    loop {
-        while in_flight.len() < load.in_flight as usize && unsent.next().is_some() {
-            in_flight.push_back((Instant::now(), pipeline.append(payload.clone()).await?));
-        }
-        let Some((sent, ticket)) = in_flight.pop_front() else { break };
-        ticket.await?;
-        latencies.push(sent.elapsed());
-    }
-    let mut report = report(began, latencies);
-    report["start"] = start.get().into();
-    report["end"] = client.end().await?.get().into();
-    Ok(report)
-}
-
-#[tokio::main(flavor = "current_thread")]
-async fn entries(endpoints: &str, start: u64, end: u64, count: u64) -> Result<Value> {
-    let client = Client::connect(endpoints).await?;
-    let (began, mut found) = (Instant::now(), 0_u64);
-    let mut entries = client.entries(Offset::new(start)..Offset::new(end));
-    while entries.next().await.transpose()?.is_some() {
-        found += 1;
-    }
-    check("the number of entries", found, count)?;
-    Ok(report(began, Vec::new()))
-}
-
-fn produce(topic: &Topic, load: &Load) -> Result<Value> {
+fn produce(topic: &Topic, load: &Load) -> Result<()> {
     let mut connection = Connection::open(&topic.gateway)?;
     let mut init = request(INIT_PRODUCER_ID);
     init.put_i16(-1); // No transactional id.
@@ -170,24 +112,23 @@ fn produce(topic: &Topic, load: &Load) -> Result<Value> {
     let batch_at = frame.len();
     frame.put_slice(&batch);
 
-    let (began, mut in_flight, mut latencies) = (Instant::now(), VecDeque::new(), Vec::new());
+    let mut in_flight = VecDeque::new();
     let mut unsent = 0..load.batches;
     loop {
         for number in unsent.by_ref().take(load.in_flight as usize - in_flight.len()) {
             let sequence = number / topic.partitions * load.records_per_batch;
-            in_flight.push_back((Instant::now(), sequence));
+            in_flight.push_back(sequence);
             (&mut frame[partition_at..]).put_u32(number % topic.partitions);
             seal(&mut frame[batch_at..], sequence)?;
             connection.send(&mut frame)?;
         }
-        let Some((sent, sequence)) = in_flight.pop_front() else { break };
+        let Some(sequence) = in_flight.pop_front() else { break };
         let mut answer = connection.receive()?;
         take_topic(&mut answer)?;
         take_partition(&mut answer)?;
         check("the offset in a new topic", answer.try_get_u64()?, sequence.into())?;
-        latencies.push(sent.elapsed());
     }
-    Ok(report(began, latencies))
+    Ok(())
 }
 
 /// A batch that still needs [`seal`].
@@ -230,9 +171,9 @@ fn seal(batch: &mut [u8], sequence: u32) -> Result<()> {
 }
 
 /// One request is in flight, with the default limits of Kafka's clients.
-fn fetch(topic: &Topic, count: u64) -> Result<Value> {
+fn fetch(topic: &Topic, count: u64) -> Result<()> {
     let mut connection = Connection::open(&topic.gateway)?;
-    let (began, mut offsets, mut found) = (Instant::now(), vec![0; topic.partitions as usize], 0);
+    let (mut offsets, mut found) = (vec![0; topic.partitions as usize], 0);
     while found < count {
         let mut frame = request(FETCH);
         frame.put_i32(-1); // Not a replica.
@@ -261,8 +202,7 @@ fn fetch(topic: &Topic, count: u64) -> Result<Value> {
             break;
         }
     }
-    check("the number of records", found, count)?;
-    Ok(report(began, Vec::new()))
+    check("the number of records", found, count)
 }
 
 /// Returns the offset behind `batches`, which must begin at `offset`.
@@ -278,8 +218,8 @@ fn check_batches(mut batches: &[u8], mut offset: u64) -> Result<u64> {
     Ok(offset)
 }
 
-fn commit(topic: &Topic, groups: u32) -> Result<Value> {
-    let (mut connection, began) = (Connection::open(&topic.gateway)?, Instant::now());
+fn commit(topic: &Topic, groups: u32) -> Result<()> {
+    let mut connection = Connection::open(&topic.gateway)?;
     for group in 0..groups {
         let mut frame = request(OFFSET_COMMIT);
         put_text(&mut frame, &format!("group-{group}"))?;
@@ -298,7 +238,7 @@ fn commit(topic: &Topic, groups: u32) -> Result<Value> {
             take_partition(&mut answer)?;
         }
     }
-    Ok(report(began, Vec::new()))
+    Ok(())
 }
 
 struct Connection {
