@@ -1,11 +1,6 @@
-//! Reads the log from where a store has stopped.
+//! Finds where a store goes on in the log.
 
-use futures_util::stream::FusedStream;
-use futures_util::{FutureExt as _, StreamExt as _};
-use loglog_client::{Client, Entry, Error, Length, Offset, TermTag};
-
-/// Bytes of the log that are applied in one step: its first request waits for its last.
-const STEP_BYTES: Length = Length::new(256 << 10);
+use loglog_client::{Client, Error, Length, Offset, TermTag};
 
 /// The newest entry that the store has applied.
 #[derive(Clone, Copy, Debug)]
@@ -43,17 +38,4 @@ pub async fn resume_at(log: &Client, applied: Offset) -> Result<Offset, Error> {
         }
         read => read.map(|_| applied),
     }
-}
-
-/// Waits for an entry, and returns it with those that have arrived behind it. It may be cancelled.
-pub async fn ready_entries(
-    follow: &mut (impl FusedStream<Item = Result<Entry, Error>> + Unpin),
-) -> Result<Vec<Entry>, Error> {
-    let (mut next, mut entries) = (follow.next().await, Vec::<Entry>::new());
-    while let Some(entry) = next.transpose()? {
-        let has_space = entry.end - entries.first().unwrap_or(&entry).offset < STEP_BYTES;
-        entries.push(entry);
-        next = has_space.then(|| follow.next().now_or_never()).flatten().flatten();
-    }
-    Ok(entries)
 }

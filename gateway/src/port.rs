@@ -21,10 +21,9 @@ use tokio::time::timeout;
 
 use crate::Gate;
 
-/// What the connections of a port share: slots, the thread, and who may call.
+/// What the connections of a port share: slots, quotas, and who may call.
 pub struct Port {
     pub table: ConnectionTable,
-    pub scheduler: Arc<Scheduler>,
     /// Of several, the one with TLS.
     pub gate: Arc<Gate>,
     /// How often clients have met each limit. The gateway says where its warnings go.
@@ -42,7 +41,7 @@ impl Port {
         let table = ConnectionTable::new(max, max);
         let limits = LimitCounters::new(&[HTTP_REQUEST, SILENCE]);
         table.count_in(limits.of(CONNECTIONS), limits.of(CONNECTIONS));
-        Self { table, scheduler: Arc::default(), gate, limits }
+        Self { table, gate, limits }
     }
 
     /// A quota of `total` units, whose waits and refusals count for `limit`.
@@ -60,13 +59,18 @@ impl Port {
     }
 
     /// Sets the limits of a new connection, and runs the handshake if its `gate` has TLS.
-    pub async fn prepare(&self, socket: Socket, slot: &Slot, gate: &Gate) -> io::Result<Socket> {
+    pub async fn prepare(
+        &self,
+        (socket, slot): (Socket, &Slot),
+        gate: &Gate,
+        scheduler: &Arc<Scheduler>,
+    ) -> io::Result<Socket> {
         socket.give_up_after(IDLE_MAX)?;
         socket.limit_unsent(unsent_bytes_max(self.table.count() as u64))?;
         let Some(tls) = gate.tls() else { return Ok(socket) };
         // This also admits clients that name no protocol, as Kafka's do.
         let terms = (HTTP_PROTOCOL, ClientAuth::Optional);
-        let accepting = Box::pin(shake_hands(&tls, (socket, slot), terms, &self.scheduler));
+        let accepting = Box::pin(shake_hands(&tls, (socket, slot), terms, scheduler));
         let accepted = timeout(HANDSHAKE_TIMEOUT, accepting).await;
         accepted.inspect_err(|_| self.limits.of(SILENCE).note(slot.owner()))?
     }

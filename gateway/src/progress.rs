@@ -8,6 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
+use crate::OwnEntries;
+
 /// How long a request waits for the store, as long as the client tries an append.
 pub const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than an entry usually takes from the log into the store.
@@ -28,6 +30,8 @@ pub enum Behind {
 
 pub struct Progress {
     log: Client,
+    /// What the gateway has appended, and its feed need not read.
+    pub own: Arc<OwnEntries>,
     /// The store has all commands before this offset.
     applied: watch::Sender<Offset>,
     /// Requests that wait for the end of the log.
@@ -52,6 +56,7 @@ impl Progress {
     pub fn new(log: Client, applied: Offset) -> Arc<Self> {
         Arc::new(Self {
             log,
+            own: Arc::default(),
             applied: watch::Sender::new(applied),
             askers: Mutex::default(),
             is_asked: Notify::new(),

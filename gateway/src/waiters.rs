@@ -35,9 +35,15 @@ impl<K, O> Default for Outcomes<K, O> {
 impl<K: Hash + Eq + Copy, O> Outcomes<K, O> {
     /// To be called before the command is appended.
     pub fn expect(&self, key: K) -> Awaited<'_, K, O> {
+        Awaited { among: self, key, outcome: self.expect_detached(key) }
+    }
+
+    /// The same for a command that will be [delivered](Self::deliver) for sure, unless these are
+    /// dropped.
+    pub fn expect_detached(&self, key: K) -> oneshot::Receiver<O> {
         let (waiter, outcome) = oneshot::channel();
         self.0.lock().insert(key, waiter);
-        Awaited { among: self, key, outcome }
+        outcome
     }
 
     /// Does nothing if the command is another gateway's, or its client has gone.

@@ -2,10 +2,11 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 use loglog_platform::{Acceptor, Listener, Socket};
+use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep};
 
@@ -105,23 +106,52 @@ impl ConnectionTasks {
         }
     }
 
+    /// As [`ConnectionTasks::spawn`], in another thread's `runtime`. A socket that cannot move is
+    /// closed, and its client tries again.
+    pub fn spawn_on<F>(
+        &mut self,
+        runtime: &Handle,
+        socket: Socket,
+        serve: impl FnOnce(Socket, Slot) -> F + Send + 'static,
+    ) where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let Some(slot) = self.table.admit(Owner::address(socket.source())) else { return };
+        let Ok(socket) = socket.detach() else { return };
+        while self.tasks.try_join_next().is_some() {}
+        let serving = async {
+            if let Ok(socket) = socket.attach() {
+                until_evicted(socket, slot, serve).await;
+            }
+        };
+        self.tasks.spawn_on(serving, runtime);
+    }
+
     fn run<F>(&mut self, socket: Socket, slot: Slot, serve: impl FnOnce(Socket, Slot) -> F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
         while self.tasks.try_join_next().is_some() {}
-        let (is_evicted, serving) = (slot.is_evicted(), Box::pin(serve(socket, slot)));
-        self.tasks.spawn(async {
-            tokio::select! {
-                biased;
-                _ = is_evicted => {}
-                () = serving => {}
-            }
-        });
+        self.tasks.spawn(until_evicted(socket, slot, serve));
     }
 
     /// Waits until all connections have ended.
     pub async fn ended(&mut self) {
         while self.tasks.join_next().await.is_some() {}
     }
+}
+
+fn until_evicted<F: Future<Output = ()> + Send + 'static>(
+    socket: Socket,
+    slot: Slot,
+    serve: impl FnOnce(Socket, Slot) -> F,
+) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    let (is_evicted, serving) = (slot.is_evicted(), Box::pin(serve(socket, slot)));
+    Box::pin(async {
+        tokio::select! {
+            biased;
+            _ = is_evicted => {}
+            () = serving => {}
+        }
+    })
 }

@@ -15,6 +15,7 @@ mod quota;
 pub mod rights;
 mod scheduler;
 pub mod scram;
+mod threads;
 
 pub use accept::{ConnectionTasks, Incoming};
 pub use connections::{ConnectionTable, Slot};
@@ -23,6 +24,7 @@ pub use handshake::shake_hands;
 pub use owner::Owner;
 pub use quota::{Permit, Quota, Recall};
 pub use scheduler::{Scheduler, Turns};
+pub use threads::socket_threads;
 
 /// The `slog` tag of audit records that a flood of other records must not push out of a queue.
 pub const AUDIT_TAG: &str = "audit";

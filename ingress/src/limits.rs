@@ -212,6 +212,10 @@ pub mod kafka {
     pub const REQUEST_BYTES_MAX: usize = 100 << 20;
     /// A request or an answer of this size needs no quota. It is enough for a heartbeat or a login.
     pub const OWN_BYTES: usize = 4 << 10;
+    /// A connection that gets more than that at once borrows a buffer of this size, until it has
+    /// taken its bytes. If so many are lent, it reads in small pieces.
+    pub const WIDE_BYTES: usize = 128 << 10;
+    pub const WIDE_BUFFERS_MAX: usize = 64;
     /// Bytes of larger requests, until they are answered. An owner gets about half of it, which
     /// leaves room for a large batch beside its largest request.
     pub const FRAMES_QUOTA: usize = 224 << 20;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use loglog_ingress::AUDIT_TAG;
 use slog::info;
 
-use crate::command::Command;
+use crate::command::{Command, Tenure};
 use crate::error::Verdict;
 use crate::gateway::{Gateway, timed_out};
 use crate::state::Outcome;
@@ -39,14 +39,14 @@ pub(crate) fn describe(command: &Command) -> Option<String> {
 /// Submits a command that does `what`. It gets its record also if the caller hangs up meanwhile.
 pub(crate) async fn submit(
     gateway: &Arc<Gateway>,
-    command: Command,
+    (tenure, command): (Option<Tenure>, Command),
     what: String,
     (who, from): (&str, &str),
 ) -> Verdict<Outcome> {
     let (gateway, from) = (Arc::clone(gateway), from.to_owned());
     let who = if who.is_empty() { "anyone" } else { who }.to_owned();
     let submitting = tokio::spawn(async move {
-        let outcome = gateway.submit(command).await;
+        let outcome = gateway.submit_within(tenure, command).await;
         let answer = outcome.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
         info!(gateway.logger, #AUDIT_TAG, "a change was asked for";
             "audit" => true, "who" => who, "from" => from,

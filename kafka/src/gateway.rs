@@ -6,18 +6,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use futures_util::StreamExt as _;
-use loglog_client::{AppendError, Appended, Client, Offset, Pipeline, PipelineOptions, Ticket};
-use loglog_gateway::blocks::{Cache, Row};
+use futures_util::FutureExt as _;
+use loglog_client::{AppendError, Client, Offset, Pipeline, PipelineOptions, Ticket};
+use loglog_gateway::blocks::{Cache, Recent, Row};
 use loglog_gateway::cleaner::{Cleaner, KAFKA};
-use loglog_gateway::{
-    Awaited, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained, ready_entries,
-};
+use loglog_gateway::{Feed, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained};
 use loglog_proto::marks::millis;
 use parking_lot::{Mutex, MutexGuard};
 use redb::Durability;
 use slog::Logger;
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::cleaning::is_sound;
@@ -25,7 +23,9 @@ use crate::command::{Command, Tenure, TimeMark};
 use crate::error::{Code, GatewayError, Refusal, Verdict, require};
 use crate::options::Options;
 use crate::presence::Presence;
+use crate::replays::Replays;
 use crate::replica::{Content, Replica};
+use crate::rounds::Round;
 use crate::state::Outcome;
 use crate::state::topics::PartitionId;
 use crate::store::{Store, StoreResult, View};
@@ -37,6 +37,10 @@ pub(crate) const LOG_WAIT: Duration = Duration::from_secs(10);
 /// How long the pipeline tries a command while the log stands still. Clients wait as long by
 /// default, and after that nobody wants the command any more.
 const APPEND_WAIT: Duration = Duration::from_secs(30);
+/// The bytes of commands that the log has not answered. A larger one waits until it is alone.
+const SPACE_BYTES: u32 = 32 << 20;
+/// What a command takes of that beside its bytes.
+const COMMAND_COST: usize = 256;
 /// A gateway that was killed applies the entries of this time again.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 /// The same from version 2 on. Most loose rows lie in blocks by then, and never reach the store.
@@ -53,6 +57,10 @@ pub(crate) struct Gateway {
     pub(crate) progress: Arc<Progress>,
     pub(crate) cleaner: Cleaner,
     pub(crate) blocks: Cache<Arc<[Row]>>,
+    pub(crate) replays: Replays,
+    pub(crate) recent: Recent,
+    /// One for each thread with sockets.
+    pub(crate) rounds: Box<[Round]>,
     pub(crate) presence: Presence,
     pub(crate) timers: Timers,
     /// By [`crate::replica::Watched`].
@@ -69,7 +77,9 @@ pub(crate) struct Gateway {
     /// Locked during a save. False after one has failed, since a later one would lack its changes.
     can_save: Mutex<bool>,
     save_is_due: Notify,
+    /// It has no limit of its own, so that an append never waits: `space` is taken before.
     pipeline: Pipeline,
+    space: Arc<Semaphore>,
     in_flight: mpsc::UnboundedSender<InFlight>,
     outcomes: Outcomes<u64, Verdict<Outcome>>,
     /// The requests of this gateway's `Mark` commands, and who waits for their snapshots.
@@ -79,7 +89,7 @@ pub(crate) struct Gateway {
 
 /// What [`Gateway::run`] takes its work from.
 pub(crate) struct Inboxes {
-    /// The pipeline's budget limits it.
+    /// [`SPACE_BYTES`] limits it.
     in_flight: mpsc::UnboundedReceiver<InFlight>,
     failures: mpsc::Receiver<StoreError>,
 }
@@ -88,10 +98,14 @@ struct InFlight {
     request: u64,
     payload: Bytes,
     ticket: Ticket,
+    _space: Space,
 }
 
+/// The right to append so many bytes without waiting.
+pub(crate) type Space = OwnedSemaphorePermit;
+
 /// A command that has its place in the order of this gateway's commands.
-pub(crate) struct Submitted<'a>(Awaited<'a, u64, Verdict<Outcome>>);
+pub(crate) struct Submitted(oneshot::Receiver<Verdict<Outcome>>);
 
 /// A view of the store, and the state that belongs to it.
 pub(crate) struct Snapshot {
@@ -116,9 +130,9 @@ pub(crate) async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(|| contained(work)).await.map_err(std::io::Error::other)?
 }
 
-impl Submitted<'_> {
+impl Submitted {
     pub(crate) async fn outcome(self) -> Verdict<Outcome> {
-        self.0.get().await.ok_or_else(timed_out)?
+        self.0.await.map_err(|_| timed_out())?
     }
 }
 
@@ -127,12 +141,13 @@ impl Gateway {
         log: Client,
         logger: Logger,
         presence: Presence,
-        store: Store,
-        replica: Replica,
+        (store, replica): (Store, Replica),
         options: &Options,
+        threads: usize,
     ) -> (Arc<Self>, Inboxes) {
         let (in_flight, failures) = (mpsc::unbounded_channel(), mpsc::channel(1));
         let progress = Progress::new(log.clone(), replica.end());
+        let unlimited = PipelineOptions::default().bytes_max(usize::MAX);
         let gateway = Self {
             cleaner: Cleaner::new(
                 KAFKA,
@@ -143,8 +158,12 @@ impl Gateway {
             ),
             progress,
             blocks: Cache::default(),
+            replays: Cache::default(),
+            recent: Recent::default(),
+            rounds: std::iter::repeat_with(Round::default).take(threads).collect(),
             has_missed_log: AtomicBool::new(false),
-            pipeline: log.pipeline(PipelineOptions::default().timeout(Some(APPEND_WAIT))),
+            pipeline: log.pipeline(unlimited.timeout(Some(APPEND_WAIT))),
+            space: Arc::new(Semaphore::new(SPACE_BYTES as usize)),
             log,
             logger,
             store,
@@ -222,28 +241,63 @@ impl Gateway {
         command.encode_within(version, tenure, request, data)
     }
 
-    /// Waits only for space in the pipeline.
-    pub(crate) async fn begin(
+    /// Waits until the pipeline has space for a command of so many bytes.
+    pub(crate) async fn take_space(&self, bytes: usize, until: Instant) -> Verdict<Space> {
+        let cost = u32::try_from(bytes + COMMAND_COST).unwrap_or(u32::MAX).min(SPACE_BYTES);
+        if let Ok(space) = Arc::clone(&self.space).try_acquire_many_owned(cost) {
+            return Ok(space);
+        }
+        let waiting = timeout_at(until, Arc::clone(&self.space).acquire_many_owned(cost));
+        Box::pin(waiting).await.ok().and_then(Result::ok).ok_or_else(timed_out)
+    }
+
+    fn append_encoded(&self, _space: Space, request: u64, payload: Bytes) -> Verdict<Submitted> {
+        let outcome = self.outcomes.expect_detached(request);
+        let ticket = self.pipeline.append(payload.clone()).now_or_never();
+        let sent = match ticket.expect("the pipeline has no limit") {
+            Ok(ticket) => self
+                .in_flight
+                .send(InFlight { request, payload, ticket, _space })
+                .map_err(|_| timed_out()),
+            Err(error @ AppendError::TooLarge { .. }) => {
+                Err(Refusal::new(Code::MessageTooLarge, error))
+            }
+            Err(_) => Err(timed_out()),
+        };
+        sent.inspect_err(|refusal| self.outcomes.deliver(request, Err(refusal.clone())))?;
+        Ok(Submitted(outcome))
+    }
+
+    /// Appends a command for which `space` was taken.
+    pub(crate) fn append(
         &self,
+        space: Space,
         tenure: Option<Tenure>,
         command: &Command,
         data: &[Bytes],
-    ) -> Verdict<Submitted<'_>> {
+    ) -> Verdict<Submitted> {
         let request = rand::random();
-        let (payload, outcome) =
-            (self.encode(tenure, request, command, data), self.outcomes.expect(request));
-        let ticket = self.pipeline.append(payload.clone()).await;
-        let ticket = ticket.map_err(|error| Refusal::new(Code::MessageTooLarge, error))?;
-        self.in_flight.send(InFlight { request, payload, ticket }).map_err(|_| timed_out())?;
-        Ok(Submitted(outcome))
+        self.append_encoded(space, request, self.encode(tenure, request, command, data))
     }
 
     /// Appends a command, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        let tenure = self.presence.admit()?;
+        self.submit_within(self.presence.admit()?, command).await
+    }
+
+    /// The same for a command that was admitted in this `tenure`.
+    pub(crate) async fn submit_within(
+        &self,
+        tenure: Option<Tenure>,
+        command: Command,
+    ) -> Verdict<Outcome> {
         upgrade::check_understood(&command, self.replica().state.version())?;
-        let submitting = async { self.begin(tenure, &command, &[]).await?.outcome().await };
-        timeout(LOG_WAIT, submitting).await.map_err(|_| timed_out())?
+        let request = rand::random();
+        let payload = self.encode(tenure, request, &command, &[]);
+        let until = Instant::now() + LOG_WAIT;
+        let space = self.take_space(payload.len(), until).await?;
+        let submitted = self.append_encoded(space, request, payload)?;
+        timeout_at(until, submitted.outcome()).await.map_err(|_| timed_out())?
     }
 
     /// The same for a command that must not wait behind those of clients.
@@ -253,10 +307,12 @@ impl Gateway {
         data: &[Bytes],
     ) -> Result<Verdict<Outcome>, AppendError> {
         let request = rand::random();
-        let submitted = Submitted(self.outcomes.expect(request));
-        self.log.append(self.encode(None, request, &command, data)).await?;
+        let (payload, outcome) =
+            (self.encode(None, request, &command, data), self.outcomes.expect(request));
+        let appended = self.log.append(payload.clone()).await?;
         self.presence.note_answer();
-        Ok(submitted.outcome().await)
+        self.progress.own.note(appended, payload, true);
+        Ok(outcome.get().await.unwrap_or_else(|| Err(timed_out())))
     }
 
     /// Appends a `Mark`, and returns the store as it is at that entry.
@@ -269,23 +325,16 @@ impl Gateway {
         snapshot.await.map_err(|_| timed_out())
     }
 
-    /// Takes the log's answers. An entry that directly follows the last applied one is applied at
-    /// once, which saves its client the wait for a read.
+    /// Takes the log's answers, and gives the entries to the feed.
     async fn settle(
         &self,
         mut in_flight: mpsc::UnboundedReceiver<InFlight>,
     ) -> Result<(), GatewayError> {
-        while let Some(InFlight { request, payload, ticket }) = in_flight.recv().await {
+        while let Some(InFlight { request, payload, ticket, _space }) = in_flight.recv().await {
             match ticket.await {
-                Ok(Appended { offset, end, term }) => {
+                Ok(appended) => {
                     self.presence.note_answer();
-                    if let Ok(_applying) = self.applying.try_lock()
-                        && offset == self.progress.applied()
-                        && self.replica().unsaved_bytes() < UNSAVED_BYTES_MAX
-                        && self.replica().last_entry().is_some_and(|last| last.term == term)
-                    {
-                        self.apply(LastEntry { offset, end, term }, Content::Marked(&payload))?;
-                    }
+                    self.progress.own.note(appended, payload, true);
                 }
                 Err(AppendError::OtherHistory { .. }) => return Err(GatewayError::OtherLog),
                 Err(error) => {
@@ -306,9 +355,10 @@ impl Gateway {
     }
 
     async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
-        let mut follow = self.log.follow(self.progress.applied()).fuse();
+        let own = Arc::clone(&self.progress.own);
+        let mut feed = Feed::new(self.log.clone(), own, self.progress.applied());
         loop {
-            let entries = ready_entries(&mut follow).await?;
+            let entries = feed.next().await?;
             let applying = self.applying.lock().await;
             for entry in entries {
                 let (offset, end, term, time) = (entry.offset, entry.end, entry.term, entry.time);
@@ -317,9 +367,7 @@ impl Gateway {
                     self.presence
                         .note_time(TimeMark { offset: offset.get(), unix_ms: millis(time) });
                 }
-                if offset < self.progress.applied() {
-                    continue;
-                }
+                self.recent.note(&entry);
                 let request = self.apply(LastEntry { offset, end, term }, Content::of(&entry))?;
                 let mark = self.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
                 if let Some((_, waiter)) = mark

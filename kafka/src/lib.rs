@@ -34,11 +34,14 @@ mod log_reads;
 mod metrics;
 mod options;
 mod presence;
+mod reader;
 mod records;
+mod replays;
 mod replica;
 mod reports;
 mod requests;
 mod retention;
+mod rounds;
 mod rows;
 mod sasl;
 mod server;
@@ -91,6 +94,8 @@ mod replica_test;
 mod requests_test;
 #[cfg(test)]
 mod retention_test;
+#[cfg(test)]
+mod rounds_test;
 #[cfg(test)]
 mod store_test;
 #[cfg(test)]

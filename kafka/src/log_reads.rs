@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use loglog_client::Error;
-use loglog_gateway::blocks::{Block, ReadError, Row, load_bodies};
+use loglog_gateway::blocks::{Block, ReadError, Row, load_bodies, read_block};
 use loglog_ingress::Owner;
 use tokio::time::timeout;
 
@@ -36,14 +36,30 @@ impl Asker<'_> {
 }
 
 /// Makes the bodies of `rows` inline. After an error some are still in the log.
-pub(crate) async fn load(asker: Asker<'_>, rows: Vec<&mut Row>) -> Verdict {
+pub(crate) async fn load(asker: Asker<'_>, mut rows: Vec<&mut Row>) -> Verdict {
+    rows.iter_mut().for_each(|row| asker.gateway.recent.load(row));
     let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
     within_time(gateway, load_bodies(&gateway.log, reads, rows, is_sound)).await
 }
 
-pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Vec<Row>> {
+pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row]>> {
+    if let Some(rows) = asker.gateway.recent.rows_of(block) {
+        return Ok(rows.into());
+    }
     let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
-    Ok(within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await?.to_vec())
+    within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await
+}
+
+/// The same for a caller that has a cache of its own.
+pub(crate) async fn uncached_rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Vec<Row>> {
+    if let Some(rows) = asker.gateway.recent.rows_of(block) {
+        return Ok(rows);
+    }
+    let reading = async {
+        let _permit = asker.service.quotas.reads.take(asker.owner, 1).await;
+        read_block(&asker.gateway.log, block).await
+    };
+    within_time(asker.gateway, reading).await
 }
 
 /// Rule 6: the client gets an error, and asks again. By then the gateway knows where trimmed rows

@@ -79,6 +79,11 @@ pub struct Options {
     #[arg(long)]
     pub no_topics_trimmed: bool,
 
+    /// Threads for clients' sockets and TLS, as a node's network.threads. 0 follows the cores
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u32).range(..=256))]
+    pub threads: u32,
+
     /// For tests: the cleaner's sizes are those of a disk with 16 times this many bytes
     #[arg(long, value_name = "BYTES", hide = true)]
     pub cleaner_unit: Option<u64>,

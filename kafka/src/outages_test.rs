@@ -102,7 +102,8 @@ fn a_connection_ends_with_the_tenure_in_which_it_was_accepted() {
 
 #[test]
 fn requests_that_waited_out_a_standstill_are_dropped_also_by_a_lone_gateway() {
-    let served = Served::start();
+    // With one thread, all of the gateway stands still with its runtime.
+    let served = Served::start_on(MemoryLog::new(), Options { threads: 1, ..Options::default() });
     let mut open = served.connect("all");
     let scene = Scene::set_up(&mut open, "t");
     open.ask(8, &commit(&scene, 1000));

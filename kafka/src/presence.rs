@@ -110,10 +110,11 @@ impl Presence {
     /// long after its client has repeated it, or has gone on.
     pub(crate) fn admit(&self) -> Verdict<Option<Tenure>> {
         require!(!self.is_leaving(), BrokerNotAvailable);
-        let Some(tenure) = self.tenure() else { return Ok(None) };
-        let unanswered_for = self.contact.lock().answered.elapsed();
+        let Contact { tenure, answered, in_doubt, running, .. } = *self.contact.lock();
+        let (Some(tenure), now) = (tenure, Instant::now()) else { return Ok(None) };
+        let is_recent = |at: Instant| now - at <= GONE_AFTER;
         require!(
-            unanswered_for <= GONE_AFTER && !self.is_in_doubt(tenure) && !self.has_stood_still(),
+            is_recent(answered) && in_doubt != Some(tenure) && running.is_none_or(is_recent),
             NotEnoughReplicas,
             "the log takes no appends of this gateway: see `loglog status`. Nothing was changed"
         );

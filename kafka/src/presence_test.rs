@@ -23,8 +23,7 @@ async fn a_command_is_void_after_its_tenure_also_in_the_next() {
     let rig = Rig::start(log.client()).await.unwrap();
     let renew = async || announce(&rig.gateway).await.map(|()| rig.gateway.presence.tenure());
     let refusal = async |tenure, topic| {
-        let submitted = rig.gateway.begin(tenure, &create(topic, 1, ""), &[]).await.unwrap();
-        submitted.outcome().await.err().map(|it| it.code)
+        rig.gateway.submit_within(tenure, create(topic, 1, "")).await.err().map(|it| it.code)
     };
     let first = renew().await.unwrap();
     assert_eq!(renew().await.unwrap(), first);
@@ -56,8 +55,8 @@ async fn a_command_that_was_given_up_is_void_once_the_gateway_takes_new_ones() {
 
     announcer.announce().await.unwrap();
     gateway.submit(create("new", 1, "")).await.unwrap();
-    let late = gateway.begin(given_up, &create("late", 1, ""), &[]).await.unwrap();
-    assert_eq!(late.outcome().await.unwrap_err().code, BrokerNotAvailable);
+    let late = gateway.submit_within(given_up, create("late", 1, "")).await;
+    assert_eq!(late.unwrap_err().code, BrokerNotAvailable);
 }
 
 #[tokio::test]

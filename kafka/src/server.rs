@@ -9,10 +9,10 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, OptionFuture, select_all};
 use loglog_client::{Client, PartReport};
 use loglog_gateway::runner::{self, Life, Remedy};
-use loglog_gateway::{Port, cleaner};
+use loglog_gateway::{Port, SocketThreads, cleaner};
+use loglog_ingress::Incoming;
 use loglog_ingress::console::Console;
 use loglog_ingress::limits::BACKLOG;
-use loglog_ingress::{ConnectionTasks, Incoming};
 use redb::Durability;
 use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
@@ -43,6 +43,7 @@ pub struct Server {
     bound: Vec<SocketAddr>,
     /// Names it to the leader.
     report: PartReport,
+    connections: SocketThreads,
     runner: Runner,
 }
 
@@ -54,6 +55,8 @@ struct Runner {
     advertised: Vec<Address>,
     folder: Folder,
     service: Arc<Service>,
+    /// How many serve sockets.
+    threads: usize,
 }
 
 impl Server {
@@ -78,14 +81,17 @@ impl Server {
         let mut report = PartReport::new(cleaner::KAFKA, options.id.to_string());
         let scheme = if incoming[0].1.gate.tls().is_some() { "https" } else { "http" };
         report.url = Some(format!("{scheme}://{}", advertised[0]));
+        let connections = SocketThreads::start("kafka", options.threads, port.table.clone())
+            .map_err(|source| GatewayError::Listen { address: bound[0], source })?;
         let runner = Runner {
+            threads: connections.count(),
             log,
             advertised,
             folder: Folder::lock(&options.data)?,
             service: Arc::new(Service::new(port, &options, logger)?),
             options,
         };
-        Ok(Self { incoming, bound, report, runner })
+        Ok(Self { incoming, bound, report, connections, runner })
     }
 
     /// What it shows to operators.
@@ -129,17 +135,15 @@ impl Server {
     }
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let Self { mut incoming, report, runner, .. } = self;
+        let Self { mut incoming, report, mut connections, runner, .. } = self;
         let (service, logger) = (&runner.service, runner.service.logger.clone());
         let mut helpers = JoinSet::new();
-        helpers.spawn(Arc::clone(&service.port.scheduler).run());
         let mut gates: Vec<_> = incoming.iter().map(|(_, it)| Arc::clone(&it.gate)).collect();
         gates.sort_by_key(Arc::as_ptr);
         gates.dedup_by_key(|it| Arc::as_ptr(it));
         for (gate, logger) in gates.into_iter().zip(std::iter::repeat(logger)) {
             helpers.spawn(gate.watch(move |why| warn!(logger, "{}", why)));
         }
-        let mut connections = ConnectionTasks::new(service.port.table.clone());
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
         let serving = async {
@@ -170,7 +174,7 @@ impl Server {
 async fn accept(
     service: &Arc<Service>,
     incoming: &mut [(Incoming, Entrance)],
-    connections: &mut ConnectionTasks,
+    connections: &mut SocketThreads,
 ) -> Infallible {
     let (mut current, mut is_serving) = (service.gateway.subscribe(), false);
     loop {
@@ -185,10 +189,12 @@ async fn accept(
             (accepted, ..) = select_all(each) => Some(accepted),
         };
         match accepted {
-            Some((Ok(socket), entrance)) => connections.spawn(socket, |socket, slot| {
-                let current = is_serving.then(|| current.clone());
-                connection::serve(Arc::clone(service), socket, (slot, entrance), current)
-            }),
+            Some((Ok(socket), entrance)) => {
+                let (service, current) = (Arc::clone(service), is_serving.then(|| current.clone()));
+                connections.spawn(socket, |socket, slot, thread| {
+                    connection::serve(service, socket, (slot, entrance, thread), current)
+                });
+            }
             Some((Err(_), _)) => {}
             None if std::mem::replace(&mut is_serving, current.borrow().is_some()) => {
                 incoming.iter_mut().for_each(|(it, _)| close_waiting(it));
@@ -278,7 +284,8 @@ impl Runner {
         let (log, logger) = (self.log.as_service(), self.service.logger.clone());
         info!(logger, "applying the log"; "from" => replica.end().get());
         let presence = Presence::new(self.options.id, self.advertised[0].clone());
-        let (gateway, inboxes) = Gateway::new(log, logger, presence, store, replica, &self.options);
+        let (gateway, inboxes) =
+            Gateway::new(log, logger, presence, (store, replica), &self.options, self.threads);
         applying.spawn(Arc::clone(&gateway).run(inboxes));
         let progress = Arc::clone(&gateway.progress).run();
         applying.spawn(async {

@@ -15,6 +15,7 @@ use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::metrics::Metrics;
 use crate::options::Options;
+use crate::reader::WideBuffers;
 use crate::settings::Settings;
 
 /// Clients repeat a refused request at once, which must not fill a disk.
@@ -26,6 +27,7 @@ pub(crate) type Current = watch::Receiver<Option<Arc<Gateway>>>;
 pub(crate) struct Service {
     pub(crate) port: Port,
     pub(crate) quotas: Quotas,
+    pub(crate) wide_buffers: Arc<WideBuffers>,
     pub(crate) metrics: Metrics,
     pub(crate) logger: Logger,
     /// `None` while it catches up, and after the drain. Each change ends Kafka's connections.
@@ -80,6 +82,7 @@ impl Service {
                 answers: port.quota(counted::ANSWERS, limits::ANSWERS_QUOTA),
             },
             port,
+            wide_buffers: Arc::default(),
             metrics: Metrics::new(),
             logger,
             gateway: watch::Sender::new(None),

@@ -56,6 +56,8 @@ pub(crate) struct Session {
     /// How far the gateway had applied the log when the connection began.
     pub(crate) began_at: u64,
     pub(crate) opened: Instant,
+    /// The number of its thread.
+    pub(crate) thread: usize,
     current: Current,
     slot: Slot,
     entrance: Entrance,
@@ -111,7 +113,7 @@ impl Session {
     pub(crate) fn new(
         service: Arc<Service>,
         current: Current,
-        (slot, entrance): (Slot, Entrance),
+        (slot, entrance, thread): (Slot, Entrance, usize),
         certificate: Option<Certificate>,
         host: String,
     ) -> Option<Self> {
@@ -123,6 +125,7 @@ impl Session {
             host,
             began_at,
             opened: Instant::now(),
+            thread,
             current,
             slot,
             entrance,
@@ -134,18 +137,20 @@ impl Session {
     /// The tenure for a command of this connection. Once the gateway was declared gone or has stood
     /// still, the connection has no more commands: its client may have moved on meanwhile.
     pub(crate) fn admit(&self) -> Verdict<Option<Tenure>> {
+        // In this order, since another thread ends the connections before it begins a new tenure.
+        let admitted = self.gateway.presence.admit();
         require!(is_unchanged(&self.current), BrokerNotAvailable);
-        self.gateway.presence.admit()
+        admitted
     }
 
     /// Appends a command of this connection, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        self.admit()?;
+        let tenure = self.admit()?;
         let Some(what) = audit::describe(&command) else {
-            return self.gateway.submit(command).await;
+            return self.gateway.submit_within(tenure, command).await;
         };
         let who = self.caller().map(|(name, _)| name).unwrap_or_default();
-        audit::submit(&self.gateway, command, what, (&who, &self.host)).await
+        audit::submit(&self.gateway, (tenure, command), what, (&who, &self.host)).await
     }
 
     /// The gateways, at the addresses of this connection's network.

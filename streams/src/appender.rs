@@ -3,10 +3,12 @@
 //! The client tries an append for 30 s, and cannot take it back. So in an outage every retry of a
 //! caller would be written afterwards. A request that is held back ends when its caller hangs up.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_client::{AppendError, Client, Offset};
+use loglog_gateway::OwnEntries;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -22,6 +24,7 @@ pub(crate) const HOLD_MAX: Duration = Duration::from_secs(10);
 pub(crate) struct Appender {
     log: Client,
     as_service: Client,
+    own: Arc<OwnEntries>,
     contact: Mutex<Contact>,
     append_ended: Notify,
     /// The queue of requests that are held back. Only its first one asks the log.
@@ -51,10 +54,11 @@ impl Drop for InFlight<'_> {
 }
 
 impl Appender {
-    pub(crate) fn new(log: Client) -> Self {
+    pub(crate) fn new(log: Client, own: Arc<OwnEntries>) -> Self {
         Self {
             as_service: log.as_service(),
             log,
+            own,
             contact: Mutex::default(),
             append_ended: Notify::new(),
             held: ().into(),
@@ -95,7 +99,9 @@ impl Appender {
     ) -> Result<Offset, AppendError> {
         self.contact.lock().in_flight += 1;
         let _in_flight = InFlight(self);
-        let appended = if is_marked { &self.as_service } else { &self.log }.append(entry).await?;
+        let (log, entry) = (if is_marked { &self.as_service } else { &self.log }, entry.into());
+        let appended = log.append(entry.clone()).await?;
+        self.own.note(appended, entry, is_marked);
         self.contact.lock().answered_at = Some(Instant::now());
         Ok(appended.offset)
     }

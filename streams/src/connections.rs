@@ -1,9 +1,9 @@
-//! What the gateway's connections share: slots, the thread, and bytes in flight.
+//! What the gateway's connections share: slots, and bytes in flight.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use loglog_gateway::Port;
+use loglog_gateway::{Port, SocketThread};
 use loglog_ingress::counted::gateway::{FROM_STORE, TO_LOG};
 use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST};
 use loglog_ingress::{Owner, Permit, Quota, Slot};
@@ -28,6 +28,7 @@ pub(crate) enum Direction {
 pub(crate) struct Connection {
     among: Arc<Connections>,
     slot: Slot,
+    thread: Arc<SocketThread>,
     from: Option<SocketAddr>,
 }
 
@@ -40,16 +41,17 @@ impl Connections {
     pub(crate) fn connection(
         self: &Arc<Self>,
         slot: Slot,
+        thread: Arc<SocketThread>,
         from: Option<SocketAddr>,
     ) -> Arc<Connection> {
-        Arc::new(Connection { among: Arc::clone(self), slot, from })
+        Arc::new(Connection { among: Arc::clone(self), slot, thread, from })
     }
 }
 
 impl Connection {
     /// Does `work` in the turns of its owner.
     pub(crate) async fn in_turns<T>(&self, work: impl Future<Output = T>) -> T {
-        self.among.port.scheduler.in_turns(self.slot.owner(), work).await
+        self.thread.scheduler.in_turns(self.slot.owner(), work).await
     }
 
     pub(crate) fn owner(&self) -> Owner {
@@ -91,7 +93,8 @@ mod tests {
         let all = Connections::new(Port::new(Arc::new(gate)));
         let take = |address: u8, direction| {
             let slot = all.port.table.admit(Owner::address([127, 0, 0, address].into())).unwrap();
-            all.connection(slot, None).credit(direction, u64::MAX).now_or_never()
+            let thread = SocketThread::new(0, tokio::runtime::Handle::current());
+            all.connection(slot, thread, None).credit(direction, u64::MAX).now_or_never()
         };
         let _share = [take(1, Direction::ToLog), take(1, Direction::ToLog)];
         assert!(take(1, Direction::ToLog).is_none());

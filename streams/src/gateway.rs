@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use futures_util::StreamExt as _;
 use hyper::StatusCode;
 use loglog_client::{Client, Entry, Error, Offset};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
-use loglog_gateway::{APPLY_TIMEOUT, Outcomes, Progress, WaitLists, contained, ready_entries};
+use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;
 use loglog_proto::entry::PREFIX;
@@ -110,8 +109,8 @@ impl Gateway {
                 is_sound,
                 cleaner_unit,
             ),
+            appender: Appender::new(log.clone(), Arc::clone(&progress.own)),
             progress,
-            appender: Appender::new(log.clone()),
             log: service,
             store,
             fetcher: Fetcher::default(),
@@ -179,11 +178,11 @@ impl Gateway {
     /// Applies the log to the store, for ever.
     pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
         let mut end = *self.saved.borrow();
-        let mut follow = self.log.follow(end).fuse();
+        let mut feed = Feed::new(self.log.clone(), Arc::clone(&self.progress.own), end);
         let (mut sync_at, mut has_garbage) = (Instant::now(), true);
         loop {
             let until = if has_garbage { Instant::now() } else { sync_at };
-            let entries = timeout_at(until, ready_entries(&mut follow)).await;
+            let entries = timeout_at(until, feed.next()).await;
             let entries = entries.unwrap_or(Ok(Vec::new()))?;
             end = entries.last().map_or(end, |last| last.end);
             if has_garbage || !entries.is_empty() {

@@ -18,13 +18,13 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_client::{Client, PartReport};
 use loglog_gateway::cleaner::STREAMS;
 use loglog_gateway::reporting::{self, Health};
-use loglog_gateway::{Folder, Port, metrics, runner};
+use loglog_gateway::{Folder, Port, SocketThread, SocketThreads, metrics, runner};
 use loglog_ingress::console::{Answer, Console, Question};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::Right;
-use loglog_ingress::{ConnectionTasks, Incoming as IncomingConnections, Slot};
+use loglog_ingress::{Incoming as IncomingConnections, Slot};
 use loglog_platform::Socket;
 use loglog_platform::tls::Certificate;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
@@ -74,6 +74,7 @@ const DEFAULT_HEADERS: [(&str, &str); 5] = [
 /// Its futures are boxed, or each program that runs a gateway would compile all of it again.
 pub struct Server {
     incoming: IncomingConnections,
+    connections: SocketThreads,
     address: SocketAddr,
     log: Client,
     folder: Arc<Folder>,
@@ -101,6 +102,8 @@ impl Server {
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let port = Port::new(Arc::clone(&access.gate));
         let (incoming, address) = Port::listen(options.listen, &access.gate).map_err(refused)?;
+        let connections = SocketThreads::start("streams", options.threads, port.table.clone())
+            .map_err(refused)?;
         let routes = Arc::new(Routes {
             connections: Connections::new(port),
             gateway: watch::Sender::new(None),
@@ -108,7 +111,15 @@ impl Server {
             metrics: Metrics::new(),
             is_stopping: watch::Sender::new(false),
         });
-        Ok(Self { incoming, address, log, folder: lock_folder(&options.data)?, options, routes })
+        Ok(Self {
+            incoming,
+            connections,
+            address,
+            log,
+            folder: lock_folder(&options.data)?,
+            options,
+            routes,
+        })
     }
 
     /// Waits until [`Self::serve`] has reached a node, and serves streams.
@@ -157,11 +168,10 @@ impl Server {
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
         let (report, serves, reporter) = (self.report(), self.ready(), self.log.clone());
-        let Self { mut incoming, log, folder, options, routes, .. } = self;
+        let Self { mut incoming, mut connections, log, folder, options, routes, .. } = self;
         let port = &routes.connections.port;
         let health = || async { routes.health().await.map_err(|it| it.to_string()) };
         let serving = async {
-            let mut connections = ConnectionTasks::new(port.table.clone());
             tokio::select! {
                 never = routes.accept(&mut incoming, &mut connections) => match never {},
                 never = Box::pin(reporting::run(&reporter, &report, serves, health)) => match never {},
@@ -178,7 +188,6 @@ impl Server {
                 tokio::join!(timeout(DRAIN_MAX, connections.ended()), reporter.report_stop(report));
         };
         let mut helpers = JoinSet::new();
-        helpers.spawn(Arc::clone(&port.scheduler).run());
         port.limits.warn_with(move |warning| tell(&warning.to_string()));
         helpers.spawn(Arc::clone(&port.gate).watch(tell));
         let (current, is_stopping) = (&routes.gateway, routes.is_stopping.subscribe());
@@ -258,25 +267,29 @@ impl Routes {
     async fn accept(
         self: &Arc<Self>,
         incoming: &mut IncomingConnections,
-        connections: &mut ConnectionTasks,
+        connections: &mut SocketThreads,
     ) -> Infallible {
         loop {
             let Ok(socket) = incoming.next().await else { continue };
             let routes = Arc::clone(self);
-            connections.spawn(socket, |socket, slot| async move {
+            connections.spawn(socket, |socket, slot, thread| async move {
                 // Errors concern this client alone, and it notices.
-                let _ = routes.serve(socket, slot).await;
+                let _ = routes.serve(socket, slot, thread).await;
             });
         }
     }
 
-    async fn serve(&self, socket: Socket, slot: Slot) -> io::Result<()> {
+    async fn serve(&self, socket: Socket, slot: Slot, thread: Arc<SocketThread>) -> io::Result<()> {
         // Tokio reads a new socket before it has polled its events. It would then miss that the
         // client has hung up behind its request, and an abandoned write would be carried out.
         yield_now().await;
-        let mut socket = self.connections.port.prepare(socket, &slot, &self.access.gate).await?;
+        let mut socket = self
+            .connections
+            .port
+            .prepare((socket, &slot), &self.access.gate, &thread.scheduler)
+            .await?;
         let owner = slot.owner();
-        let connection = self.connections.connection(slot, socket.peer_addr());
+        let connection = self.connections.connection(slot, thread, socket.peer_addr());
         let certificate = socket.certificate().cloned().map(Arc::new);
         let service = service_fn(|request| {
             let answering = self.reply(request, certificate.clone(), &connection);

@@ -3,11 +3,10 @@
 use std::io;
 use std::sync::Arc;
 
-use loglog_ingress::Scheduler;
+use loglog_ingress::{Scheduler, socket_threads};
 use loglog_platform::machine;
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::{Thread, ThreadHandle};
-use rustix::process::{Resource, getrlimit};
 
 use super::dispatcher::{self, Dispatcher, DispatcherParts};
 use super::lane::ReadyLanes;
@@ -16,13 +15,6 @@ use crate::messages::ConsensusSlot;
 use crate::settings::NodeSettings;
 use crate::state::NodeState;
 use crate::tree::permanent;
-
-/// Cores that are left to consensus and the segment writer.
-const OTHER_CORES: usize = 2;
-/// With fewer, the threads' own file descriptors would be missed.
-const DESCRIPTORS_PER_CORE: u64 = 64;
-/// More threads would wait for consensus.
-const AUTOMATIC_THREADS_MAX: usize = 12;
 
 /// What the connections of one thread share.
 pub(crate) struct SocketThread {
@@ -37,18 +29,7 @@ pub(crate) fn own_threads(settings: &NodeSettings) -> usize {
     let has_sockets = settings.listen.client.is_some() || settings.listen.unix.is_some();
     // A simulation must not depend on the machine that runs it.
     let is_real = machine::here().is_none();
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let cores = cores.min(usize::try_from(descriptors / DESCRIPTORS_PER_CORE).unwrap_or(cores));
-    count(settings.network.threads, if has_sockets && is_real { cores } else { 1 })
-}
-
-fn count(setting: u32, cores: usize) -> usize {
-    let wanted = match setting {
-        0 => cores.saturating_sub(OTHER_CORES).min(AUTOMATIC_THREADS_MAX),
-        set => set as usize,
-    };
-    if wanted > 1 { wanted } else { 0 }
+    socket_threads(settings.network.threads, has_sockets && is_real)
 }
 
 /// Starts the threads, which end when they are dropped, and the actors of each.
@@ -83,15 +64,4 @@ pub(crate) fn start(
     };
     let serving = (1..).zip(serving).map(equip).collect();
     Ok((own, serving))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_number_of_threads_follows_the_cores_unless_it_is_set() {
-        assert_eq!([1, 2, 3, 4, 8, 64].map(|cores| count(0, cores)), [0, 0, 0, 2, 6, 12]);
-        assert_eq!((count(1, 64), count(4, 2)), (0, 4));
-    }
 }

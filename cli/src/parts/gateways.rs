@@ -64,6 +64,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             access: node.access.file.clone(),
             open: node.access.open,
             no_topics_trimmed: config.kafka.no_topics_trimmed,
+            threads: node.network.threads,
             cleaner_unit,
             ..Default::default()
         };
@@ -81,6 +82,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             allow_origin: config.streams.allow_origins.clone(),
             cursor: None,
             no_streams_trimmed: config.streams.no_streams_trimmed,
+            threads: node.network.threads,
             cleaner_unit,
         };
         parts.push(Arc::new(Streams(way(), options)));

@@ -37,16 +37,32 @@ impl<V: Clone> Cache<V> {
     }
 
     pub fn insert(&self, offset: u64, value: V, bytes: usize) {
+        self.0.lock().insert(offset, value, bytes);
+    }
+
+    /// A new value is the default one, and counts as so many `bytes`.
+    pub fn get_or_insert(&self, offset: u64, bytes: usize) -> V
+    where
+        V: Default,
+    {
         let kept = &mut *self.0.lock();
-        if kept.values.insert(offset, value).is_none() {
-            kept.order.push_back((offset, bytes + OVERHEAD_BYTES));
-            kept.bytes += bytes + OVERHEAD_BYTES;
+        let value = kept.values.get(&offset).cloned().unwrap_or_default();
+        kept.insert(offset, value.clone(), bytes);
+        value
+    }
+}
+
+impl<V> Kept<V> {
+    fn insert(&mut self, offset: u64, value: V, bytes: usize) {
+        if self.values.insert(offset, value).is_none() {
+            self.order.push_back((offset, bytes + OVERHEAD_BYTES));
+            self.bytes += bytes + OVERHEAD_BYTES;
         }
-        while kept.bytes > BYTES_MAX
-            && let Some((oldest, bytes)) = kept.order.pop_front()
+        while self.bytes > BYTES_MAX
+            && let Some((oldest, bytes)) = self.order.pop_front()
         {
-            kept.values.remove(&oldest);
-            kept.bytes -= bytes;
+            self.values.remove(&oldest);
+            self.bytes -= bytes;
         }
     }
 }

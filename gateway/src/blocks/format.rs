@@ -132,6 +132,8 @@ impl Draft {
     /// Adds `rewrite`, with `rows` cut into blocks that weigh up to `block_bytes`. It must be the
     /// only one of its sequence.
     pub fn add(&mut self, mut rewrite: Rewrite, mut rows: &[Row], block_bytes: usize) {
+        let inline = rows.iter().filter(|row| row.pointer().is_none());
+        self.data.reserve(inline.map(Row::weight).sum());
         while let Some(block) = rows.split_off(..Self::cut(rows, block_bytes))
             && let Some(summary) = encode(block, &mut self.data)
         {
@@ -219,10 +221,45 @@ fn encode(rows: &[Row], out: &mut Vec<u8>) -> Option<Summary> {
     })
 }
 
+/// As serde would, which takes several times as long as all else that a replay does with a row.
+fn take_encoded(rest: &mut &[u8]) -> Option<Encoded> {
+    const EIGHT_FIELDS: u8 = 0x98;
+    const NIL: u8 = 0xc0;
+    rest.split_off_first().filter(|it| **it == EIGHT_FIELDS)?;
+    Some((
+        take_number(rest)?,
+        take_number(rest)?,
+        take_number(rest)?,
+        take_number(rest)?,
+        take_number(rest)?,
+        take_number(rest)?,
+        take_number(rest)?,
+        match rest.split_first()? {
+            (&NIL, behind) => {
+                *rest = behind;
+                None
+            }
+            _ => Some(take_number(rest)?),
+        },
+    ))
+}
+
+fn take_number<T: From<u8> + TryFrom<i128>>(rest: &mut &[u8]) -> Option<T> {
+    const ONE_BYTE: u8 = 0xcc;
+    match **rest {
+        [small @ ..0x80, ref behind @ ..] | [ONE_BYTE, small, ref behind @ ..] => {
+            *rest = behind;
+            Some(small.into())
+        }
+        _ => rmp::decode::read_int::<i128, _>(rest).ok()?.try_into().ok(),
+    }
+}
+
 /// The rows of a block, whose bodies are slices of `bytes`. `None` if these are damaged.
 pub(super) fn decode(summary: &Summary, bytes: &Bytes) -> Option<Vec<Row>> {
     let mut rest = Some(&bytes[..]).filter(|it| crc32c(it) == summary.crc)?;
-    let encoded: Vec<Encoded> = rmp_serde::from_read(&mut rest).ok()?;
+    let count = rmp::decode::read_array_len(&mut rest).ok()?;
+    let encoded: Vec<_> = (0..count).map(|_| take_encoded(&mut rest)).collect::<Option<_>>()?;
     let (mut rows, none) = (Vec::<Row>::with_capacity(encoded.len()), BEFORE_FIRST);
     for (gap, span, at, so_far, peak, below_peak, length, pointer) in encoded {
         let (before, length) = (rows.last().unwrap_or(&none), usize::try_from(length).ok()?);

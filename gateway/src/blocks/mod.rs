@@ -9,11 +9,13 @@
 mod cache;
 mod format;
 mod reads;
+mod recent;
 mod row;
 mod sequences;
 
 pub use cache::Cache;
 pub use format::{Block, Draft, Rewrite, Rewrites, Summary};
 pub use reads::{IsSound, ReadError, load_bodies, read_block};
+pub use recent::Recent;
 pub use row::{Body, INLINE_BYTES_MAX, Row, SequenceId};
 pub use sequences::{Change, Sequence, Sequences};

@@ -11,6 +11,9 @@ use super::sizes::Sizes;
 use super::{Service, Trouble};
 use crate::blocks::{Draft, Sequence, SequenceId};
 
+/// With so many more entries, one sequence can fill a round.
+const FURTHER_TURNS: usize = 7;
+
 /// Whether large bodies are copied into the blocks, or stay where they are.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Bodies {
@@ -27,7 +30,10 @@ pub(super) async fn gather(
     sizes: Sizes,
 ) -> Result<(), Trouble> {
     let run = |id, sequence: &Sequence, takes_rest| Run::gathered(id, sequence, takes_rest, sizes);
-    rewrite(service, loose.iter().copied().collect(), run, Bodies::Left, sizes).await
+    // One entry may not take all full blocks of a busy sequence, whose rows would then pile up.
+    let again = loose.iter().map(|(id, _)| (*id, false));
+    let wanted = loose.iter().copied().chain(std::iter::repeat_n(again, FURTHER_TURNS).flatten());
+    rewrite(service, wanted.collect(), run, Bodies::Left, sizes).await
 }
 
 /// Copies the oldest of the pieces that begin in the log's `range` or before, as far as one round

@@ -218,7 +218,7 @@ impl Cleaner {
         }
     }
 
-    /// To be called for each entry before it is applied, apart from the gateway's own commands.
+    /// To be called for each entry before it is applied.
     pub fn note(&self, entry: &Entry) {
         self.sightings.lock().note(entry, self.name);
     }
@@ -325,8 +325,10 @@ impl Cleaner {
     /// Appends rewrites, and returns the offset of their entry once it is applied. A sequence whose
     /// rewrite was void has another `changed_at` than that.
     pub async fn append(&self, draft: &Draft) -> Result<u64, Trouble> {
-        let appended = self.log.append(draft.encode(self.name)).await?;
+        let payload = draft.encode(self.name);
+        let appended = self.log.append(payload.clone()).await?;
         *self.own_work_end.lock() = appended.end;
+        self.progress.own.note(appended, payload, true);
         self.progress.reach(appended.end).await?;
         Ok(appended.offset.get())
     }

@@ -77,13 +77,14 @@ def system_for(seed: int) -> System:
         least = ["min.session.timeout.ms=1000", "consumer.min.session.timeout.ms=1000"]
         least.append("consumer.min.heartbeat.interval.ms=100")
         return Kafka(3, [f"group.{it}" for it in least])
-    settings = ["segment.bytes_max=64 KiB", f"network.threads={1 + seed % 2}"]
+    threads = 4 if seed % 2 else 1
+    settings = ["segment.bytes_max=64 KiB", f"network.threads={threads}"]
     settings.append(f"data.free_min={FREE_MIN} B")
     if os.environ.get("STORM_DAEMONS") == "1":
         settings += [f"debug.cleaner_unit={CLEANER_UNIT}", f"kafka.group_delay={DELAY}"]
         cluster = Daemons(3, settings)
     else:
-        flags = [*CLEANER, f"--group-delay={DELAY}"]
+        flags = [*CLEANER, f"--group-delay={DELAY}", f"--threads={threads}"]
         cluster = Cluster(nodes=3, gateways=3, settings=settings, flags=flags)
     # A disk that a fault can fill. It goes with the run's namespace.
     (disk := cluster.folder / "disk").mkdir()
@@ -139,7 +140,8 @@ class Storm:
         self.servers = self.cluster.gateways + self.cluster.nodes
         if self.is_ours:
             while len(self.cluster.http_gateways) < 2:
-                self.cluster.add_http_gateway(*CLEANER)
+                threads = 1 + len(self.cluster.http_gateways)
+                self.cluster.add_http_gateway(*CLEANER, f"--threads={threads}")
             self.faults.others += self.cluster.http_gateways
             self.faults.archiver = archiver(self.cluster)
             self.faults.deletes_all = seed % 5 == 0

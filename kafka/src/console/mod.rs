@@ -84,7 +84,8 @@ impl Asked<'_> {
 
     async fn submit(&self, command: Command, what: String) -> Verdict<Outcome> {
         let caller = &self.question.caller;
-        audit::submit(&self.gateway, command, what, (&caller.name, &caller.from)).await
+        let tenure = self.gateway.presence.admit()?;
+        audit::submit(&self.gateway, (tenure, command), what, (&caller.name, &caller.from)).await
     }
 
     async fn submit_described(&self, command: Command) -> Verdict<Outcome> {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use kafka_protocol::messages::ApiKey;
-use kafka_protocol::protocol::{Decodable, Encodable};
+use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{OWN_BYTES, OWN_FIELDS};
 use loglog_ingress::permissions::{Kind, Permissions};
@@ -26,7 +26,7 @@ pub(super) struct Call<'a> {
     pub(super) older: Option<i16>,
     pub(super) correlation: i32,
     /// The start of its `client.id`.
-    pub(super) client: String,
+    pub(super) client: StrBytes,
     /// Its name in the access file.
     pub(super) name: String,
     pub(super) permissions: Permissions,
@@ -146,7 +146,8 @@ impl Call<'_> {
     pub(super) fn header(&self, length: usize) -> BytesMut {
         // Its later version has a count of tagged fields.
         let tags = usize::from(self.key.response_header_version(self.version) > 0);
-        let mut header = BytesMut::new();
+        let mut header =
+            BytesMut::with_capacity(2 * size_of::<i32>() + tags + length.min(OWN_BYTES));
         header.put_uint((size_of::<i32>() + tags + length) as u64, 4);
         header.put_i32(self.correlation);
         header.put_bytes(0, tags);

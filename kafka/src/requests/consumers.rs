@@ -71,7 +71,7 @@ fn beat_of(call: &Call<'_>, request: &ConsumerGroupHeartbeatRequest) -> Verdict<
         epoch: request.member_epoch,
         instance: request.instance_id.as_ref().map(StrBytes::to_string),
         rack: request.rack_id.as_ref().map(StrBytes::to_string),
-        client: call.client.clone(),
+        client: call.client.to_string(),
         host: format!("/{}", call.session.host),
         rebalance_ms: Some(request.rebalance_timeout_ms).filter(|it| *it != -1),
         names: names.map(|names| names.iter().map(|it| it.to_string()).collect()),

@@ -20,7 +20,6 @@ use super::topic_ids::{self, resolve};
 use super::{Answer, Call, check_not_moved};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
-use crate::log_reads;
 use crate::records::Batch;
 use crate::replica::{Bounds, Replica, Watched};
 use crate::rows::{Abort, Body, Row};
@@ -28,6 +27,7 @@ use crate::session::{Close, Session};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
 use crate::timers::duration;
+use crate::{log_reads, replays};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 
@@ -55,6 +55,8 @@ struct Unread {
     /// Its number in the plan.
     partition: usize,
     blocks: Vec<Block>,
+    /// The one behind them.
+    next: Option<Block>,
     offsets: Range<i64>,
     /// Its rows take up to so many bytes. The plan's first row may be larger.
     bytes_max: usize,
@@ -110,6 +112,7 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
     let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
     let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
     let (mut needed, mut is_fresh) = (0, false);
+    gateway.recent.note_reader(gateway.progress.applied());
     loop {
         require!(!gateway.presence.is_leaving(), NotLeaderOrFollower);
         let mut changes = Vec::new();
@@ -222,7 +225,7 @@ impl Plan {
             aborts.dedup();
             plan.bytes += size_of_val(&aborts[..]);
             plan.has_more |= rows.last().map_or(from, |row| row.last + 1) < end;
-            plan.partitions.push(Ok(Fetched { bounds, rows, aborts }));
+            plan.partitions.push(Ok(Fetched { bounds, runs: Vec::new(), rows, aborts }));
         }
         Ok(Some(plan))
     }
@@ -281,7 +284,15 @@ impl Plan {
         }
         let end = blocks.last().map_or(offsets.start, |it| it.summary.last + 1);
         let (partition, bytes_max) = (self.partitions.len(), limit.saturating_sub(before));
-        self.unread.push(Unread { partition, blocks, offsets, bytes_max, is_first: before == 0 });
+        let next = sequence.blocks(end).next().filter(|_| !blocks.is_empty()).cloned();
+        self.unread.push(Unread {
+            partition,
+            blocks,
+            next,
+            offsets,
+            bytes_max,
+            is_first: before == 0,
+        });
         Some(end)
     }
 
@@ -306,18 +317,33 @@ impl Plan {
 }
 
 impl Unread {
-    async fn read(&self, session: &Session) -> Verdict<Vec<Row>> {
+    /// Returns either runs or rows. Aborts are compared with rows.
+    async fn read(&self, session: &Session, has_aborts: bool) -> Verdict<(Vec<Bytes>, Vec<Row>)> {
+        if has_aborts || !self.blocks.iter().all(replays::is_suited) {
+            return Ok((Vec::new(), self.read_rows(session).await?));
+        }
+        if let Some(next) = self.next.clone().filter(replays::is_suited) {
+            replays::read_ahead(session, next);
+        }
+        let limit = (self.bytes_max, self.is_first);
+        Ok((replays::read(session.asker(), &self.blocks, &self.offsets, limit).await?, Vec::new()))
+    }
+
+    async fn read_rows(&self, session: &Session) -> Verdict<Vec<Row>> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         for block in
             join_all(self.blocks.iter().map(|it| log_reads::rows_of(session.asker(), it))).await
         {
-            for row in block?.into_iter().filter(|row| row.last >= self.offsets.start) {
+            let block = block?;
+            let wanted = &block[block.partition_point(|row| row.last < self.offsets.start)..];
+            rows.reserve(wanted.len());
+            for row in wanted {
                 bytes += row.body.len();
                 let fits = bytes <= self.bytes_max || (self.is_first && rows.is_empty());
                 if row.base >= self.offsets.end || !fits {
                     return Ok(rows);
                 }
-                rows.push(row);
+                rows.push(row.clone());
             }
         }
         Ok(rows)
@@ -326,19 +352,21 @@ impl Unread {
 
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.
 async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec<Verdict<Fetched>> {
-    for (unread, rows) in
-        unread.iter().zip(join_all(unread.iter().map(|it| it.read(call.session))).await)
-    {
-        match (&mut partitions[unread.partition], rows) {
-            (Ok(fetched), Ok(rows)) => fetched.rows = rows,
+    let has_aborts = |at: usize| partitions[at].as_ref().is_ok_and(|it| !it.aborts.is_empty());
+    let reading = join_all(unread.iter().map(|it| it.read(call.session, has_aborts(it.partition))));
+    for (unread, read) in unread.iter().zip(reading.await) {
+        match (&mut partitions[unread.partition], read) {
+            (Ok(fetched), Ok(read)) => (fetched.runs, fetched.rows) = read,
             (partition, Err(refusal)) => *partition = Err(refusal),
             (Err(_), Ok(_)) => {}
         }
     }
-    let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows).collect();
+    let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows);
+    let rows = rows.filter(|row| matches!(row.body, Body::InLog { .. })).collect();
     let (loaded, mut bytes) = (log_reads::load(call.session.asker(), rows).await, 0);
     for partition in &mut partitions {
-        let Ok(Fetched { rows, aborts, .. }) = partition else { continue };
+        let Ok(Fetched { runs, rows, aborts, .. }) = partition else { continue };
+        bytes += runs.iter().map(|run| run.len() as u64).sum::<u64>();
         match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {
             Some(0) => *partition = loaded.clone().and(Err(Code::KafkaStorageError.into())),
             missing => {

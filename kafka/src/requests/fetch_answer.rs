@@ -21,6 +21,8 @@ const FLEXIBLE: i16 = 12;
 /// What a consumer gets of one partition.
 pub(super) struct Fetched {
     pub(super) bounds: Bounds,
+    /// Batches that are ready to be sent. They come before the rows.
+    pub(super) runs: Vec<Bytes>,
     pub(super) rows: Vec<Row>,
     pub(super) aborts: Vec<Abort>,
 }
@@ -58,6 +60,7 @@ pub(super) fn encode(
             let bounds = Bounds { start: -1, stable_end: -1, end: -1 };
             out.partition(&fetched.unwrap_or(Fetched {
                 bounds,
+                runs: Vec::new(),
                 rows: Vec::new(),
                 aborts: Vec::new(),
             }));
@@ -89,7 +92,7 @@ impl Encoder {
         self.rest.put_bytes(0, (self.version >= FLEXIBLE).into());
     }
 
-    fn partition(&mut self, Fetched { bounds, rows, aborts }: &Fetched) {
+    fn partition(&mut self, Fetched { bounds, runs, rows, aborts }: &Fetched) {
         self.rest.put_i64(bounds.end);
         self.rest.put_i64(bounds.stable_end);
         if self.version >= HAS_START {
@@ -108,7 +111,15 @@ impl Encoder {
             Body::Inline(batch) if batch.len() >= HEAD_BYTES => Some((row.base, batch)),
             _ => None,
         });
-        self.length(batches.clone().map(|(_, batch)| batch.len()).sum(), 4);
+        let all = runs.iter().chain(batches.clone().map(|(_, batch)| batch));
+        self.length(all.map(Bytes::len).sum(), 4);
+        for run in runs.iter().filter(|run| !run.is_empty()) {
+            let before = Some(self.rest.split().freeze()).filter(|it| !it.is_empty());
+            self.pieces.extend(before.into_iter().chain([run.clone()]));
+        }
+        let copied = |length| if length <= INLINE_BYTES_MAX { length } else { HEAD_BYTES };
+        self.rest
+            .reserve(batches.clone().map(|(_, batch)| copied(batch.len())).sum::<usize>() + 64);
         for (base, batch) in batches {
             self.rest.put_slice(&records::head(base, batch.len()));
             if batch.len() <= INLINE_BYTES_MAX {

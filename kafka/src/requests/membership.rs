@@ -136,7 +136,7 @@ fn offer(call: &Call<'_>, request: &JoinGroupRequest) -> Verdict<Offer> {
         request.protocols.iter().map(|it| (it.name.to_string(), it.metadata.to_vec().into()));
     Ok(Offer {
         instance: request.group_instance_id.as_ref().map(StrBytes::to_string),
-        client: call.client.clone(),
+        client: call.client.to_string(),
         host: format!("/{}", call.session.host),
         session_ms,
         rebalance_ms: Some(request.rebalance_timeout_ms).filter(|it| *it > 0).unwrap_or(session_ms),

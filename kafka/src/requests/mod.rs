@@ -43,7 +43,8 @@ use kafka_protocol::messages::{ApiKey, RequestHeader};
 use kafka_protocol::protocol::StrBytes;
 use loglog_ingress::rights::Rights;
 
-use self::call::{Answer, Call};
+pub(crate) use self::call::Answer;
+use self::call::Call;
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::limits::COMMAND_BYTES_MAX;
@@ -127,7 +128,7 @@ impl<'a> Begun<'a> {
 
 pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'_>, Close> {
     if session.is_login_bare() {
-        return login::bare(session, &frame).await.map(Begun::answered);
+        return Box::pin(login::bare(session, &frame)).await.map(Begun::answered);
     }
     let mut call = read_header(session, &mut frame)?;
     let Some((_, name, versions)) = OFFERED.iter().find(|it| it.0 == call.key) else {
@@ -146,9 +147,11 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
             let (first, last) = (versions.start(), versions.end());
             return Err(call.close(format!("only versions {first} to {last} are supported")));
         }
-        ApiKey::SaslHandshake => return login::handshake(&call, &frame).await.map(Begun::answered),
+        ApiKey::SaslHandshake => {
+            return Box::pin(login::handshake(&call, &frame)).await.map(Begun::answered);
+        }
         ApiKey::SaslAuthenticate => {
-            return login::authenticate(&call, &frame).await.map(Begun::answered);
+            return Box::pin(login::authenticate(&call, &frame)).await.map(Begun::answered);
         }
         _ => {}
     }
@@ -182,8 +185,10 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
     let (header, _) = header.map_err(|why| {
         Close::because(format!("the header of request {number} is not Kafka's: {why}"))
     })?;
-    let client: String =
-        header.client_id.unwrap_or_default().chars().take(CLIENT_CHARS_MAX).collect();
+    let mut client = header.client_id.unwrap_or_default();
+    if client.len() > CLIENT_CHARS_MAX {
+        client = client.chars().take(CLIENT_CHARS_MAX).collect::<String>().into();
+    }
     let key = key.ok_or_else(|| {
         Close::because(format!("request {number} of client '{client}' is not known"))
     })?;

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kafka_protocol::messages::produce_response::*;
-use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
+use kafka_protocol::messages::{ProduceRequest, ProduceResponse, TopicName};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use loglog_platform::clock::unix_ms;
 use tokio::time::{Instant, timeout_at};
+use uuid::Uuid;
 
 use super::topic_ids::resolve;
-use super::{Answer, Begun, Call, check_not_moved, each_of, why};
-use crate::command::{ByTopic, Command, Produced, Summary};
+use super::{Answer, Begun, Call, check_not_moved, why};
+use crate::command::{Produced, Summary};
 use crate::error::{Code, Refusal, Verdict, require};
-use crate::gateway::{Gateway, Submitted, timed_out};
+use crate::gateway::{Gateway, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
 use crate::records::{self, Batch, Inspected};
+use crate::rounds::{self, Draft, Joined, Terms};
 use crate::session::{Close, Session};
 use crate::timers::duration;
 
@@ -50,28 +52,22 @@ struct Admitted {
     append_time: Option<i64>,
 }
 
-/// The batches of one entry.
-#[derive(Default)]
-struct Draft {
-    batches: Vec<Produced>,
-    data: Vec<Bytes>,
-    bytes: usize,
-}
+/// Each topic, and its partitions by their indexes.
+type Parts = Vec<(TopicName, Uuid, Vec<(i32, Part)>)>;
 
-/// An entry, and the number of its batches.
-type Sent<'a> = (Verdict<Submitted<'a>>, usize);
+/// A draft in its round, and the number of its batches.
+type Sent = (Verdict<Joined>, usize);
 
 pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
     let began = Instant::now();
     let (mut request, permit) = call.decode::<ProduceRequest>(&body).await?;
     resolve(&call, &mut request.topic_data, |it| (it.topic_id, &mut it.name)).await;
-    let uuids: Vec<_> = request.topic_data.iter().map(|it| it.topic_id).collect();
-    let (acks, mut parts) = (request.acks, ByTopic::new());
+    let (acks, mut parts) = (request.acks, Parts::with_capacity(request.topic_data.len()));
     // A producer that gets no answers would not repeat its request.
     let timeout_ms = if acks == 0 { i32::MAX } else { request.timeout_ms };
     let until = began + duration(timeout_ms).max(TIMEOUT_MIN);
     for topic in request.topic_data {
-        let mut partitions = Vec::new();
+        let mut partitions = Vec::with_capacity(topic.partition_data.len());
         for partition in topic.partition_data {
             let bytes = partition.records.unwrap_or_default();
             let inspected = inspect(&call, acks, &topic.name, bytes.clone()).await;
@@ -80,7 +76,7 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
                 Part { bytes, inspected, admitted: Ok(Admitted::default()) },
             ));
         }
-        parts.push((topic.name.to_string(), partitions));
+        parts.push((topic.name, topic.topic_id, partitions));
     }
     let room = wait_for_room(&call.session.gateway, until).await;
     // The next batch might find room, and get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka would then
@@ -94,16 +90,17 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         let _permit = permit;
         let mut offsets = Vec::new();
         for (submitted, count) in sent {
-            let outcome = timeout_at(until, async { submitted?.outcome().await }).await;
-            let next = each_of(outcome.unwrap_or_else(|_| Err(timed_out())));
-            offsets.extend(std::iter::repeat_with(next).take(count));
+            match async { submitted?.offsets().await }.await {
+                Ok(each) if offsets.is_empty() => offsets = each,
+                Ok(each) => offsets.extend(each),
+                Err(refusal) => offsets.extend(std::iter::repeat_n(Err(refusal), count)),
+            }
         }
         call.session.service.metrics.produce_seconds.observe(began.elapsed().as_secs_f64());
         // A closed connection makes the client look for another gateway.
         let is_in_doubt =
             offsets.iter().any(|it| it.as_ref().is_err_and(|it| it.code == Code::RequestTimedOut));
-        let mut response = respond(&call, parts, offsets);
-        response.responses.iter_mut().zip(uuids).for_each(|(topic, uuid)| topic.topic_id = uuid);
+        let response = respond(&call, parts, offsets);
         if acks != 0 {
             let answer = call.answer(&response)?;
             let is_last = answer.is_last || is_in_doubt || has_waited_in_vain;
@@ -189,10 +186,10 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
 
 /// Refuses all partitions or none. kafkajs repeats the whole request after a refusal, and shares
 /// its records out anew, which would double those that were taken.
-fn check_served(session: &Session, parts: &ByTopic<Part>) -> Verdict {
+fn check_served(session: &Session, parts: &Parts) -> Verdict {
     session.admit()?;
     let (gateway, replica) = (&session.gateway, session.gateway.replica());
-    for (topic, partitions) in parts {
+    for (topic, _, partitions) in parts {
         for (index, _) in partitions {
             check_not_moved(gateway, &replica, session.began_at, topic, *index)?;
         }
@@ -213,12 +210,12 @@ async fn draft(
     call: &Call<'_>,
     acks: i16,
     (room, until): (Verdict, Instant),
-    parts: &mut ByTopic<Part>,
+    parts: &mut Parts,
 ) -> Vec<Draft> {
     let (session, gateway) = (call.session, &call.session.gateway);
     let serves = if acks == 0 { room } else { check_served(session, parts).and(room) };
     let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
-    for (topic, partitions) in parts {
+    for (topic, _, partitions) in parts {
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
             let Ok(batch) = &part.inspected else { continue };
@@ -229,7 +226,7 @@ async fn draft(
             };
             part.admitted = admit();
             if part.admitted.is_err() && serves.is_ok() && fresh.is_none() {
-                let caught_up = timeout_at(until, gateway.catch_up()).await;
+                let caught_up = Box::pin(timeout_at(until, gateway.catch_up())).await;
                 fresh = Some(caught_up.unwrap_or_else(|_| Err(timed_out())));
                 part.admitted = admit();
             }
@@ -255,7 +252,7 @@ async fn draft(
             };
             draft.bytes += size;
             draft.batches.push(Produced {
-                topic: topic.clone(),
+                topic: topic.to_string(),
                 partition: *index,
                 batch: summary,
             });
@@ -265,32 +262,30 @@ async fn draft(
     drafts
 }
 
-/// Gives the entries their places in the pipeline. None follows one that was refused.
-async fn submit<'a>(
-    call: &Call<'a>,
-    acks: i16,
-    until: Instant,
-    drafts: Vec<Draft>,
-) -> Vec<Sent<'a>> {
-    let (session, mut sent) = (call.session, Vec::<Sent<'a>>::new());
-    for Draft { batches, data, .. } in drafts {
-        let count = batches.len();
-        let command = Command::Produce { batches, adds: call.version >= ADDS_PARTITIONS };
+/// Gives the entries their places in the round. None follows one that was refused.
+async fn submit(call: &Call<'_>, acks: i16, until: Instant, drafts: Vec<Draft>) -> Vec<Sent> {
+    let (session, mut sent) = (call.session, Vec::<Sent>::with_capacity(drafts.len()));
+    for draft in drafts {
+        let count = draft.batches.len();
+        // It means nothing to other batches, so old and new clients can share an entry.
+        let adds = call.version >= ADDS_PARTITIONS
+            && draft.batches.iter().any(|it| it.batch.is_transactional);
         let submitting = async {
             if let Some((Err(refusal), _)) = sent.last() {
                 return Err(refusal.clone());
             }
             // Without answers nothing is repeated, so such a batch is never late.
             let tenure = if acks == 0 { None } else { session.admit()? };
-            session.gateway.begin(tenure, &command, &data).await
+            rounds::join(&session.gateway, session.thread, Terms { tenure, adds }, draft, until)
+                .await
         };
-        let submitted = timeout_at(until, submitting).await.unwrap_or_else(|_| Err(timed_out()));
+        let submitted = submitting.await;
         sent.push((submitted, count));
     }
     sent
 }
 
-fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) -> ProduceResponse {
+fn respond(call: &Call<'_>, parts: Parts, offsets: Vec<Verdict<i64>>) -> ProduceResponse {
     let (mut offsets, mut namable) = (offsets.into_iter(), records::KEYLESS_NAMED_MAX);
     let mut next = || offsets.next().expect("each admitted batch has a verdict");
     let mut respond = |topic: &str, index, part: Part| {
@@ -321,12 +316,13 @@ fn respond(call: &Call<'_>, parts: ByTopic<Part>, offsets: Vec<Verdict<i64>>) ->
                 .map_or(-1, |(_, bounds)| bounds.start),
         })
     };
-    let topics = parts.into_iter().map(|(name, parts)| {
+    let topics = parts.into_iter().map(|(name, uuid, parts)| {
         let partitions =
             parts.into_iter().map(|(index, part)| respond(&name, index, part)).collect();
         message!(TopicProduceResponse {
             partition_responses: partitions,
-            name: super::text(&name).into()
+            name: name,
+            topic_id: uuid
         })
     });
     message!(ProduceResponse { responses: topics.collect() })

@@ -48,7 +48,7 @@ pub(super) async fn resolve<T>(
     for (uuid, name) in topics.iter_mut().map(fields).filter(|_| are_used(call.key, call.version)) {
         let mut found = name_of(call, uuid);
         if found.is_none() && !std::mem::replace(&mut is_fresh, true) {
-            call.is_stale.store(call.session.gateway.catch_up().await.is_err(), Relaxed);
+            call.is_stale.store(Box::pin(call.session.gateway.catch_up()).await.is_err(), Relaxed);
             found = name_of(call, uuid);
         }
         *name = found.unwrap_or_default();

@@ -84,7 +84,7 @@ impl Rig {
         let presence = Presence::new(1, commands::address());
         let options = crate::Options { cleaner_unit: Some(UNIT), ..Default::default() };
         let (gateway, inboxes) =
-            Gateway::new(log.as_service(), logger, presence, store, replica, &options);
+            Gateway::new(log.as_service(), logger, presence, (store, replica), &options, 1);
         let (mut tasks, running) = (JoinSet::new(), Arc::clone(&gateway).run(inboxes));
         tasks.spawn(async { panic!("{}", running.await) });
         tasks.spawn(Arc::clone(&gateway.progress).run());

@@ -92,6 +92,8 @@ impl Served {
                 data,
                 access: Some(access),
                 group_delay: Duration::ZERO,
+                // Tests with real processes have one thread on a small machine.
+                threads: if options.threads == 0 { 2 } else { options.threads },
                 ..options
             };
             let server = Server::new(client, options, logger).unwrap();
