@@ -19,6 +19,8 @@ use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep, sleep};
 
+use crate::LastEntry;
+
 /// Bytes of the log that are applied in one step: its first request waits for its last.
 const STEP_BYTES: Length = Length::new(256 << 10);
 /// Own entries are kept up to so far ahead of the feed. One that lags reads them later.
@@ -75,11 +77,11 @@ pub struct Feed {
 }
 
 /// What a feed reads for.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 enum Purpose {
     Follow,
-    /// It begins with the last entry, and has not returned that yet.
-    Resume,
+    /// It begins with this entry, which the feed has returned before.
+    Resume(LastEntry),
     /// It reads up to the own entry at this offset, and that entry.
     Bridge(Offset),
 }
@@ -177,7 +179,7 @@ impl Feed {
             // The log may have been put back from a copy meanwhile, so it must show `last` again.
             (Some(last), _) => {
                 from = last.offset;
-                Purpose::Resume
+                Purpose::Resume(LastEntry { offset: last.offset, end: last.end, term: last.term })
             }
             (None, _) => Purpose::Follow,
         };
@@ -195,20 +197,18 @@ impl Feed {
         };
         let purpose = std::mem::replace(&mut self.purpose, Purpose::Follow);
         let mut entries = match (purpose, read) {
-            (Purpose::Resume, Err(Error::Trimmed { .. })) => {
+            (Purpose::Resume(_), Err(Error::Trimmed { .. })) => {
                 self.follow = Some(self.log.follow(self.at).fuse());
                 return Ok(None);
             }
-            (Purpose::Resume, Err(Error::NotAnEntry { .. })) => {
+            (Purpose::Resume(_), Err(Error::NotAnEntry { .. })) => {
                 Err(Error::OtherHistory { offset: self.at })
             }
             (_, read) => read,
         }?;
-        let is_other = |it: &Entry| {
-            let last = self.last.as_ref().filter(|last| last.offset == it.offset);
-            last.is_some_and(|last| (last.end, last.term) != (it.end, it.term))
-        };
-        if entries.iter().any(is_other) {
+        if let Purpose::Resume(LastEntry { offset, end, term }) = purpose
+            && entries.first().is_none_or(|it| (it.offset, it.end, it.term) != (offset, end, term))
+        {
             return Err(Error::OtherHistory { offset: self.at });
         }
         if let Purpose::Bridge(own_at) = purpose {

@@ -69,16 +69,14 @@ impl Joined {
     }
 }
 
-/// Adds `draft` to the round of `thread`, which must be the caller's. It waits only for space. Neither that
-/// nor the wait for its offsets lasts beyond `until`.
-pub(crate) async fn join(
-    gateway: &Arc<Gateway>,
-    thread: usize,
+/// Adds `draft` to the round of `thread`, which must be the caller's. The wait for its offsets ends
+/// at `until`.
+pub(crate) fn join(
+    (gateway, thread): (&Arc<Gateway>, usize),
     terms: Terms,
-    mut draft: Draft,
+    (mut draft, space): (Draft, Space),
     until: Instant,
-) -> Verdict<Joined> {
-    let space = gateway.take_space(draft.bytes, until).await?;
+) -> Joined {
     let (tell, joined) = oneshot::channel();
     let waiter = Waiter { tell: Some(tell), batches: draft.batches.len(), until };
     let entries = &mut *gateway.rounds[thread].0.lock();
@@ -95,7 +93,7 @@ pub(crate) async fn join(
         }
         _ => entries.push(Shared { terms, draft, space, waiters: vec![waiter] }),
     }
-    Ok(Joined(joined))
+    Joined(joined)
 }
 
 async fn close(gateway: Arc<Gateway>, thread: usize) {

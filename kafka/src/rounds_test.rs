@@ -28,7 +28,9 @@ async fn join(rig: &Rig, tenure: Option<Tenure>, partitions: &[i32], wait: Durat
     let draft =
         Draft { batches: batches.collect(), data: vec![bytes; partitions.len()], bytes: 999 };
     let terms = Terms { tenure, adds: false };
-    rounds::join(&rig.gateway, 0, terms, draft, Instant::now() + wait).await.unwrap()
+    let until = Instant::now() + wait;
+    let space = rig.gateway.take_space(draft.bytes, until).await.unwrap();
+    rounds::join((&rig.gateway, 0), terms, (draft, space), until)
 }
 
 async fn offsets(joined: Joined) -> Result<Vec<Result<i64, Code>>, Code> {

@@ -83,6 +83,23 @@ fn after_a_stall_only_transactions_keep_their_time() {
 }
 
 #[test]
+fn transactions_that_begin_in_one_entry_keep_their_own_timeouts() {
+    let (mut machine, timers, start) = (Machine::new(), Timers::default(), Instant::now());
+    let [short, long] = [("a", 10_000), ("b", 3_600_000)].map(|(name, timeout_ms)| {
+        let name = Some(name.to_owned());
+        machine.producer(Command::InitProducer { name, timeout_ms, current: None }).unwrap()
+    });
+    let batches = [short, long].into_iter().flat_map(|producer| match write(producer, 0, true) {
+        Command::Produce { batches, .. } => batches,
+        _ => unreachable!(),
+    });
+    let began_at = machine.all([Command::Produce { batches: batches.collect(), adds: true }]);
+    let due = |seconds| timers.due(&machine.state, 1, start + Duration::from_secs(seconds));
+    assert_eq!(due(0), []);
+    assert_eq!(due(11), [Command::TimeOut { producer: short.id, began_at }]);
+}
+
+#[test]
 fn the_clock_never_calls_an_entry_older_than_it_is_and_keeps_few_rows() {
     let mut machine = Machine { at: 10_000, ..Machine::default() };
     let mark = |hour| alive(1, Some(TimeMark { offset: hour, unix_ms: hour * HOUR_MS }));

@@ -30,7 +30,8 @@ enum Key {
     Session(u64),
     Round(u64),
     Arrival(u64),
-    Transaction(u64),
+    /// With its producer, since several can begin in one entry.
+    Transaction(i64, u64),
 }
 
 #[derive(Clone, Copy)]
@@ -101,7 +102,7 @@ impl Timers {
             }
         }
         for (producer, holder, began_at) in state.transactions.all_open() {
-            if look.has_passed(Key::Transaction(began_at), duration(holder.timeout_ms))
+            if look.has_passed(Key::Transaction(producer, began_at), duration(holder.timeout_ms))
                 && state.brokers.coordinates(id, &holder.name)
             {
                 look.due.push(Command::TimeOut { producer, began_at });
@@ -123,7 +124,7 @@ impl Timers {
 
     /// Transactions keep their time, since an open one holds up readers.
     pub(crate) fn forgive_silence(&self) {
-        self.began.lock().retain(|key, _| matches!(key, Key::Transaction(_)));
+        self.began.lock().retain(|key, _| matches!(key, Key::Transaction(..)));
     }
 }
 

@@ -1,5 +1,5 @@
-//! The actor that keeps a part running. Each run has a new thread and a new runtime, so that no
-//! task of a failed run outlives it.
+//! The actor that keeps a part running. Each run has a new thread and a new runtime, whose tasks
+//! end with a run that fails.
 
 use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -58,7 +58,12 @@ pub fn java(folder: &Path) -> Command {
 
 /// Prepares the folders of brokers that are controllers, too, and returns their commands. Unlike the
 /// other systems, Kafka syncs only the topics that ask for it.
-pub fn kafka(cluster: &mut Cluster, folder: &Path, nodes: usize) -> Result<Vec<Command>, String> {
+pub fn kafka(
+    cluster: &mut Cluster,
+    folder: &Path,
+    nodes: usize,
+    more: &[String],
+) -> Result<Vec<Command>, String> {
     /// As in Kafka's own start script.
     const OPTIONS: &str = "-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 \
         -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15";
@@ -80,7 +85,8 @@ pub fn kafka(cluster: &mut Cluster, folder: &Path, nodes: usize) -> Result<Vec<C
              log.initial.task.delay.ms=500\n",
             data.display()
         );
-        std::fs::write(&file, settings).map_err(|error| format!("{}: {error}", file.display()))?;
+        std::fs::write(&file, settings + &more.join("\n"))
+            .map_err(|error| format!("{}: {error}", file.display()))?;
         let mut formatting = java(folder);
         formatting.args([
             "kafka.tools.StorageTool",

@@ -41,12 +41,14 @@ impl Recent {
         while payloads.pop_front_if(|(at, _)| *at + LOG_BYTES_MAX < entry.end.get()).is_some() {}
     }
 
+    /// A copy, since a slice would keep its whole entry for a reader who pays only for `range`.
     fn get(&self, range: Range<u64>) -> Option<Bytes> {
-        let payloads = &self.0.lock().payloads;
-        let last = payloads.partition_point(|(at, _)| *at <= range.start).checked_sub(1)?;
-        let (at, payload) = &payloads[last];
-        let index = |offset: u64| usize::try_from(offset.checked_sub(*at)?).ok();
-        Some(payload.slice_ref(payload.get(index(range.start)?..index(range.end)?)?))
+        let (at, payload) = {
+            let payloads = &self.0.lock().payloads;
+            payloads[payloads.partition_point(|(at, _)| *at <= range.start).checked_sub(1)?].clone()
+        };
+        let index = |offset: u64| usize::try_from(offset.checked_sub(at)?).ok();
+        payload.get(index(range.start)?..index(range.end)?).map(Bytes::copy_from_slice)
     }
 
     /// The rows of a block, if its entry is here.

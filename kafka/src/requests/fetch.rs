@@ -30,6 +30,9 @@ use crate::timers::duration;
 use crate::{log_reads, replays};
 
 pub(super) const READ_COMMITTED: i8 = 1;
+/// Clients give their partitions turns. With more than one answer can serve, a block that is read
+/// ahead would leave the cache before its turn.
+const READ_AHEAD_PARTITIONS_MAX: usize = 4;
 
 /// The batches for each partition of a request, in its order.
 #[derive(Default)]
@@ -322,9 +325,6 @@ impl Unread {
         if has_aborts || !self.blocks.iter().all(replays::is_suited) {
             return Ok((Vec::new(), self.read_rows(session).await?));
         }
-        if let Some(next) = self.next.clone().filter(replays::is_suited) {
-            replays::read_ahead(session, next);
-        }
         let limit = (self.bytes_max, self.is_first);
         Ok((replays::read(session.asker(), &self.blocks, &self.offsets, limit).await?, Vec::new()))
     }
@@ -353,6 +353,12 @@ impl Unread {
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.
 async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec<Verdict<Fetched>> {
     let has_aborts = |at: usize| partitions[at].as_ref().is_ok_and(|it| !it.aborts.is_empty());
+    if partitions.len() <= READ_AHEAD_PARTITIONS_MAX {
+        let next = unread.iter().filter(|it| !has_aborts(it.partition)).flat_map(|it| &it.next);
+        next.filter(|it| replays::is_suited(it))
+            .cloned()
+            .for_each(|block| replays::read_ahead(call.session, block));
+    }
     let reading = join_all(unread.iter().map(|it| it.read(call.session, has_aborts(it.partition))));
     for (unread, read) in unread.iter().zip(reading.await) {
         match (&mut partitions[unread.partition], read) {

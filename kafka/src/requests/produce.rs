@@ -274,10 +274,12 @@ async fn submit(call: &Call<'_>, acks: i16, until: Instant, drafts: Vec<Draft>) 
             if let Some((Err(refusal), _)) = sent.last() {
                 return Err(refusal.clone());
             }
+            // First, since the pipeline may give up the batches before it during this wait.
+            let space = session.gateway.take_space(draft.bytes, until).await?;
             // Without answers nothing is repeated, so such a batch is never late.
             let tenure = if acks == 0 { None } else { session.admit()? };
-            rounds::join(&session.gateway, session.thread, Terms { tenure, adds }, draft, until)
-                .await
+            let round = (&session.gateway, session.thread);
+            Ok(rounds::join(round, Terms { tenure, adds }, (draft, space), until))
         };
         let submitted = submitting.await;
         sent.push((submitted, count));

@@ -99,6 +99,10 @@ struct Args {
     #[arg(long, value_name = "DIR", env = "LOGLOG_KAFKA", default_value = "target/kafka")]
     kafka: PathBuf,
 
+    /// A setting for every broker of Kafka.
+    #[arg(long, value_name = "KEY=VALUE")]
+    kafka_set: Vec<String>,
+
     /// How long Kafka gets loads before it is measured, so that its JVM has compiled them.
     #[arg(long, value_name = "TIME", default_value = "40s", value_parser = duration)]
     kafka_warmup: Duration,
@@ -183,6 +187,7 @@ fn run(args: &Args) -> Result<()> {
             "warmup_s": args.warmup.as_secs_f64(),
             "depth": args.depth,
             "settings": args.set,
+            "kafka_settings": args.kafka_set,
             "cores": std::thread::available_parallelism()?,
             "versions": versions,
             "tables": tables,

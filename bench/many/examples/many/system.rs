@@ -62,7 +62,7 @@ impl System {
             Kind::LogLog => launch::loglog(&mut cluster, &program, nodes, &args.set)?,
             Kind::Gateway => launch::gateways(&mut cluster, &program, nodes, &args.set)?,
             Kind::Kafka => {
-                let commands = launch::kafka(&mut cluster, &args.kafka, nodes)?;
+                let commands = launch::kafka(&mut cluster, &args.kafka, nodes, &args.kafka_set)?;
                 began = Instant::now();
                 commands.into_iter().try_for_each(|mut it| cluster.start(&mut it))?;
             }

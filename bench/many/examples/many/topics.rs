@@ -100,7 +100,7 @@ pub(crate) fn beside_native(args: &Args, round: usize, table: &mut Table) -> Res
     Ok(())
 }
 
-/// Starts both systems, and gives each the same time to warm up, which a JVM needs.
+/// Starts both systems, and warms them up. LogLog has no JVM, and needs a tenth of the time.
 pub(crate) fn warm_pair(args: &Args, nodes: usize) -> Result<[System; 2]> {
     let start = |kind| -> Result<System> {
         let system = System::start(args, kind, nodes)?;
