@@ -173,7 +173,6 @@ async fn read_requests<'a>(
     let (login_by, mut is_known) = (Instant::now() + HANDSHAKE_TIMEOUT, false);
     loop {
         until(queue, |it| it.requests.len() < IN_FLIGHT_MAX).await;
-        // A caller that is no longer known loses the connection with its next request.
         is_known = is_known || session.caller().is_some();
         // It reads on while a request runs, and so notices if the client hangs up.
         let (frame, permit) = match is_known {
@@ -185,6 +184,8 @@ async fn read_requests<'a>(
         };
         until(queue, |it| !it.is_held).await;
         let begun = requests::begin(session, frame).await?;
+        // A Produce has just checked its caller. A login or ApiVersions has not.
+        is_known = !begun.runs_alone;
         let queue = &mut *queue.lock();
         queue.is_held = begun.runs_alone;
         queue.requests.push_back(Queued { begun, permit });
