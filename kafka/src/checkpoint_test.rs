@@ -92,3 +92,21 @@ async fn no_topics_trimmed_is_refused_while_the_cursor_or_a_store_exists() {
     assert_eq!(build(true).await.unwrap(), log.ends().await.unwrap().start);
     assert!(matches!(build(true).await, Err(GatewayError::CheckpointsLost { .. })));
 }
+
+#[tokio::test]
+async fn apply_goes_on_while_a_snapshot_is_written_and_adds_nothing_to_it() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let at = rig.submit(create("before", 1, "")).await.at;
+    let blocked = rig.gateway.store.block_writes();
+    let (snapshot, ()) = tokio::join!(biased; rig.gateway.snapshot(), async {
+        rig.submit(create("after", 1, "")).await;
+        drop(blocked);
+    });
+    let snapshot = snapshot.unwrap();
+    let topics = crate::replica::Replica::load(&snapshot.view).unwrap().state.topics;
+    assert_eq!(
+        (snapshot.at, topics.get("before").is_ok(), topics.get("after").is_ok()),
+        (at, true, false)
+    );
+}

@@ -15,12 +15,12 @@ use loglog_proto::marks::millis;
 use parking_lot::{Mutex, MutexGuard};
 use redb::Durability;
 use slog::Logger;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::cleaning::is_sound;
 use crate::command::{Command, Tenure, TimeMark};
-use crate::error::{Code, GatewayError, Refusal, Verdict, require};
+use crate::error::{Code, GatewayError, Refusal, Verdict};
 use crate::options::Options;
 use crate::presence::Presence;
 use crate::replays::Replays;
@@ -73,7 +73,7 @@ pub(crate) struct Gateway {
     has_missed_log: AtomicBool,
     replica: Mutex<Replica>,
     /// No other task applies an entry while this is locked.
-    applying: tokio::sync::Mutex<()>,
+    applying: Arc<tokio::sync::Mutex<()>>,
     /// Locked during a save. False after one has failed, since a later one would lack its changes.
     can_save: Mutex<bool>,
     save_is_due: Notify,
@@ -173,7 +173,7 @@ impl Gateway {
             kept_bytes: AtomicU64::new(0),
             trouble: Mutex::default(),
             replica: Mutex::new(replica),
-            applying: ().into(),
+            applying: Arc::default(),
             can_save: Mutex::new(true),
             save_is_due: Notify::new(),
             in_flight: in_flight.0,
@@ -359,7 +359,7 @@ impl Gateway {
         let mut feed = Feed::new(self.log.clone(), own, self.progress.applied());
         loop {
             let entries = feed.next().await?;
-            let applying = self.applying.lock().await;
+            let _applying = self.applying.lock().await;
             for entry in entries {
                 let (offset, end, term, time) = (entry.offset, entry.end, entry.term, entry.time);
                 self.cleaner.note(&entry);
@@ -371,7 +371,7 @@ impl Gateway {
                 let request = self.apply(LastEntry { offset, end, term }, Content::of(&entry))?;
                 let mark = self.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
                 if let Some((_, waiter)) = mark
-                    && let Ok(snapshot) = self.snapshot_while(&applying).await
+                    && let Ok(snapshot) = self.snapshot_while(None).await
                 {
                     drop(waiter.send(snapshot));
                 }
@@ -414,20 +414,31 @@ impl Gateway {
 
     /// Afterwards the store has all that was applied before this call.
     pub(crate) async fn save(self: &Arc<Self>, durability: Durability) -> Verdict {
-        let is_saved = self.with_store(move |gateway| {
+        self.save_and_look(durability, None, |_| Ok(())).await
+    }
+
+    /// `applying` is released once the changes are taken, and `look` sees no later save.
+    async fn save_and_look<T: Send + 'static>(
+        self: &Arc<Self>,
+        durability: Durability,
+        applying: Option<OwnedMutexGuard<()>>,
+        look: fn(&Store) -> StoreResult<T>,
+    ) -> Verdict<T> {
+        let seen = self.with_store(move |gateway| {
             let mut can_save = gateway.can_save.lock();
-            if std::mem::take(&mut *can_save) {
-                let changes = gateway.replica().take_changes();
-                if !changes.state.is_empty() || matches!(durability, Durability::Immediate) {
-                    gateway.store.write(&changes, durability)?;
-                    gateway.replica().note_saved(&changes);
-                }
-                *can_save = true;
+            if !std::mem::take(&mut *can_save) {
+                return Ok(None);
             }
-            Ok(*can_save)
+            let changes = gateway.replica().take_changes();
+            drop(applying);
+            if !changes.state.is_empty() || matches!(durability, Durability::Immediate) {
+                gateway.store.write(&changes, durability)?;
+                gateway.replica().note_saved(&changes);
+            }
+            *can_save = true;
+            look(&gateway.store).map(Some)
         });
-        require!(is_saved.await?, KafkaStorageError);
-        Ok(())
+        Ok(seen.await?.ok_or(Code::KafkaStorageError)?)
     }
 
     async fn keep_saving(self: &Arc<Self>) -> Infallible {
@@ -450,21 +461,25 @@ impl Gateway {
         self.applying.lock().await
     }
 
+    /// Apply goes on while the store is written, which takes seconds with many loose rows.
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Verdict<Snapshot> {
-        self.snapshot_while(&self.applying.lock().await).await
+        self.snapshot_while(Some(Arc::clone(&self.applying).lock_owned().await)).await
     }
 
+    /// Without `applying`, the caller keeps that lock itself.
     async fn snapshot_while(
         self: &Arc<Self>,
-        _applying: &tokio::sync::MutexGuard<'_, ()>,
+        applying: Option<OwnedMutexGuard<()>>,
     ) -> Verdict<Snapshot> {
         let end = self.progress.applied();
-        self.save(Durability::None).await?;
-        let view = self.with_store(|gateway| gateway.store.view()).await?;
-        let replica = self.replica();
-        let partitions = replica.state.topics.partitions().iter();
-        let kept = partitions.filter(|(_, it)| it.is_kept && replica.state.version() == 1);
-        let at = replica.last_entry().map_or(0, |last| last.offset.get());
-        Ok(Snapshot { view, at, end, kept: kept.map(|(id, it)| (*id, it.start)).collect() })
+        let (at, kept) = {
+            let replica = self.replica();
+            let partitions = replica.state.topics.partitions().iter();
+            let kept = partitions.filter(|(_, it)| it.is_kept && replica.state.version() == 1);
+            let at = replica.last_entry().map_or(0, |last| last.offset.get());
+            (at, kept.map(|(id, it)| (*id, it.start)).collect())
+        };
+        let view = self.save_and_look(Durability::None, applying, Store::view).await?;
+        Ok(Snapshot { view, at, end, kept })
     }
 }

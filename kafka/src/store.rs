@@ -90,6 +90,11 @@ impl Store {
         Ok(Self(database))
     }
 
+    #[cfg(test)]
+    pub(crate) fn block_writes(&self) -> redb::WriteTransaction {
+        self.0.begin_write().unwrap()
+    }
+
     pub(crate) fn view(&self) -> StoreResult<View> {
         let transaction = self.0.begin_read()?;
         Ok(View { batches: BATCHES.read(&transaction)?, transaction })
