@@ -8,7 +8,7 @@ use crate::kafka::Topic;
 use crate::parts::in_turns;
 use crate::system::{Kind, System};
 use crate::table::Table;
-use crate::topics::{SYNCING, warm_pair};
+use crate::topics::{SYNCING, delete, warm_pair};
 use crate::{Args, Result, check_signals};
 
 const PARTITIONS: usize = 12;
@@ -53,7 +53,7 @@ fn measure(
     // Its last column leaves out the time for joining the group.
     let consumed = tool("ConsumerPerformance", &format!("--num-records {RECORDS}"))?;
     let java = run(args, &format!("Timings {broker} {} {TRIPS}", topic.name))?;
-    topic.delete().and_then(|()| system.settle())?;
+    delete(topic, system)?;
     Ok([
         ("ProducerPerformance, records/s", produced),
         ("ConsumerPerformance, records/s", number_after(&consumed, ", ")?),

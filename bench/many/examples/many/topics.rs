@@ -40,6 +40,13 @@ fn produce(args: &Args, system: &System, topic: &Topic, load: Load) -> Result<Fi
     system.produce(&Args { depth: load.1, ..args.clone() }, topic, load.0, load.2)
 }
 
+/// Both systems free the space within a second, for which the next load must not pay.
+pub(crate) fn delete(topic: Topic, system: &System) -> Result<()> {
+    topic.delete()?;
+    std::thread::sleep(Duration::from_secs(1));
+    system.settle()
+}
+
 /// Writes what a replay reads.
 fn fill(mut writers: Client<impl Session>) -> Result<()> {
     let mut written = 0;
@@ -128,7 +135,7 @@ pub(crate) fn beside_kafka(args: &Args, table: &mut Table) -> Result<()> {
                 let topic = Topic::create(system.clients(), partitions, settings)?;
                 let each = loads.iter().map(|it| Ok(produce(args, system, &topic, *it)?.rate));
                 let rates = each.collect::<Result<_>>()?;
-                topic.delete().and_then(|()| system.settle()).map(|()| rates)
+                delete(topic, system).map(|()| rates)
             };
             let filled = [filled_topic(ours, partitions)?, filled_topic(theirs, partitions)?];
             // The JVM compiles its code for reading.

@@ -9,7 +9,8 @@ use super::wire::*;
 use crate::Result;
 use crate::client::{Client, Session, dial};
 
-/// It must have only one request in flight. Its limits are the defaults of Kafka's clients.
+/// It must have only one request in flight. Its limits are the defaults of Kafka's clients, but
+/// answers have at most the gateway's 4 MiB, or only Kafka would pay for a growing buffer here.
 pub(crate) struct Consumer {
     topic: String,
     /// Each partition, with its next offset.
@@ -55,7 +56,7 @@ impl Session for Consumer {
             out.put_i32(-1); // Not a replica.
             out.put_u32(500); // fetch.max.wait.ms
             out.put_u32(1); // fetch.min.bytes
-            out.put_u32(50 << 20); // fetch.max.bytes
+            out.put_u32(4 << 20); // fetch.max.bytes
             out.put_u8(1); // read_committed, as in librdkafka.
             put_count(out, 1);
             put_text(out, &self.topic);
