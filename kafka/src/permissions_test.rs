@@ -12,8 +12,10 @@ use crate::error::Code::{
     TransactionalIdAuthorizationFailed as Transaction,
 };
 use crate::testing::scene::{Scene, offered};
-use crate::testing::served::{Served, answer};
-use crate::testing::wire::{Connection, batch, decode, errors, make, record, records, text};
+use crate::testing::served::{Served, answer, until};
+use crate::testing::wire::{
+    Connection, batch, decode, encode, errors, make, record, records, text,
+};
 
 fn codes(response: &impl std::fmt::Debug) -> Vec<i16> {
     errors(&format!("{response:?}"))
@@ -250,4 +252,16 @@ fn acls_are_listed_by_kafkas_filters_and_only_a_manager_sees_those_of_others() {
     assert_eq!(found(2, "own-bills", Some("User:limited")), ["own"]);
     assert_eq!([found(4, "own", None), found(1, "own", None)], [["own"]; 2]);
     assert!(found(3, "own", None).is_empty() && found(4, "own-bills", None).is_empty());
+}
+
+#[test]
+fn a_removed_client_sends_no_large_frame_behind_a_request_that_needs_no_login() {
+    let served = Served::start();
+    let (mut client, gate) = (served.connect("all"), &served.service.port.gate);
+    client.ask(12, &MetadataRequest::default());
+    std::fs::write(gate.access_path().unwrap(), "").unwrap();
+    until("the client is removed", || gate.access_file().unwrap().of("all").is_none());
+    client.ask(0, &ApiVersionsRequest::default());
+    let large = ApiVersionsRequest::default().with_client_software_name(text(&"x".repeat(9000)));
+    assert!(client.exchange(&encode(3, &large)).is_err());
 }
