@@ -18,6 +18,7 @@ pub mod reporting;
 pub mod rows;
 pub mod runner;
 mod threads;
+pub mod topics;
 mod waiters;
 
 pub use access::{Gate, Secret, bearer_token};

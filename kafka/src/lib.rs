@@ -17,6 +17,7 @@ mod audit;
 mod checkpoint;
 mod cleaning;
 mod command;
+mod committed;
 mod compaction;
 mod connection;
 mod console;
@@ -53,6 +54,7 @@ mod store;
 mod timers;
 mod timing;
 mod upgrade;
+mod web;
 
 pub use error::GatewayError;
 pub use options::{Address, Listener, Options};

@@ -43,10 +43,12 @@ pub(crate) async fn load(asker: Asker<'_>, mut rows: Vec<&mut Row>) -> Verdict {
 }
 
 pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row]>> {
-    if let Some(rows) = asker.gateway.recent.rows_of(block) {
-        return Ok(rows.into());
-    }
     let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
+    // A walk over committed records asks for the same block for each of its rows.
+    let recent = || Some(gateway.blocks.keep(block, gateway.recent.rows_of(block)?));
+    if let Some(rows) = gateway.blocks.get(block.offset).or_else(recent) {
+        return Ok(rows);
+    }
     within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await
 }
 

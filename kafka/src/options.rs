@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
+use loglog_gateway::topics::TopicLink;
 use serde::{Deserialize, Serialize};
 
 use crate::error::GatewayError;
@@ -31,6 +32,10 @@ pub struct Options {
     /// If there are any, they take the place of these three flags.
     #[arg(skip)]
     pub listeners: Vec<Listener>,
+
+    /// Where it offers its topics to an HTTP gateway.
+    #[arg(skip)]
+    pub topics: TopicLink,
 
     /// The broker id that clients see. Each gateway needs its own
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]

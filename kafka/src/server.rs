@@ -144,6 +144,8 @@ impl Server {
         for (gate, logger) in gates.into_iter().zip(std::iter::repeat(logger)) {
             helpers.spawn(gate.watch(move |why| warn!(logger, "{}", why)));
         }
+        let offering = crate::web::offer(Arc::clone(service), runner.options.topics.clone());
+        helpers.spawn(async { match offering.await {} });
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
         let serving = async {

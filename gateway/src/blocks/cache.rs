@@ -79,9 +79,13 @@ impl Cache<Arc<[Row]>> {
             return Ok(rows);
         }
         let _permit = reads.take(owner, 1).await;
-        let rows: Arc<[Row]> = read_block(log, block).await?.into();
+        Ok(self.keep(block, read_block(log, block).await?))
+    }
+
+    pub fn keep(&self, block: &Block, rows: Vec<Row>) -> Arc<[Row]> {
+        let rows: Arc<[Row]> = rows.into();
         self.insert(block.offset, Arc::clone(&rows), rows.iter().map(Row::memory).sum());
-        Ok(rows)
+        rows
     }
 }
 

@@ -176,7 +176,9 @@ pub(crate) async fn candidate(
                 None => return Ok(within(sequence.loose(offsets.start).find(is_late))),
             }
         };
-        if let Some(row) = log_reads::rows_of(asker, &block).await?.iter().find(is_late) {
+        let rows = log_reads::rows_of(asker, &block).await?;
+        let first = rows.partition_point(|row| row.last < offsets.start);
+        if let Some(row) = rows[first..].iter().find(is_late) {
             return Ok(within(Some(row)));
         }
         offsets.start = block.summary.last + 1;
