@@ -77,6 +77,12 @@ impl Socket {
         self.receive.give_up_after(patience)
     }
 
+    /// Whether a TLS handshake has chosen this protocol.
+    #[must_use]
+    pub fn speaks(&self, protocol: &[u8]) -> bool {
+        matches!(&self.receive, ReceiveHalf::Tls(_, session) if session.speaks(protocol))
+    }
+
     /// The other side's certificate, if it has shown one.
     #[must_use]
     pub fn certificate(&self) -> Option<&Certificate> {

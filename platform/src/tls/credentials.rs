@@ -220,6 +220,7 @@ impl Credentials {
             .with_client_cert_verifier(Arc::new(self.verifier(callers).map_err(io::Error::other)?))
             .with_cert_resolver(Arc::new(rustls::sign::SingleCertAndKey::from(Arc::clone(key))));
         config.alpn_protocols = vec![protocol.to_vec()];
+        config.alpn_protocols.extend((protocol == super::HTTP_2).then(|| super::HTTP.to_vec()));
         // Without resumption each connection is judged by the files of its time.
         config.send_tls13_tickets = 0;
         config.session_storage = Arc::new(NoServerSessionStorage {});

@@ -34,6 +34,8 @@ pub use session::{NoData, Session};
 use crate::socket::Socket;
 
 const HTTP: &[u8] = b"http/1.1";
+/// A port with this protocol also admits the clients of HTTP/1.
+pub const HTTP_2: &[u8] = b"h2";
 
 /// The first byte of a TLS connection. No frame of ours begins with it.
 const FIRST_BYTE: u8 = 0x16;
@@ -157,7 +159,7 @@ impl<'a> Handshake<'a> {
         }
         let Self { tcp, tls, protocol, records, .. } = self;
         // Not every HTTP client names its protocol. Ours do.
-        if tls.alpn_protocol() != Some(protocol) && protocol != HTTP {
+        if tls.alpn_protocol() != Some(protocol) && ![HTTP, HTTP_2].contains(&protocol) {
             Session::new(tls, records, None).close(&tcp);
             let message = "the other side did not say which protocol it speaks (ALPN)";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));

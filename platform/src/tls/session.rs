@@ -172,6 +172,10 @@ impl Session {
         self.lock().tls.refresh_traffic_keys().unwrap();
     }
 
+    pub(crate) fn speaks(&self, protocol: &[u8]) -> bool {
+        self.lock().tls.alpn_protocol() == Some(protocol)
+    }
+
     pub(crate) const fn certificate(&self) -> Option<&Certificate> {
         self.certificate.as_ref()
     }
