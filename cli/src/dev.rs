@@ -61,6 +61,10 @@ pub(crate) struct Args {
     #[arg(long)]
     kafka: bool,
 
+    #[cfg(feature = "gateways")]
+    #[arg(skip)]
+    topics: loglog_streams::TopicLink,
+
     /// Encrypt all connections, and make certificates for three clients with different permissions
     // It takes the place of the global --tls DIR, so clap needs the same type.
     #[arg(long, num_args = 0, default_missing_value = "on")]
@@ -78,6 +82,7 @@ impl Args {
         let certs = |name| self.certs().map(|dir| dir.join(name));
         Options {
             data: self.data.join("streams"),
+            topics: self.kafka.then(|| self.topics.clone()),
             serve_tls: certs("node-1"),
             access: certs(ACCESS_FILE),
             allow_origin: self.allow_origin.clone(),
@@ -176,8 +181,13 @@ async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
     use loglog_kafka::{GatewayError, Options, Server};
 
     let loglog_streams::Options { serve_tls, access, .. } = args.streams_options();
-    let options =
-        Options { data: args.data.join("kafka"), serve_tls, access, ..Options::default() };
+    let options = Options {
+        data: args.data.join("kafka"),
+        serve_tls,
+        access,
+        topics: args.topics.clone(),
+        ..Options::default()
+    };
     let failed = |error| match error {
         GatewayError::Listen { address, source } => Stop::failed(format!(
             "cannot listen at {address} ({source}): stop the program there, or leave out --kafka \

@@ -110,15 +110,22 @@ impl Gate {
             .to_owned())
     }
 
+    fn warning_of_names(&self) -> Option<String> {
+        Some(format!(
+            "'{}' reaches all streams and topics, since `names` in the access file is only for \
+             writers and cursors. If it was meant as such a limit, replace `may` by lists such as \
+             read = [\"stream:PREFIX*\", \"topic:NAME\"]",
+            self.access_file()?.seemingly_limited()?
+        ))
+    }
+
     /// Reads files that have changed, and tells each new trouble, for ever.
     pub async fn watch(self: Arc<Self>, tell: impl Fn(&str)) {
-        let mut told = None;
+        let mut told = [None, None];
         loop {
-            let trouble = self.trouble();
-            if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
-                tell(why);
-            }
-            told = trouble;
+            let troubles = [self.trouble(), self.warning_of_names()];
+            troubles.iter().filter(|it| !told.contains(it)).flatten().for_each(|why| tell(why));
+            told = troubles;
             sleep(LOOK_INTERVAL).await;
             let tls = self.tls.as_ref().filter(|it| it.has_changed());
             let rights = self.rights.as_ref().filter(|it| it.has_changed());

@@ -15,7 +15,6 @@ use loglog_ingress::{
 };
 use loglog_platform::tls::ClientAuth;
 use loglog_platform::{Listener, Socket};
-use loglog_proto::certificates::HTTP_PROTOCOL;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::timeout;
 
@@ -62,14 +61,14 @@ impl Port {
     pub async fn prepare(
         &self,
         (socket, slot): (Socket, &Slot),
-        gate: &Gate,
+        (gate, protocol): (&Gate, &[u8]),
         scheduler: &Arc<Scheduler>,
     ) -> io::Result<Socket> {
         socket.give_up_after(IDLE_MAX)?;
         socket.limit_unsent(unsent_bytes_max(self.table.count() as u64))?;
         let Some(tls) = gate.tls() else { return Ok(socket) };
-        // This also admits clients that name no protocol, as Kafka's do.
-        let terms = (HTTP_PROTOCOL, ClientAuth::Optional);
+        // Either version of HTTP also admits clients that name no protocol, as Kafka's do.
+        let terms = (protocol, ClientAuth::Optional);
         let accepting = Box::pin(shake_hands(&tls, (socket, slot), terms, scheduler));
         let accepted = timeout(HANDSHAKE_TIMEOUT, accepting).await;
         accepted.inspect_err(|_| self.limits.of(SILENCE).note(slot.owner()))?

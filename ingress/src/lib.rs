@@ -8,6 +8,7 @@ pub mod console;
 pub mod counted;
 mod counters;
 mod handshake;
+pub mod jwt_key;
 pub mod limits;
 mod owner;
 pub mod permissions;

@@ -195,6 +195,17 @@ pub mod gateway {
     pub const IDLE_MAX: Duration = Duration::from_secs(75);
     /// The buffer of a connection in each direction, and so the limit for a request's head.
     pub const BUFFER_BYTES_MAX: usize = 64 << 10;
+    /// A request keeps its token's grants. Proxies allow as much for a header.
+    pub const TOKEN_BYTES_MAX: usize = 8 << 10;
+    /// Open requests on one connection of HTTP/2. Browsers use no more.
+    pub const MULTIPLEXED_MAX: u32 = 256;
+    /// Those of all connections, beside one for each. A request can hold as much memory as a
+    /// connection of HTTP/1, so there are no more than of these.
+    pub const MULTIPLEXED_QUOTA: usize = 20_000;
+    /// Bytes of bodies that a connection of HTTP/2 may send ahead.
+    pub const WINDOW_BYTES: u32 = 1 << 20;
+    /// The same for one request. h2 closes a connection that fills a larger one with short lines.
+    pub const REQUEST_WINDOW_BYTES: u32 = 64 << 10;
     /// Bytes in flight to the log, and as many from the store. A request waits behind no more.
     pub const IN_FLIGHT_QUOTA: usize = 4 << 20;
     /// What even the smallest request takes of that.

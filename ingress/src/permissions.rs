@@ -1,16 +1,18 @@
-//! A client's permissions for single topics, groups and transactional ids, beside those for all.
+//! A client's permissions for single streams, topics, groups and transactional ids.
 
 use std::fmt::Display;
 use std::sync::Arc;
 
 use crate::rights::{Right, Rights};
 
-/// What Kafka's clients know by a name.
+/// What the gateways' clients know by a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Topic,
     Group,
     Transaction,
+    /// Its name has no escapes.
+    Stream,
 }
 
 /// A permission for one name, or for all that begin with it.
@@ -24,28 +26,33 @@ pub struct Grant {
 
 #[derive(Clone, Debug)]
 pub struct Permissions {
-    /// For the log, and for everything in it. Only these count outside Kafka's requests.
+    /// For the log, and for everything in it. Only these count outside the gateways.
     pub rights: Rights,
     /// With such a list, even an empty one, the client sees only what it has a permission for.
     pub grants: Option<Arc<[Grant]>>,
 }
 
 impl Kind {
-    pub const ALL: [Self; 3] = [Self::Topic, Self::Group, Self::Transaction];
+    const ALL: [Self; 4] = [Self::Topic, Self::Group, Self::Transaction, Self::Stream];
 
     pub const fn name(self) -> &'static str {
         match self {
             Self::Topic => "topic",
             Self::Group => "group",
             Self::Transaction => "transaction",
+            Self::Stream => "stream",
         }
     }
 }
 
 impl Grant {
-    /// Reads an item of an access file, such as `topic:orders-*`. The error does not quote it.
-    pub(crate) fn parse(right: Right, text: &str) -> Result<Self, &'static str> {
-        let form = "write \"topic:NAME\", \"group:NAME\" or \"transaction:NAME\", one in each text";
+    /// Reads an item of an access file or a token, such as `topic:orders-*`.
+    ///
+    /// # Errors
+    /// What to write instead. It does not quote the item.
+    pub fn parse(right: Right, text: &str) -> Result<Self, &'static str> {
+        let form = "write \"stream:NAME\", \"topic:NAME\", \"group:NAME\" or \"transaction:NAME\", \
+            one in each text";
         let (kind, pattern) = text.split_once(':').ok_or(form)?;
         let kind = Kind::ALL.into_iter().find(|it| it.name() == kind.trim()).ok_or(form)?;
         let pattern = Some(pattern.trim()).filter(|it| !it.is_empty()).ok_or(form)?;
@@ -62,6 +69,10 @@ impl Grant {
             (Right::Trim | Right::Manage, Kind::Transaction) => {
                 Err("a transactional id needs append, or read to be described")
             }
+            (Right::Manage, Kind::Stream) => Err("a stream needs read, append or trim"),
+            (_, Kind::Stream) if name.starts_with("/v1/stream/") => {
+                Err("write a stream's name without /v1/stream/")
+            }
             _ => Ok(Self { right, kind, name: name.to_owned(), is_prefix: name != pattern }),
         }
     }
@@ -69,6 +80,13 @@ impl Grant {
     pub fn covers(&self, kind: Kind, name: &str) -> bool {
         self.kind == kind
             && if self.is_prefix { name.starts_with(&self.name) } else { name == self.name }
+    }
+
+    /// Whether it allows all that `other` does.
+    fn contains(&self, other: &Self) -> bool {
+        self.right == other.right
+            && (self.is_prefix || !other.is_prefix)
+            && self.covers(other.kind, &other.name)
     }
 }
 
@@ -98,11 +116,26 @@ impl Permissions {
             || self.grants().iter().any(|it| (it.right, it.kind) == (right, kind))
     }
 
-    /// Whether it may know if there is such a topic, with its partitions and settings.
-    pub fn sees_topic(&self, name: &str) -> bool {
+    /// What both these permissions and `wanted` allow.
+    #[must_use]
+    pub fn narrowed_to(&self, wanted: &[Grant]) -> Self {
+        let (own, mut both) = (self.grants(), Vec::new());
+        let is_allowed =
+            |it: &&Grant| self.rights.has(it.right) || own.iter().any(|own| own.contains(it));
+        both.extend(wanted.iter().filter(is_allowed));
+        both.extend(own.iter().filter(|own| wanted.iter().any(|it| it.contains(own))));
+        Self { rights: Rights::NONE, grants: Some(both.into_iter().cloned().collect()) }
+    }
+
+    /// Whether it may know if there is such a topic or stream, with its settings.
+    pub fn sees(&self, kind: Kind, name: &str) -> bool {
         !self.is_limited()
             || self.rights != Rights::NONE
-            || self.grants().iter().any(|it| it.covers(Kind::Topic, name))
+            || self.grants().iter().any(|it| it.covers(kind, name))
+    }
+
+    pub fn sees_topic(&self, name: &str) -> bool {
+        self.sees(Kind::Topic, name)
     }
 
     /// # Errors
@@ -165,6 +198,22 @@ mod tests {
             assert!(kind != Topic || own.sees_topic(name) == is_covered);
         }
         assert!(limited(Rights::NONE, &["topic:*"]).has(Right::Read, Topic, "any"));
+    }
+
+    #[test]
+    fn narrowed_permissions_allow_exactly_what_both_sides_do() {
+        let patterns = ["stream:*", "stream:a", "stream:a*", "stream:ab", "stream:ab*", "topic:a*"];
+        let all = patterns.map(|it| limited(Rights::NONE, &[it]));
+        for own in all.iter().chain(&[Rights::ALL.into(), Rights::NONE.into()]) {
+            for wanted in &all {
+                let both = own.narrowed_to(wanted.grants());
+                for name in ["", "a", "ab", "abc", "ac", "b"] {
+                    let reads = |it: &Permissions| it.has(Right::Read, Kind::Stream, name);
+                    assert_eq!(reads(&both), reads(own) && reads(wanted), "{own:?} {wanted:?}");
+                    assert!(!both.has(Right::Append, Kind::Stream, name));
+                }
+            }
+        }
     }
 
     #[test]

@@ -15,6 +15,7 @@ use sha2::{Digest as _, Sha256};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::jwt_key::JwtKey;
 use crate::permissions::{Grant, Permissions};
 use crate::scram::{Mechanism, Verifier};
 
@@ -44,6 +45,8 @@ struct Client {
     token: Option<TokenHash>,
     /// Of its password for Kafka's clients.
     verifiers: Vec<Verifier>,
+    /// Of the tokens that it signs for its own users.
+    jwt_keys: Vec<JwtKey>,
     /// Its writers and cursors, beside the one of its own name.
     names: Vec<String>,
 }
@@ -64,7 +67,7 @@ pub fn writer_prefix(client: &str) -> u16 {
 impl Right {
     pub const ALL: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
 
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
             Self::Append => "append",
@@ -172,15 +175,15 @@ impl Rights {
 /// At which byte an access file is wrong, and why. It quotes nothing: the file may be a secret.
 type Mistake = (usize, &'static str);
 
-const EXPECTED: &str =
-    "not as expected: [client], then may = [\"read\"], and perhaps token, scram and names";
+const EXPECTED: &str = "not as expected: [client], then may = [\"read\"] or lists such as read = \
+    [\"stream:NAME\"], and perhaps token, scram, jwt_secret, jwt_public_key and names";
 const TWICE: &str = "this client or key is there twice: keep one";
 
 impl Client {
     /// Reads the keys of the table that begins at the byte `at`.
     fn parse(table: &DeTable<'_>, at: usize) -> Result<Self, Mistake> {
         let (mut may, mut token, mut names, mut verifiers) = (None, None, Vec::new(), Vec::new());
-        let mut grants = None::<Vec<_>>;
+        let (mut grants, mut jwt_keys) = (None::<Vec<_>>, Vec::new());
         for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
             match &**key.get_ref() {
                 "may" => {
@@ -201,6 +204,16 @@ impl Client {
                         verifiers.push(Verifier::parse(text).ok_or((at, why))?);
                     }
                 }
+                name @ ("jwt_secret" | "jwt_public_key") => {
+                    let parse = if name == "jwt_secret" { JwtKey::secret } else { JwtKey::public };
+                    let one = value.get_ref().as_str().map(|it| vec![(value.span().start, it)]);
+                    let why = "write a text, or a list of texts";
+                    for (at, text) in
+                        one.map_or_else(|| texts(value), Ok).map_err(|it| (it.0, why))?
+                    {
+                        jwt_keys.push(parse(text).map_err(|why| (at, why))?);
+                    }
+                }
                 "names" => names.extend(texts(value)?.into_iter().map(|(_, it)| it.to_owned())),
                 other => {
                     let right = Right::named(other).ok_or((key.span().start, EXPECTED))?;
@@ -217,6 +230,7 @@ impl Client {
             may: Permissions { rights, grants: grants.map(Into::into) },
             token,
             verifiers,
+            jwt_keys,
             names,
         })
     }
@@ -312,7 +326,7 @@ impl AccessFile {
         self.permissions(name).map(|it| it.rights)
     }
 
-    /// The same with what it may do to Kafka's names.
+    /// The same with what it may do to the gateways' names.
     pub fn permissions(&self, name: &str) -> Option<&Permissions> {
         self.0.get(name).map(|client| &client.may)
     }
@@ -344,6 +358,19 @@ impl AccessFile {
 
     pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<&Verifier> {
         self.0.get(client)?.verifiers.iter().find(|it| it.mechanism == mechanism)
+    }
+
+    pub fn jwt_keys(&self, client: &str) -> &[JwtKey] {
+        self.0.get(client).map_or(&[], |it| &it.jwt_keys)
+    }
+
+    /// A client whose `names` look like a limit on its streams or topics, and are none.
+    pub fn seemingly_limited(&self) -> Option<&str> {
+        let seems_so = |client: &Client| {
+            client.may.rights != Rights::NONE
+                && client.names.iter().any(|it| PartKind::of(it).is_none())
+        };
+        self.0.iter().find(|(_, it)| seems_so(it)).map(|(name, _)| name.as_str())
     }
 
     /// Whether clients may come without a certificate.
@@ -471,7 +498,8 @@ mod tests {
                 "[orders]\nmay = [\"apend\"]",
                 "line 2: no such permission; there are read, append, trim, manage",
             ),
-            ("[a]\nmay = []\ntoken = \"secret\"", "line 3: no token"),
+            ("[a]\nmay = []\ntoken = \"hidden\"", "line 3: no token"),
+            ("[a]\nmay = []\njwt_public_key = 'hidden'", "line 3: no public key"),
             ("[a]\nmay = []\nhe = 1", "line 3: not as expected"),
             ("[a]\nmay = 'read'", "line 2: write a list"),
             ("[a]\nmay = []\n[b.c]", "line 3: this client has no permissions"),
@@ -488,7 +516,7 @@ mod tests {
                 .unwrap();
             let error = AccessFile::read(&path).unwrap_err().to_string();
             assert!(error.contains(wanted), "{error}");
-            assert!(!["apend", "secret", "root"].iter().any(|it| error.contains(it)), "{error}");
+            assert!(!["apend", "hidden", "root"].iter().any(|it| error.contains(it)), "{error}");
         }
     }
 }

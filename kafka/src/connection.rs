@@ -20,6 +20,7 @@ use loglog_ingress::limits::gateway::IDLE_MAX;
 use loglog_ingress::limits::kafka::{IN_FLIGHT_MAX, OWN_BYTES, REQUEST_BYTES_MAX};
 use loglog_ingress::{Permit, Slot};
 use loglog_platform::{SendHalf, Socket};
+use loglog_proto::certificates::HTTP_PROTOCOL;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _};
@@ -92,7 +93,8 @@ async fn choose_protocol(
     host: &str,
 ) -> Result<(), Close> {
     let (owner, scheduler) = (slot.owner(), &thread.scheduler);
-    let socket = service.port.prepare((socket, &slot), &entrance.gate, scheduler).await.map_err(
+    let terms = (&*entrance.gate, HTTP_PROTOCOL);
+    let socket = service.port.prepare((socket, &slot), terms, scheduler).await.map_err(
         |error| match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Close::Quietly,
             _ => Close::because(format!(

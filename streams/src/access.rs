@@ -1,19 +1,23 @@
 //! Who may do what, and which web pages may ask.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::{HeaderMap, StatusCode};
 use loglog_gateway::{Gate, Secret, bearer_token};
 use loglog_ingress::console::Caller;
-use loglog_ingress::permissions::Permissions;
+use loglog_ingress::limits::gateway::TOKEN_BYTES_MAX;
+use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::{Right, names_an_address};
 use loglog_platform::tls::{Certificate, Oldest};
 
 use crate::connections::Connection;
 use crate::error::GatewayError;
-use crate::headers;
+use crate::gateway::now_ms;
+use crate::jwt::Jwt;
 use crate::options::Options;
 use crate::reply::Failure;
+use crate::{headers, paths};
 
 pub(crate) struct Access {
     pub(crate) gate: Arc<Gate>,
@@ -24,10 +28,22 @@ pub(crate) struct Access {
 /// What a request needs, and what it has shown. A long request checks it again and again.
 pub(crate) struct Permit {
     access: Arc<Access>,
-    needs: Option<Right>,
-    certificate: Option<Arc<Certificate>>,
-    token: Option<Secret>,
+    needs: Vec<Need>,
+    proof: Proof,
     pub(crate) connection: Arc<Connection>,
+}
+
+/// A permission for a name. Without a right, any permission for that name will do.
+struct Need(Option<Right>, Kind, String);
+
+enum Proof {
+    /// Of a client that has its own section in the access file.
+    Listed(Option<Arc<Certificate>>, Option<Secret>),
+    Signed(Jwt),
+}
+
+fn unauthorized(why: impl std::fmt::Display) -> Failure {
+    Failure::new(StatusCode::UNAUTHORIZED, why)
 }
 
 impl Access {
@@ -67,26 +83,88 @@ impl Access {
         forbidden(format!("this origin is not allowed: start with --allow-origin {origin}"))
     }
 
-    /// Checks that the caller is known, and has the right that it `needs`.
+    /// Checks that the caller is known.
     pub(crate) fn permit(
         self: &Arc<Self>,
-        needs: Option<Right>,
         certificate: Option<Arc<Certificate>>,
         headers: &HeaderMap,
         connection: &Arc<Connection>,
     ) -> Result<Permit, Failure> {
-        let header = headers::text(headers, "authorization").ok().flatten();
-        let token = header.and_then(bearer_token);
+        let token = headers.get("authorization").and_then(|it| bearer_token(it.to_str().ok()?));
         // A browser shows its certificate for any page, so '*' must not let all pages use it.
         let is_any_page = headers.contains_key("origin") && self.origins.iter().any(|it| it == "*");
-        let certificate = certificate.filter(|_| !is_any_page);
+        let proof = match (token, self.gate.access_file()) {
+            (Some(Secret::Token(token)), Some(_)) if token.len() > TOKEN_BYTES_MAX => {
+                let why =
+                    format!("a token has at most {TOKEN_BYTES_MAX} bytes: use prefixes in it");
+                return Err(unauthorized(why));
+            }
+            (Some(Secret::Token(token)), Some(file))
+                if Jwt::seems_one(&token) && file.holder_of(&token).is_none() =>
+            {
+                Proof::Signed(Jwt::verify(&token, &file).map_err(unauthorized)?)
+            }
+            (token, _) => Proof::Listed(certificate.filter(|_| !is_any_page), token),
+        };
         let (access, connection) = (Arc::clone(self), Arc::clone(connection));
-        let permit = Permit { access, needs, certificate, token, connection };
+        let permit = Permit { access, needs: Vec::new(), proof, connection };
         permit.check().map(|()| permit)
     }
 }
 
 impl Permit {
+    /// Adds that the caller needs `right` for the stream at `path`, or else any permission for it.
+    pub(crate) fn for_stream(self, right: Option<Right>, path: &str) -> Result<Self, Failure> {
+        let name = paths::name(path);
+        // A program that puts such a name from a list into a URL would reach another's stream.
+        if name.split('/').any(|it| [".", ".."].contains(&it))
+            && self.check_rights()?.1.is_limited()
+        {
+            return Err(Failure::bad("a stream's name must not have . or .. between its slashes"));
+        }
+        self.with(Need(right, Kind::Stream, name))
+    }
+
+    /// A fork keeps its source's data and path from being freed, which an application's user may do
+    /// only to a stream that it writes.
+    pub(crate) fn for_fork_of(mut self, source: &str) -> Result<Self, Failure> {
+        if matches!(self.proof, Proof::Signed(_)) {
+            self = self.for_stream(Some(Right::Append), source)?;
+        }
+        self.for_stream(Some(Right::Read), source)
+    }
+
+    pub(crate) fn for_topic(self, name: &str) -> Result<Self, Failure> {
+        self.with(Need(Some(Right::Read), Kind::Topic, name.to_owned()))
+    }
+
+    fn with(mut self, need: Need) -> Result<Self, Failure> {
+        self.needs.push(need);
+        self.check_rights().map(|_| self)
+    }
+
+    /// Refuses the users of an application.
+    pub(crate) fn check_listed(&self) -> Result<(), Failure> {
+        let why = "a signed token allows only streams and topics";
+        match self.proof {
+            Proof::Listed(..) => Ok(()),
+            Proof::Signed(_) => Err(Failure::new(StatusCode::FORBIDDEN, why)),
+        }
+    }
+
+    /// How long a signed token still counts.
+    pub(crate) fn time_left(&self) -> Duration {
+        match &self.proof {
+            Proof::Listed(..) => Duration::MAX,
+            Proof::Signed(jwt) => Duration::from_millis(jwt.expires_ms().saturating_sub(now_ms())),
+        }
+    }
+
+    /// For an answer that a cache may keep. A shared one must not, if callers differ.
+    pub(crate) fn cache_control(&self) -> &'static str {
+        if self.access.gate.admits_all() { "no-cache" } else { "private, no-cache" }
+    }
+
     pub(crate) fn check(&self) -> Result<(), Failure> {
         self.check_rights().map(|_| self.connection.note_use())
     }
@@ -103,13 +181,23 @@ impl Permit {
     }
 
     fn check_rights(&self) -> Result<(String, Permissions), Failure> {
-        let unknown =
-            || Failure::new(StatusCode::UNAUTHORIZED, "send a known token or certificate");
-        let caller = self.access.gate.identify(self.certificate.as_deref(), self.token.as_ref());
-        let (name, permissions) = caller.ok_or_else(unknown)?;
-        let checked =
-            self.needs.map_or(Ok(()), |right| permissions.rights.check_right(&name, right));
-        checked.map_err(|refusal| Failure::new(StatusCode::FORBIDDEN, refusal.message))?;
+        let gate = &self.access.gate;
+        let caller = match &self.proof {
+            Proof::Listed(certificate, token) => gate
+                .identify(certificate.as_deref(), token.as_ref())
+                .ok_or("send a known token or certificate"),
+            Proof::Signed(jwt) => {
+                jwt.holder(&gate.access_file().expect("it had the token's key"), now_ms())
+            }
+        };
+        let (name, permissions) = caller.map_err(unauthorized)?;
+        let place = if matches!(self.proof, Proof::Signed(_)) { " or in its token" } else { "" };
+        for Need(right, kind, of) in &self.needs {
+            if right.is_some() || !permissions.sees(*kind, of) {
+                let checked = permissions.check(&name, right.unwrap_or(Right::Read), *kind, of);
+                checked.map_err(|why| Failure::new(StatusCode::FORBIDDEN, why + place))?;
+            }
+        }
         Ok((name, permissions))
     }
 }

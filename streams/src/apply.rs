@@ -214,8 +214,9 @@ impl<'a> Machine<'a> {
             (Action::Create(_), Some(_)) => Outcome::Refused(Rejection::OtherConfig),
             (_, None) => Outcome::Refused(Rejection::Missing),
             (_, Some(stream)) if stream.is_deleted => Outcome::Refused(Rejection::Deleted),
-            (Action::Append(append), Some(stream)) => self.append(stream, append, now_ms, body)?,
+            (Action::Append(append), Some(stream)) => self.append(stream, append, command, body)?,
             (Action::Delete, Some(stream)) => {
+                stream.check_version(command.expected.as_deref())?;
                 self.delete(stream)?;
                 Outcome::Done
             }
@@ -288,13 +289,13 @@ impl<'a> Machine<'a> {
         &mut self,
         mut stream: Stream,
         append: &Append,
-        now_ms: u64,
+        command: &Command,
         body: &mut Vec<Piece>,
     ) -> Result<Outcome, NotDone> {
         let key = append.producer.as_ref().map(|producer| (stream.id, producer.id.clone()));
         let known = key.as_ref().map(|key| self.producers.get(key)).transpose()?.flatten();
         let known = known.map(|(epoch, sequence)| Progress { epoch, sequence });
-        if !stream.admits(append, !body.is_empty(), known)? {
+        if !stream.admits((append, command.expected.as_deref()), !body.is_empty(), known)? {
             return Ok(Outcome::Repeated(stream, known));
         }
         let progress = append.producer.as_ref().map(|producer| producer.progress);
@@ -303,7 +304,7 @@ impl<'a> Machine<'a> {
         }
         stream.last_order = append.order.clone().or(stream.last_order);
         stream.config.is_closed = append.closes;
-        self.extend(&mut stream, now_ms, body)?;
+        self.extend(&mut stream, command.now_ms, body)?;
         Ok(Outcome::Appended(stream, progress))
     }
 

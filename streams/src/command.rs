@@ -6,6 +6,10 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 const MAGIC: &[u8] = b"LLs1";
+/// Version 2 is written only for a command with a condition, since released gateways skip it.
+const MAGIC_2: &[u8] = b"LLs2";
+/// The most versions in a condition.
+pub(crate) const EXPECTED_MAX: usize = 16;
 /// The most data in one entry, since a reader holds that much.
 pub(crate) const DATA_BYTES_MAX: usize = 2 << 20;
 /// The longest path or header value. Each later command for a stream copies these.
@@ -23,6 +27,9 @@ pub(crate) struct Command {
     /// How many [`Action::Piece`] of this request hold the data before its own.
     pub(crate) pieces: usize,
     pub(crate) action: Action,
+    /// An append or a deletion needs the stream to have one of these versions.
+    #[serde(skip)]
+    pub(crate) expected: Option<Vec<Expected>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -36,6 +43,17 @@ pub(crate) enum Action {
     Touch,
     /// Only tells the time, and drops the request's pieces.
     Tick,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Expected {
+    Tag {
+        id: u64,
+        tail: u64,
+        is_closed: bool,
+    },
+    /// Both halves of the offset at its end.
+    Tail((u64, u64)),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -102,8 +120,12 @@ impl Command {
     }
 
     pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
-        let mut payload = MAGIC.to_vec();
-        rmp_serde::encode::write(&mut payload, self).expect("a vector takes every command");
+        let mut payload = if self.expected.is_some() { MAGIC_2 } else { MAGIC }.to_vec();
+        let written = match &self.expected {
+            Some(expected) => rmp_serde::encode::write(&mut payload, &(self, expected)),
+            None => rmp_serde::encode::write(&mut payload, self),
+        };
+        written.expect("a vector takes every command");
         payload.extend_from_slice(data);
         payload.into()
     }
@@ -111,11 +133,19 @@ impl Command {
     /// The command and its data. `None` for the entries of other programs, and for larger ones than
     /// a gateway writes.
     pub(crate) fn decode(payload: &[u8]) -> Option<(Self, &[u8])> {
-        let mut rest = payload.strip_prefix(MAGIC)?;
+        let (magic, mut rest) = payload.split_at_checked(MAGIC.len())?;
         let mut decoder = rmp_serde::Deserializer::new(&mut rest);
         // Deeper nesting is not ours, and could overflow the stack.
         decoder.set_max_depth(16);
-        let command = Self::deserialize(&mut decoder).ok()?;
+        let command = match magic {
+            MAGIC => Self::deserialize(&mut decoder).ok()?,
+            MAGIC_2 => {
+                let (command, expected) = <(Self, Vec<_>)>::deserialize(&mut decoder).ok()?;
+                (expected.len() <= EXPECTED_MAX)
+                    .then_some(Self { expected: Some(expected), ..command })?
+            }
+            _ => return None,
+        };
         let fits = command.texts().all(|text| text.len() <= TEXT_BYTES_MAX);
         (fits && rest.len() <= DATA_BYTES_MAX).then_some((command, rest))
     }
@@ -165,11 +195,31 @@ mod tests {
     #[test]
     fn golden_bytes() {
         let action = Action::Append(Append { content_type: "a/b".into(), ..Append::default() });
-        let command = Command { request: (1, 2), now_ms: 3, path: "/s".into(), pieces: 0, action };
+        let command = Command {
+            request: (1, 2),
+            now_ms: 3,
+            path: "/s".into(),
+            pieces: 0,
+            action,
+            expected: None,
+        };
         let bytes = b"LLs1\x95\x92\x01\x02\x03\xa2/s\x00\x81\xa6Append\x94\xa3a/b\xc0\xc0\xc2hi";
         assert_eq!(command.encode(b"hi"), bytes[..]);
         assert_eq!(Command::decode(bytes).unwrap().1, b"hi");
         assert!((0..bytes.len() - 2).all(|length| Command::decode(&bytes[..length]).is_none()));
+    }
+
+    #[test]
+    fn a_condition_makes_version_2() {
+        let tag = Expected::Tag { id: 4, tail: 5, is_closed: true };
+        let (action, expected) = (Action::Delete, Some(vec![tag, Expected::Tail((6, 7))]));
+        let command =
+            Command { request: (1, 2), now_ms: 3, path: "/s".into(), pieces: 0, action, expected };
+        let bytes = b"LLs2\x92\x95\x92\x01\x02\x03\xa2/s\x00\xa6Delete\
+            \x92\x81\xa3Tag\x93\x04\x05\xc3\x81\xa4Tail\x92\x06\x07";
+        assert_eq!(command.encode(b""), bytes[..]);
+        assert_eq!(Command::decode(bytes).unwrap().0.encode(b""), bytes[..]);
+        assert!((0..bytes.len()).all(|length| Command::decode(&bytes[..length]).is_none()));
     }
 
     /// Regression: a content type of 16 MB in the log stopped every gateway for good.
@@ -177,7 +227,8 @@ mod tests {
     fn only_what_a_gateway_may_write_is_a_command() {
         let is_command = |path: &str, action, data_bytes| {
             let path = path.to_owned();
-            let command = Command { request: (1, 2), now_ms: 3, path, pieces: 0, action };
+            let command =
+                Command { request: (1, 2), now_ms: 3, path, pieces: 0, action, expected: None };
             Command::decode(&command.encode(&vec![0; data_bytes])).is_some()
         };
         for (extra, expected) in [(0, true), (1, false)] {

@@ -2,10 +2,14 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use loglog_gateway::{Port, SocketThread};
-use loglog_ingress::counted::gateway::{FROM_STORE, TO_LOG};
-use loglog_ingress::limits::gateway::{IN_FLIGHT_QUOTA, QUOTA_WAIT, REQUEST_COST};
+use loglog_ingress::counted::gateway::{FROM_STORE, MULTIPLEXED, TO_LOG};
+use loglog_ingress::limits::gateway::{
+    IN_FLIGHT_QUOTA, MULTIPLEXED_QUOTA, QUOTA_WAIT, REQUEST_COST,
+};
 use loglog_ingress::{Owner, Permit, Quota, Slot};
 use loglog_platform::clock::now_us;
 use tokio::time::timeout;
@@ -15,6 +19,7 @@ use crate::reply::Failure;
 pub(crate) struct Connections {
     pub(crate) port: Port,
     quotas: [Quota; 2],
+    multiplexed: Quota,
 }
 
 /// Each has its own quota, so that reads go on while the log takes no appends.
@@ -30,12 +35,14 @@ pub(crate) struct Connection {
     slot: Slot,
     thread: Arc<SocketThread>,
     from: Option<SocketAddr>,
+    /// When a request or a response has last moved.
+    moved_us: AtomicU64,
 }
 
 impl Connections {
     pub(crate) fn new(port: Port) -> Arc<Self> {
         let quotas = [TO_LOG, FROM_STORE].map(|limit| port.quota(limit, IN_FLIGHT_QUOTA));
-        Arc::new(Self { port, quotas })
+        Arc::new(Self { multiplexed: port.quota(MULTIPLEXED, MULTIPLEXED_QUOTA), port, quotas })
     }
 
     pub(crate) fn connection(
@@ -44,7 +51,13 @@ impl Connections {
         thread: Arc<SocketThread>,
         from: Option<SocketAddr>,
     ) -> Arc<Connection> {
-        Arc::new(Connection { among: Arc::clone(self), slot, thread, from })
+        Arc::new(Connection {
+            among: Arc::clone(self),
+            slot,
+            thread,
+            from,
+            moved_us: now_us().into(),
+        })
     }
 }
 
@@ -67,6 +80,20 @@ impl Connection {
     pub(crate) fn note_use(&self) {
         self.slot.identify(self.slot.owner());
         self.slot.note_use(now_us());
+        self.note_movement();
+    }
+
+    pub(crate) fn note_movement(&self) {
+        self.moved_us.store(now_us(), Relaxed);
+    }
+
+    pub(crate) fn silent_for(&self) -> Duration {
+        Duration::from_micros(now_us().saturating_sub(self.moved_us.load(Relaxed)))
+    }
+
+    /// Pays for a request beside another one on this connection.
+    pub(crate) fn multiplex(&self) -> Option<Permit> {
+        self.among.multiplexed.try_take(self.slot.owner(), 1)
     }
 
     /// Waits until its owner may have so many more `bytes` in flight. The work must hold the

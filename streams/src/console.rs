@@ -6,30 +6,41 @@ use std::sync::Arc;
 
 use loglog_ingress::Owner;
 use loglog_ingress::console::{Answer, Question, Refused};
+use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use loglog_proto::shown::{PAGE_BYTES, PAGE_ROWS, Shown};
 use serde_json::{Value, json};
 
 use crate::command::Format;
 use crate::gateway::{Gateway, now_ms};
+use crate::list::{self, describe};
 use crate::paths::{self, ROOT};
 use crate::reply::Failure;
 use crate::rules::{Rejection, Stream};
 
-/// The most streams on a page of the list.
-const LISTED_MAX: usize = 1000;
 /// Without a position, a page has the last messages within so many bytes.
 const TAIL_BYTES: u64 = 32 << 10;
 /// A stream without lines is shown in rows of this size.
 const BINARY_ROW_BYTES: usize = 256;
 
-pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Question) -> Answer {
-    question.caller.may(Right::Read)?;
+/// The gateway once it has caught up, for a caller that may read some streams.
+pub(crate) async fn prepare(
+    gateway: Result<Arc<Gateway>, Failure>,
+    question: &Question,
+) -> Result<Arc<Gateway>, Refused> {
+    if !question.caller.permissions.has_some(Right::Read, Kind::Stream) {
+        question.caller.may_use(Right::Read, Kind::Stream, "NAME")?;
+    }
     let gateway = gateway?;
     question.check_cluster(gateway.log.cluster()).await?;
     gateway.catch_up().await?;
+    Ok(gateway)
+}
+
+pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Question) -> Answer {
+    let gateway = prepare(gateway, question).await?;
     let found = match question.path.as_str() {
-        "/streams" => list(&gateway, question).await?,
+        "/streams" => list::page(&gateway, question).await?.0,
         "/stream" => describe(&find(&gateway, question)?),
         "/messages" => messages(&gateway, question).await?,
         _ => return Err(Refused::not_found("there are /streams, /stream and /messages")),
@@ -37,47 +48,14 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
     Ok(format!("{found}\n"))
 }
 
-fn is_alive(stream: &Stream) -> bool {
-    !stream.is_deleted && !stream.is_expired(now_ms())
-}
-
-/// Its name is escaped as in its URL.
-fn describe(stream: &Stream) -> Value {
-    json!({
-        "name": stream.path.strip_prefix(ROOT), "content_type": stream.config.content_type,
-        "bytes": stream.tail, "is_closed": stream.config.is_closed, "forks": stream.forks,
-        "expires_unix_ms": stream.expires_ms,
-    })
-}
-
-async fn list(gateway: &Arc<Gateway>, question: &Question) -> Result<Value, Refused> {
-    let prefix: String = question.optional("prefix")?.unwrap_or_default();
-    let prefix = paths::normal(&format!("{ROOT}{prefix}"));
-    let after = question.optional::<String>("after")?.map(|name| format!("{ROOT}{name}\0"));
-    let first = after.unwrap_or_default().max(prefix.clone());
-    let limit = question.optional("limit")?.unwrap_or(LISTED_MAX).min(LISTED_MAX);
-    let listing = gateway.with_store(move |store| {
-        store.read(|view| {
-            let mut listed = Vec::new();
-            for row in view.paths.starting_at(&first)? {
-                let (path, id) = row?;
-                if listed.len() == limit || !path.starts_with(&prefix) {
-                    break;
-                }
-                listed.extend(view.stream(id)?.filter(is_alive).as_ref().map(describe));
-            }
-            Ok(listed.into())
-        })
-    });
-    Ok(listing.await.map_err(Failure::from)?)
-}
-
 fn find(gateway: &Gateway, question: &Question) -> Result<Stream, Refused> {
     let name: String = question.required("name")?;
-    let path = paths::stored(gateway, &format!("{ROOT}{name}"))?;
+    let path = format!("{ROOT}{name}");
+    question.caller.may_use(Right::Read, Kind::Stream, &paths::name(&path))?;
+    let path = paths::stored(gateway, &path)?;
     let found = gateway.store.read(|view| view.at_path(&path)).map_err(Failure::from)?;
     let why = || format!("there is no stream {name:?}: `loglog streams list` shows all");
-    found.filter(is_alive).ok_or_else(|| Refused::not_found(why()))
+    found.filter(|it| it.is_alive(now_ms())).ok_or_else(|| Refused::not_found(why()))
 }
 
 /// A page from the first message at the byte position `from` or behind it.

@@ -17,11 +17,11 @@ use crate::pages::{ADVANCE_BYTES_MAX, Advance, PAGE_BYTES, View};
 use crate::rules::Stream;
 use crate::store::Store;
 
-/// Reads of the log that requests have in flight.
+/// Reads of the log, and lists, that requests have in flight.
 const READS_MAX: usize = 32;
 
 pub(crate) struct Fetcher {
-    reads: Quota,
+    pub(crate) reads: Quota,
     blocks: Cache<Arc<[Row]>>,
     /// The newest large bodies, for which live readers wait.
     bodies: Cache<Bytes>,

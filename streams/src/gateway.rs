@@ -80,7 +80,14 @@ pub(crate) fn now_ms() -> u64 {
 /// A new request for the stream at `path`.
 pub(crate) fn command(path: &str, action: Action) -> Command {
     let now_ms = now_ms();
-    Command { request: (now_ms, rand::random()), now_ms, path: path.to_owned(), pieces: 0, action }
+    Command {
+        request: (now_ms, rand::random()),
+        now_ms,
+        path: path.to_owned(),
+        pieces: 0,
+        action,
+        expected: None,
+    }
 }
 
 fn note_deletion(path: &str, caller: &Caller, submitted: &Result<(Outcome, Offset), Failure>) {

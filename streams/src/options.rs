@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
+use loglog_gateway::topics::TopicLink;
 
 /// The settings of a gateway.
 #[derive(Clone, Debug, Parser)]
@@ -15,6 +16,10 @@ pub struct Options {
     /// The host at which others reach it, if it listens at all addresses.
     #[arg(skip)]
     pub host: Option<String>,
+
+    /// Those of a Kafka gateway in the same process.
+    #[arg(skip)]
+    pub topics: Option<TopicLink>,
 
     /// The folder for this gateway's store. If it is lost, the gateway builds it again from the log
     #[arg(long, value_name = "DIR", default_value = "./loglog-streams-data")]

@@ -36,6 +36,17 @@ pub(crate) fn normal(spelled: &str) -> String {
     if normal.len() <= TEXT_BYTES_MAX { normal } else { spelled.to_owned() }
 }
 
+/// The name by which permissions know the stream at this path.
+pub(crate) fn name(spelled: &str) -> String {
+    let path = percent_decode_str(spelled).decode_utf8_lossy();
+    path.strip_prefix(ROOT).unwrap_or(&path).to_owned()
+}
+
+/// The normal path of the stream with this [`name`].
+pub(crate) fn of_name(name: &str) -> String {
+    format!("{ROOT}{}", percent_encode(name.as_bytes(), ESCAPED))
+}
+
 /// Refuses a path that cannot become a stream.
 pub(crate) fn check_unreserved(spelled: &str) -> Result<(), Failure> {
     let normal = normal(spelled);

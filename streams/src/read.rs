@@ -5,31 +5,26 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use chrono::{DateTime, SecondsFormat};
-use futures_util::StreamExt as _;
-use futures_util::stream::{iter, try_unfold, unfold};
+use futures_util::stream::{try_unfold, unfold};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
-use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use crate::access::Permit;
 use crate::command::{Action, Format, Lifetime};
 use crate::connections::Direction;
 use crate::gateway::{Gateway, command, now_ms};
+use crate::live::{self, Control, next_cursor};
 use crate::pages::PAGE_BYTES;
+use crate::query::{Live, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Rejection, Stream};
-use crate::{headers, paths};
+use crate::{paths, version};
 
-/// How long a live read stays silent: less than proxies allow.
-const LIVE_WAIT: Duration = Duration::from_secs(15);
 /// About the most that one response has, since clients hold it in memory.
 const RESPONSE_BYTES: u64 = 16 << 20;
 /// A character of UTF-8 has up to four bytes.
 const UNFINISHED_BYTES_MAX: usize = 3;
-/// The protocol's cursors count intervals of 20 s since 2024-10-09. Caches use them as keys.
-const CACHE_CURSOR_EPOCH_MS: u64 = 1_728_432_000_000;
-const CACHE_CURSOR_INTERVAL_MS: u64 = 20_000;
 
 pub(crate) async fn head(
     gateway: &Arc<Gateway>,
@@ -41,6 +36,7 @@ pub(crate) async fn head(
     let config = &stream.config;
     let reply = Reply::new(StatusCode::OK)
         .ending_at(stream.offset(stream.tail), config.is_closed)
+        .with("etag", version::tag(&stream, 0, stream.tail))
         .with("content-type", &config.content_type);
     Ok(match config.lifetime {
         Some(Lifetime::Idle(seconds)) => reply.with("stream-ttl", seconds),
@@ -60,48 +56,34 @@ pub(crate) async fn get(
     head: &Parts,
     permit: Permit,
 ) -> Result<Reply, Failure> {
-    let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
-    let parameter = |name: &str| {
-        let mut values = query.filter(|(key, _)| key == name).map(|(_, value)| value.into_owned());
-        match (values.next(), values.next()) {
-            (value, None) => Ok(value),
-            _ => Err(Failure::bad(format!("send {name} once"))),
-        }
-    };
-    let (live, cursor) = (parameter("live")?, parameter("cursor")?.and_then(|it| it.parse().ok()));
-    // A browser's EventSource connects again with its first URL, and with this header.
-    let resumed =
-        headers::text(&head.headers, "last-event-id")?.filter(|_| live.as_deref() == Some("sse"));
-    let position = match resumed.or(parameter("offset")?.as_deref()) {
-        None if live.is_some() => {
-            return Err(Failure::bad("a live read needs an offset: -1 is the start"));
-        }
-        None => Some((0, 0)),
-        Some("now") => None,
-        Some(offset) => Some(headers::parse_offset(offset)?),
-    };
+    let Query { start, live, cursor, cached } = Query::of(head)?;
     gateway.catch_up().await?;
     let stream = find(gateway, head.uri.path(), &permit).await?;
-    let at =
-        position.map_or(Some(stream.tail), |it| stream.position(it)).ok_or(Rejection::Recreated)?;
+    let at = match start {
+        Start::Beginning => 0,
+        Start::At(offset) => stream.position(offset).ok_or(Rejection::Recreated)?,
+        Start::Last(_) | Start::Now => stream.tail,
+    };
     if !gateway.is_boundary(permit.connection.owner(), &stream, at).await? {
         return Err(Rejection::Position.into());
     }
     let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, held: 0, permit };
     reader.touch().await;
-    let cached = position.map(|_| headers::text(&head.headers, "if-none-match")).transpose()?;
-    match live.as_deref() {
+    if let Start::Last(count) = start {
+        reader.go_back(count).await?;
+    }
+    match live {
         None => reader.respond(cached).await,
-        Some("sse") => reader.events(cursor).await,
-        Some("long-poll") => {
+        Some(Live::Events) => reader.events(cursor).await,
+        Some(Live::LongPoll) => {
             reader.wait().await?;
+            reader.permit.check()?;
             let reply = match reader.at < reader.stream.tail {
                 true => reader.respond(cached).await?,
                 false => reader.reply(StatusCode::NO_CONTENT, at),
             };
             Ok(reply.with("stream-cursor", next_cursor(cursor)))
         }
-        Some(other) => Err(Failure::bad(format!("live is '{other}': send long-poll or sse"))),
     }
 }
 
@@ -119,13 +101,6 @@ async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Str
 fn alive(found: Option<Stream>) -> Result<Stream, Rejection> {
     let stream = found.ok_or(Rejection::Missing)?;
     if stream.is_deleted { Err(Rejection::Deleted) } else { Ok(stream) }
-}
-
-/// A cursor above the client's, so that no cache answers its next request with this response.
-fn next_cursor(sent: Option<u64>) -> u64 {
-    let now = now_ms().saturating_sub(CACHE_CURSOR_EPOCH_MS) / CACHE_CURSOR_INTERVAL_MS;
-    sent.filter(|sent| *sent >= now)
-        .map_or(now, |sent| sent.saturating_add(rand::random_range(1..=180)))
 }
 
 /// The end of `text`, if that begins a character and does not finish it.
@@ -153,17 +128,40 @@ impl Reader {
         }
     }
 
+    /// Moves from the tail to the first of the last `count` lines, as far as one response reaches.
+    async fn go_back(&mut self, mut count: usize) -> Result<(), Failure> {
+        if self.stream.format() == Format::Binary {
+            return Err(Failure::bad("last counts JSON messages or lines of text: send an offset"));
+        }
+        // The last byte belongs to the last line, whether it ends that or not.
+        let (mut end, mut step) = (self.at.saturating_sub(1), PAGE_BYTES / 32);
+        while end > 0 {
+            let from = end.saturating_sub(step);
+            if self.stream.tail - from > RESPONSE_BYTES {
+                return Ok(());
+            }
+            let page = self.page(from, end).await?;
+            for (index, _) in page.iter().enumerate().rev().filter(|(_, byte)| **byte == b'\n') {
+                (self.at, count) = (from + index as u64 + 1, count - 1);
+                if count == 0 {
+                    return Ok(());
+                }
+            }
+            (end, step) = (from, PAGE_BYTES.min(4 * step));
+        }
+        self.at = 0;
+        Ok(())
+    }
+
     /// Waits until there is data, the stream is closed, the gateway stops, or it is time for a
     /// keep-alive.
     async fn wait(&mut self) -> Result<(), Failure> {
-        let until = Instant::now()
-            + match self.stream.config.lifetime {
-                // A stream with a reader must not expire.
-                Some(Lifetime::Idle(seconds)) => {
-                    LIVE_WAIT.min(Duration::from_secs(seconds.max(1)) / 2)
-                }
-                _ => LIVE_WAIT,
-            };
+        let mut wait = live::wait_max(&self.permit);
+        // A stream with a reader must not expire.
+        if let Some(Lifetime::Idle(seconds)) = self.stream.config.lifetime {
+            wait = wait.min(Duration::from_secs(seconds.max(1)) / 2);
+        }
+        let until = Instant::now() + wait;
         loop {
             let changed = self.gateway.readers.of(self.stream.id).notified();
             self.stream = alive(self.gateway.store.read(|view| view.stream(self.stream.id))?)?;
@@ -172,6 +170,7 @@ impl Reader {
                 return Ok(());
             }
             if timeout_at(until, changed).await.is_err() {
+                self.permit.check()?;
                 // A gateway that is cut off from the log must not keep its readers.
                 self.gateway.catch_up().await?;
                 self.touch().await;
@@ -220,19 +219,15 @@ impl Reader {
     }
 
     /// Sends what there is. `cached` has the client's ETags, unless the response may not be cached.
-    async fn respond(mut self, cached: Option<Option<&str>>) -> Result<Reply, Failure> {
+    async fn respond(mut self, cached: Option<&str>) -> Result<Reply, Failure> {
         let (from, mut end) = (self.at, self.stream.tail);
         if end - from > RESPONSE_BYTES {
             end = from + RESPONSE_BYTES + self.page(from + RESPONSE_BYTES, end).await?.len() as u64;
         }
         let mut reply = self.reply(StatusCode::OK, end);
         if let Some(known) = cached {
-            let state = (end == self.stream.tail).then_some(self.stream.config.is_closed);
-            let state = state.map_or("more", |is_closed| if is_closed { "closed" } else { "open" });
-            let tag = format!("\"{}-{from}-{end}-{state}\"", self.stream.id);
-            reply = reply.with("etag", &tag).with("cache-control", "no-cache");
-            if known.is_some_and(|known| known.contains(&tag)) {
-                *reply.0.status_mut() = StatusCode::NOT_MODIFIED;
+            reply = reply.tagged(&version::tag(&self.stream, from, end), known, &self.permit);
+            if reply.is_unmodified() {
                 return Ok(reply);
             }
         }
@@ -256,22 +251,17 @@ impl Reader {
         )))
     }
 
-    /// The events end at a stop or a failure: the client connects again, and gets its status.
     async fn events(mut self, cursor: Option<u64>) -> Result<Reply, Failure> {
         let encoding = (self.stream.format() == Format::Binary).then_some("base64");
         let cursor = next_cursor(cursor);
-        let first = self.event(cursor).await?;
+        let (first, cache_control) = (self.event(cursor).await?, self.permit.cache_control());
         let later = unfold(self, move |mut reader| async move {
             (!reader.is_done() && !reader.gateway.is_stopping()).then_some(())?;
             reader.wait().await.ok()?;
             Some((reader.event(cursor).await.ok()?, reader))
         });
-        Ok(Reply::new(StatusCode::OK)
-            .with("content-type", "text/event-stream")
-            .with("cache-control", "no-cache")
-            .with("x-accel-buffering", "no")
-            .with_some("stream-sse-data-encoding", encoding)
-            .streamed(iter([first]).chain(later).map(|event| Ok(event.into_bytes()))))
+        Ok(live::events(cache_control, first, later)
+            .with_some("stream-sse-data-encoding", encoding))
     }
 
     /// The next page of a text stream. A character or a line end may lie in two appends.
@@ -301,7 +291,6 @@ impl Reader {
     /// A data event if there is data, and a control event.
     async fn event(&mut self, cursor: u64) -> Result<String, Failure> {
         self.permit.check()?;
-        let mut events = String::new();
         let text = match self.stream.format() {
             _ if self.at == self.stream.tail => String::new(),
             Format::Text => self.text().await?,
@@ -313,23 +302,8 @@ impl Reader {
                 String::from_utf8_lossy(&page).into_owned()
             }
         };
-        if !text.is_empty() {
-            events += "event: data\n";
-            for line in text.split(['\r', '\n']) {
-                // Parsers drop one space after the colon.
-                events.extend([if line.starts_with(' ') { "data: " } else { "data:" }, line, "\n"]);
-            }
-            events.extend(["id:", &self.stream.offset(self.at), "\n\n"]);
-        }
-        let next = self.stream.offset(self.at);
-        let mut control = json!({ "streamNextOffset": next });
-        if self.at + self.held == self.stream.tail {
-            control["upToDate"] = true.into();
-        }
-        match self.is_done() {
-            true => control["streamClosed"] = true.into(),
-            false => control["streamCursor"] = cursor.max(next_cursor(None)).to_string().into(),
-        }
-        Ok(format!("{events}event: control\ndata:{control}\nid:{next}\n\n"))
+        let (next, is_closed) = (self.stream.offset(self.at), self.is_done());
+        let is_up_to_date = self.at + self.held == self.stream.tail;
+        Ok(live::event(&text, Control { next, is_up_to_date, is_closed, cursor }))
     }
 }

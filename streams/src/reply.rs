@@ -14,6 +14,7 @@ use loglog_client::AppendError;
 use loglog_gateway::blocks::ReadError;
 use loglog_ingress::console::Refused;
 
+use crate::access::Permit;
 use crate::error::StoreError;
 use crate::fetch::FetchError;
 use crate::rules::Rejection;
@@ -44,6 +45,18 @@ impl Reply {
     pub(crate) fn ending_at(self, offset: String, is_closed: bool) -> Self {
         self.with("stream-next-offset", offset)
             .with_some("stream-closed", is_closed.then_some(true))
+    }
+
+    /// Lets a cache keep it. It becomes a 304 if `tag` is among those that the client has.
+    pub(crate) fn tagged(mut self, tag: &str, known: &str, permit: &Permit) -> Self {
+        if known.contains(tag) {
+            *self.0.status_mut() = StatusCode::NOT_MODIFIED;
+        }
+        self.with("etag", tag).with("cache-control", permit.cache_control())
+    }
+
+    pub(crate) fn is_unmodified(&self) -> bool {
+        self.0.status() == StatusCode::NOT_MODIFIED
     }
 
     pub(crate) fn body(mut self, bytes: impl Into<Bytes>) -> Self {
@@ -111,6 +124,9 @@ impl Failure {
         let reply = Reply::new(self.status).text(self.message);
         match (self.refusal, self.status) {
             (Some(Rejection::Closed { tail }), _) => reply.ending_at(tail, true),
+            (Some(Rejection::OtherVersion { tag, tail, is_closed }), _) => {
+                reply.with("etag", tag).ending_at(tail, is_closed)
+            }
             (Some(Rejection::Fenced { epoch }), _) => reply.with("producer-epoch", epoch),
             (Some(Rejection::Gap { expected, received }), _) => reply
                 .with("producer-expected-seq", expected)
@@ -132,6 +148,7 @@ impl From<Rejection> for Failure {
             Rejection::EpochStart | Rejection::Position | Rejection::TooDeep => {
                 StatusCode::BAD_REQUEST
             }
+            Rejection::OtherVersion { .. } => StatusCode::PRECONDITION_FAILED,
             Rejection::PiecesLost => StatusCode::REQUEST_TIMEOUT,
             Rejection::HasForks
             | Rejection::OtherConfig

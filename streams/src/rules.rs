@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Append, Create, Format, Lifetime, Progress, media_type};
+use crate::command::{Append, Create, Expected, Format, Lifetime, Progress, media_type};
+use crate::version;
 
 /// A read adds this fraction of the time to live, so that not every read needs an entry.
 const TOUCHES_PER_LIFETIME: u64 = 16;
@@ -58,6 +59,8 @@ pub(crate) enum Rejection {
     OtherType(String),
     #[error("the stream is closed")]
     Closed { tail: String },
+    #[error("the stream has another version than the request expects: read it, and decide again")]
+    OtherVersion { tag: String, tail: String, is_closed: bool },
     #[error("Stream-Seq must sort after the last one, which is {0}")]
     OutOfOrder(String),
     #[error("this producer has begun epoch {epoch}: stop, or take a higher one")]
@@ -99,6 +102,27 @@ impl Stream {
 
     pub(crate) fn is_expired(&self, now_ms: u64) -> bool {
         !self.is_deleted && self.expires_ms.is_some_and(|at| at <= now_ms)
+    }
+
+    pub(crate) fn is_alive(&self, now_ms: u64) -> bool {
+        !self.is_deleted && !self.is_expired(now_ms)
+    }
+
+    /// Checks that it has one of the `expected` versions, if there is such a condition.
+    pub(crate) fn check_version(&self, expected: Option<&[Expected]>) -> Result<(), Rejection> {
+        let is_own = |it: &Expected| match *it {
+            Expected::Tag { id, tail, is_closed } => {
+                (id, tail, is_closed) == (self.id, self.tail, self.config.is_closed)
+            }
+            Expected::Tail(offset) => self.position(offset) == Some(self.tail),
+        };
+        let holds = expected.is_none_or(|it| it.iter().any(is_own));
+        if holds { Ok(()) } else { Err(self.other_version()) }
+    }
+
+    pub(crate) fn other_version(&self) -> Rejection {
+        let (tag, tail) = (version::tag(self, 0, self.tail), self.offset(self.tail));
+        Rejection::OtherVersion { tag, tail, is_closed: self.config.is_closed }
     }
 
     /// When it expires if it is used now.
@@ -151,7 +175,7 @@ impl Stream {
     /// Whether an append is new, and not a repeat. `known` is how far its producer has got.
     pub(crate) fn admits(
         &self,
-        append: &Append,
+        (append, expected): (&Append, Option<&[Expected]>),
         has_data: bool,
         known: Option<Progress>,
     ) -> Result<bool, Rejection> {
@@ -159,6 +183,10 @@ impl Stream {
             Some(producer) => follows(known, producer.progress),
             None => Ok(has_data || !self.config.is_closed),
         };
+        // A producer's repeat has met its condition before. One that is out of turn is told that.
+        if append.producer.is_none() || is_new == Ok(true) {
+            self.check_version(expected)?;
+        }
         if is_new == Ok(false) {
             return is_new;
         }

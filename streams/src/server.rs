@@ -1,4 +1,4 @@
-//! Accepts connections, and routes their requests.
+//! Accepts connections, serves them, and drains them at a stop.
 
 use std::convert::Infallible;
 use std::io;
@@ -6,48 +6,37 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use hyper::body::Incoming;
-use hyper::header::HeaderValue;
-use hyper::http::request::Parts;
+use hyper::Request;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use loglog_client::{Client, PartReport};
 use loglog_gateway::cleaner::STREAMS;
-use loglog_gateway::reporting::{self, Health};
-use loglog_gateway::{Folder, Port, SocketThread, SocketThreads, metrics, runner};
-use loglog_ingress::console::{Answer, Console, Question};
+use loglog_gateway::{Folder, Port, SocketThread, SocketThreads, reporting, runner};
+use loglog_ingress::console::Console;
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
-use loglog_ingress::permissions::Permissions;
-use loglog_ingress::rights::Right;
 use loglog_ingress::{Incoming as IncomingConnections, Slot};
 use loglog_platform::Socket;
-use loglog_platform::tls::Certificate;
+use loglog_platform::tls::HTTP_2;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, yield_now};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use crate::access::Access;
-use crate::appender::HOLD_MAX;
-use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::error::GatewayError;
-use crate::gateway::Gateway;
-use crate::headers;
+use crate::http2;
 use crate::life::Runner;
 use crate::metrics::Metrics;
 use crate::notices::tell;
 use crate::options::Options;
-use crate::reply::{Failure, Reply};
+use crate::routes::Routes;
 use crate::store::lock_folder;
-use crate::{console, paths, read, write};
 
-/// How long a client may take to close, and a health check waits.
+/// How long a client may take to close.
 const GRACE: Duration = Duration::from_secs(2);
 /// How long requests may take to finish at a stop. Docker kills a process after ten seconds.
 const DRAIN_MAX: Duration = Duration::from_secs(8);
@@ -55,19 +44,6 @@ const DRAIN_MAX: Duration = Duration::from_secs(8);
 const BACKLOG_AT_STOP: Duration = Duration::from_millis(50);
 /// How long idle connections stay open at a stop, since a request may be on the wire.
 const IDLE_AT_STOP: Duration = Duration::from_millis(500);
-
-const METHODS: &str = "GET, HEAD, PUT, POST, DELETE, OPTIONS";
-const REQUEST_HEADERS: &str = "authorization, content-type, if-none-match, last-event-id, \
-    producer-epoch, producer-id, producer-seq, stream-closed, stream-expires-at, \
-    stream-fork-offset, stream-fork-sub-offset, stream-forked-from, stream-seq, stream-ttl";
-/// On every response that does not set them itself. A stream of HTML must not run as our page.
-const DEFAULT_HEADERS: [(&str, &str); 5] = [
-    ("cache-control", "no-store"),
-    ("content-security-policy", "sandbox"),
-    ("cross-origin-resource-policy", "same-origin"),
-    ("vary", "origin"),
-    ("x-content-type-options", "nosniff"),
-];
 
 /// A gateway that listens, and has locked its folder.
 ///
@@ -80,15 +56,6 @@ pub struct Server {
     folder: Arc<Folder>,
     options: Options,
     routes: Arc<Routes>,
-}
-
-struct Routes {
-    connections: Arc<Connections>,
-    /// `None` until a node has answered.
-    gateway: watch::Sender<Option<Arc<Gateway>>>,
-    access: Arc<Access>,
-    metrics: Metrics,
-    is_stopping: watch::Sender<bool>,
 }
 
 impl Server {
@@ -107,6 +74,7 @@ impl Server {
         let routes = Arc::new(Routes {
             connections: Connections::new(port),
             gateway: watch::Sender::new(None),
+            topics: options.topics.clone(),
             access,
             metrics: Metrics::new(),
             is_stopping: watch::Sender::new(false),
@@ -173,11 +141,12 @@ impl Server {
         let health = || async { routes.health().await.map_err(|it| it.to_string()) };
         let serving = async {
             tokio::select! {
-                never = routes.accept(&mut incoming, &mut connections) => match never {},
+                never = accept(&routes, &mut incoming, &mut connections) => match never {},
                 never = Box::pin(reporting::run(&reporter, &report, serves, health)) => match never {},
                 () = stop => {}
             }
-            let _ = timeout(BACKLOG_AT_STOP, routes.accept(&mut incoming, &mut connections)).await;
+            let _ =
+                timeout(BACKLOG_AT_STOP, accept(&routes, &mut incoming, &mut connections)).await;
             // A client that is refused knows that nothing was written.
             drop(incoming);
             routes.is_stopping.send_replace(true);
@@ -199,241 +168,87 @@ impl Server {
     }
 }
 
-impl Console for Routes {
-    fn answer(self: Arc<Self>, question: Question) -> BoxFuture<'static, Answer> {
-        Box::pin(async move { console::answer(self.gateway(), &question).await })
-    }
-
-    fn metrics(&self, _: &Permissions) -> String {
-        self.metrics()
+async fn accept(
+    routes: &Arc<Routes>,
+    incoming: &mut IncomingConnections,
+    connections: &mut SocketThreads,
+) -> Infallible {
+    loop {
+        let Ok(socket) = incoming.next().await else { continue };
+        let routes = Arc::clone(routes);
+        connections.spawn(socket, |socket, slot, thread| async move {
+            // Errors concern this client alone, and it notices.
+            let _ = serve(&routes, socket, slot, thread).await;
+        });
     }
 }
 
-impl Routes {
-    fn gateway(&self) -> Result<Arc<Gateway>, Failure> {
-        let waits =
-            || Failure::unavailable("the gateway waits for the log: its standard error says why");
-        self.gateway.borrow().clone().ok_or_else(waits)
+async fn serve(
+    routes: &Arc<Routes>,
+    socket: Socket,
+    slot: Slot,
+    thread: Arc<SocketThread>,
+) -> io::Result<()> {
+    // Tokio reads a new socket before it has polled its events. It would then miss that the
+    // client has hung up behind its request, and an abandoned write would be carried out.
+    yield_now().await;
+    let (port, terms) = (&routes.connections.port, (&*routes.access.gate, HTTP_2));
+    let mut socket = port.prepare((socket, &slot), terms, &thread.scheduler).await?;
+    let owner = slot.owner();
+    let connection = routes.connections.connection(slot, thread, socket.peer_addr());
+    let mut is_stopping = routes.is_stopping.subscribe();
+    let stopped = async {
+        // The sender outlives the connection.
+        let _ = is_stopping.wait_for(|is_stopping| *is_stopping).await;
+    };
+    let serving: BoxFuture<'_, _> = match socket.speaks(HTTP_2) {
+        true => Box::pin(http2::serve(routes, &mut socket, &connection, stopped)),
+        false => Box::pin(serve_http1(routes, &mut socket, &connection, stopped)),
+    };
+    let served = connection.in_turns(serving).await;
+    if served.as_ref().is_err_and(hyper::Error::is_parse_too_large) {
+        port.limits.of(HTTP_REQUEST).note(owner);
     }
+    // A slow reader may still be taking the last answer when the next request is overdue.
+    served
+        .or_else(|error| if error.is_timeout() { Ok(()) } else { Err(io::Error::other(error)) })?;
+    // If bytes are unread when a socket is closed, the client may lose the answer.
+    socket.shutdown().await?;
+    timeout(GRACE, connection.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
+}
 
-    /// The port opens before the store does. A browser gives up its server-sent events for good
-    /// after a 503, so a request waits for the gateway as long as a write waits for the log.
-    async fn started(&self) -> Result<Arc<Gateway>, Failure> {
-        if self.gateway.borrow().is_none() {
-            let mut current = self.gateway.subscribe();
-            let _ = timeout(HOLD_MAX, current.wait_for(Option::is_some)).await;
-        }
-        self.gateway()
-    }
-
-    async fn health(&self) -> Result<Health, Failure> {
-        let gateway = self.gateway()?;
-        if gateway.is_stopping() {
-            return Err(Failure::unavailable("the gateway stops"));
-        }
-        if !gateway.store.damage().is_empty() {
-            return Err(Failure::unavailable(
-                "the store is damaged. The gateway mends it from a checkpoint, the log, or an \
-                 archive in --endpoints. Without these, copy the folder of another gateway",
-            ));
-        }
-        let Ok(Ok(())) = timeout(GRACE, gateway.settled().then(|()| gateway.catch_up())).await
-        else {
-            return Err(Failure::unavailable(
-                "the gateway lags behind the log, or reaches no leader",
-            ));
-        };
-        let count = gateway.store.read(|view| view.paths.count())?;
-        let trouble = gateway.trouble().or_else(|| self.access.gate.trouble());
-        Ok(Health {
-            applied: gateway.progress.applied(),
-            summary: format!("streams {count}"),
-            trouble,
+async fn serve_http1(
+    routes: &Routes,
+    socket: &mut Socket,
+    connection: &Arc<Connection>,
+    stop: impl Future<Output = ()>,
+) -> hyper::Result<()> {
+    let certificate = socket.certificate().cloned().map(Arc::new);
+    let service = service_fn(|request: Request<_>| {
+        let (mut request, certificate) = (request.into_parts(), certificate.clone());
+        Box::pin(async move {
+            Ok::<_, Infallible>(routes.reply(&mut request, Ok(()), certificate, connection).await.0)
         })
-    }
-
-    fn metrics(&self) -> String {
-        let gateway = self.gateway().ok();
-        if let Some(gateway) = &gateway {
-            // Damage must not hide the metric that shows it.
-            if let Ok(count) = gateway.store.read(|view| view.paths.count()) {
-                self.metrics.streams.set(count);
-            }
-            self.metrics.damaged_rows.set(gateway.store.damage().len() as u64);
-        }
-        self.metrics.text(&self.connections.port, gateway.as_deref())
-    }
-
-    async fn accept(
-        self: &Arc<Self>,
-        incoming: &mut IncomingConnections,
-        connections: &mut SocketThreads,
-    ) -> Infallible {
-        loop {
-            let Ok(socket) = incoming.next().await else { continue };
-            let routes = Arc::clone(self);
-            connections.spawn(socket, |socket, slot, thread| async move {
-                // Errors concern this client alone, and it notices.
-                let _ = routes.serve(socket, slot, thread).await;
-            });
-        }
-    }
-
-    async fn serve(&self, socket: Socket, slot: Slot, thread: Arc<SocketThread>) -> io::Result<()> {
-        // Tokio reads a new socket before it has polled its events. It would then miss that the
-        // client has hung up behind its request, and an abandoned write would be carried out.
-        yield_now().await;
-        let mut socket = self
-            .connections
-            .port
-            .prepare((socket, &slot), &self.access.gate, &thread.scheduler)
-            .await?;
-        let owner = slot.owner();
-        let connection = self.connections.connection(slot, thread, socket.peer_addr());
-        let certificate = socket.certificate().cloned().map(Arc::new);
-        let service = service_fn(|request| {
-            let answering = self.reply(request, certificate.clone(), &connection);
-            Box::pin(async { Ok::<_, Infallible>(answering.await.0) })
-        });
-        let mut serving = Box::pin(
-            http1::Builder::new()
-                .timer(TokioTimer::new())
-                .header_read_timeout(IDLE_MAX)
-                .max_buf_size(BUFFER_BYTES_MAX)
-                .max_header_size(BUFFER_BYTES_MAX)
-                .serve_connection(TokioIo::new(&mut socket), service),
-        );
-        let mut is_stopping = self.is_stopping.subscribe();
-        let stopped = async {
-            // The sender outlives the connection.
-            let _ = is_stopping.wait_for(|is_stopping| *is_stopping).await;
-            sleep(IDLE_AT_STOP).await;
-        };
-        let served = connection.in_turns(async {
-            tokio::select! {
-                // A request that has arrived is read before the connection counts as idle.
-                biased;
-                served = &mut serving => served,
-                () = stopped => {
-                    serving.as_mut().graceful_shutdown();
-                    serving.as_mut().await
-                }
-            }
-        });
-        let served = served.await;
-        drop(serving);
-        if served.as_ref().is_err_and(hyper::Error::is_parse_too_large) {
-            self.connections.port.limits.of(HTTP_REQUEST).note(owner);
-        }
-        // A slow reader may still be taking the last answer when the next request is overdue.
-        served.or_else(
-            |error| if error.is_timeout() { Ok(()) } else { Err(io::Error::other(error)) },
-        )?;
-        // If bytes are unread when a socket is closed, the client may lose the answer.
-        socket.shutdown().await?;
-        timeout(GRACE, connection.in_turns(copy(&mut socket, &mut sink()))).await?.map(drop)
-    }
-
-    async fn reply(
-        &self,
-        request: Request<Incoming>,
-        certificate: Option<Arc<Certificate>>,
-        connection: &Arc<Connection>,
-    ) -> Reply {
-        let (head, body) = request.into_parts();
-        let origin = match self.access.origin(&head.headers) {
-            // A preflight is refused by the header that its answer lacks.
-            Err(_) if head.method == "OPTIONS" => Ok(None),
-            origin => origin,
-        };
-        let mut reply = match origin {
-            Ok(origin) => (self
-                .route(&head, body, certificate, connection)
-                .await
-                .unwrap_or_else(Failure::reply))
-            .with_some("access-control-allow-origin", origin)
-            .with_some("access-control-expose-headers", origin.and(Some("*"))),
-            Err(failure) => failure.reply(),
-        };
-        for (name, value) in DEFAULT_HEADERS {
-            reply.0.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
-        }
-        if *self.is_stopping.borrow() {
-            reply = reply.with("connection", "close");
-        }
-        self.metrics.responses.get_or_create(&[("status", reply.0.status().as_u16())]).inc();
-        reply
-    }
-
-    async fn route(
-        &self,
-        head: &Parts,
-        body: Incoming,
-        certificate: Option<Arc<Certificate>>,
-        connection: &Arc<Connection>,
-    ) -> Result<Reply, Failure> {
-        let path = head.uri.path();
-        let permit =
-            |needs| self.access.permit(needs, certificate.clone(), &head.headers, connection);
-        let ok = Reply::new(StatusCode::OK);
-        match (head.method.as_str(), path) {
-            ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
-                .with("access-control-allow-methods", METHODS)
-                .with("access-control-allow-headers", REQUEST_HEADERS)
-                .with("access-control-max-age", 600)),
-            ("GET" | "HEAD", "/") => Ok(ok
-                .with("content-type", "text/html; charset=utf-8")
-                .with(
-                    "content-security-policy",
-                    "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'",
-                )
-                .body(include_str!("example.html"))),
-            ("GET" | "HEAD", "/health/live") => Ok(ok.text("live")),
-            ("GET" | "HEAD", "/health/ready") => Ok(ok.text(self.health().await?.text())),
-            ("GET" | "HEAD", "/metrics") => {
-                permit(None)?;
-                Ok(ok.with("content-type", metrics::CONTENT_TYPE).body(self.metrics()))
-            }
-            ("GET", "/streams" | "/stream" | "/messages") => {
-                let question =
-                    Question::new(permit(None)?.caller()?, false, path, head.uri.query());
-                let answer = console::answer(self.gateway(), &question).await?;
-                Ok(ok.with("content-type", "application/json").body(answer))
-            }
-            _ if !path.starts_with(paths::ROOT) || path.len() > TEXT_BYTES_MAX => {
-                let message =
-                    format!("streams lie at /v1/stream/NAME, with up to {TEXT_BYTES_MAX} bytes");
-                Err(Failure::new(StatusCode::NOT_FOUND, message))
-            }
-            ("GET", _) => {
-                let permit = permit(Some(Right::Read))?;
-                read::get(&self.started().await?, head, permit).await
-            }
-            ("HEAD", _) => {
-                let permit = permit(None)?;
-                read::head(&self.started().await?, path, &permit).await
-            }
-            ("PUT", _) => {
-                if head.headers.contains_key("stream-forked-from") {
-                    permit(Some(Right::Read))?;
-                }
-                let location = headers::location(head, self.access.scheme())?;
-                let permit = permit(Some(Right::Append))?;
-                let reply = write::create(&self.started().await?, head, permit, body).await?;
-                let is_new = reply.0.status() == StatusCode::CREATED;
-                Ok(reply.with_some("location", is_new.then_some(location)))
-            }
-            ("POST", _) => {
-                let (began, permit) = (Instant::now(), permit(Some(Right::Append))?);
-                let reply = write::append(&self.started().await?, head, permit, body).await;
-                self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
-                reply
-            }
-            ("DELETE", _) => {
-                let permit = permit(Some(Right::Trim))?;
-                write::delete(&self.started().await?, head, permit).await
-            }
-            _ => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED).with("allow", METHODS)),
+    });
+    let mut serving = std::pin::pin!(
+        http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(IDLE_MAX)
+            .max_buf_size(BUFFER_BYTES_MAX)
+            .max_header_size(BUFFER_BYTES_MAX)
+            .serve_connection(TokioIo::new(socket), service)
+    );
+    let stopped = async {
+        stop.await;
+        sleep(IDLE_AT_STOP).await;
+    };
+    tokio::select! {
+        // A request that has arrived is read before the connection counts as idle.
+        biased;
+        served = &mut serving => served,
+        () = stopped => {
+            serving.as_mut().graceful_shutdown();
+            serving.await
         }
     }
 }

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::apply::{DEADLINES, Located, Machine, PRODUCERS};
 use crate::chunks::{Head, Switched, stream_id};
-use crate::command::{Action, Command, Progress, RequestKey};
+use crate::command::{Action, Command, Expected, Progress, RequestKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::pages::{DATA, View};
@@ -331,7 +331,7 @@ impl Store {
     pub(crate) fn foresee(
         &self,
         path: &str,
-        action: &Action,
+        (action, expected): (&Action, Option<&[Expected]>),
         now_ms: u64,
     ) -> Result<Option<Rejection>, StoreError> {
         self.with(|database| {
@@ -358,7 +358,7 @@ impl Store {
                     let known = key.map(|key| PRODUCERS.read(&transaction)?.get(&key));
                     let known = known.transpose()?.flatten();
                     let known = known.map(|(epoch, sequence)| Progress { epoch, sequence });
-                    let refusal = stream.admits(append, true, known).err();
+                    let refusal = stream.admits((append, expected), true, known).err();
                     refusal
                         .filter(|it| !matches!(it, Rejection::Gap { .. } | Rejection::EpochStart))
                 }
@@ -394,7 +394,8 @@ impl Store {
         for entry in entries {
             let fork_base = std::mem::take(&mut fork_base);
             if let Some((command, data)) = Command::decode(&entry.payload) {
-                if takes_unmarked == Some(false) && !entry.is_service() {
+                let needs_mark = takes_unmarked == Some(false) || command.expected.is_some();
+                if needs_mark && !entry.is_service() {
                     continue;
                 }
                 let at = entry.offset.get();
@@ -567,8 +568,14 @@ mod tests {
 
     fn run(store: &Store, path: usize, pieces: usize, action: Action, data: &[u8]) -> Outcome {
         let offset = store.state().unwrap().end();
-        let command =
-            Command { request: (0, 0), now_ms: 0, path: path.to_string(), pieces, action };
+        let command = Command {
+            request: (0, 0),
+            now_ms: 0,
+            path: path.to_string(),
+            pieces,
+            action,
+            expected: None,
+        };
         let entry = Entry {
             offset,
             end: Offset::new(offset.get() + 1),
@@ -655,7 +662,7 @@ mod tests {
                     let stream = view.at_path(&path.to_string())?;
                     stream.map(|it| Ok((it.encode(), read(view, &it, 0)?))).transpose()
                 });
-                Ok((read?, store.foresee(&path.to_string(), &append(0), 0)?))
+                Ok((read?, store.foresee(&path.to_string(), (&append(0), None), 0)?))
             };
             (99..104).map(of).collect()
         };

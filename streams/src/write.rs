@@ -4,18 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::BodyExt as _;
-use hyper::StatusCode;
 use hyper::body::{Body as _, Incoming};
 use hyper::http::request::Parts;
+use hyper::{StatusCode, Version};
 use tokio::time::timeout;
 
 use crate::access::Permit;
+use crate::appender::HOLD_MAX;
 use crate::body::Cutter;
-use crate::command::{Action, Command, Format, Progress};
+use crate::command::{Action, Command, Expected, Format, Progress};
 use crate::gateway::{Gateway, command, now_ms};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
-use crate::{headers, paths};
+use crate::{headers, paths, version};
 
 /// All pieces of a body join their stream in one transaction, for which others wait.
 const BODY_BYTES_MAX: u64 = 256 << 20;
@@ -26,9 +27,12 @@ pub(crate) async fn create(
     gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
-    body: Incoming,
+    body: &mut Incoming,
 ) -> Result<Reply, Failure> {
     paths::check_unreserved(head.uri.path())?;
+    if head.headers.contains_key("if-match") {
+        return Err(Failure::bad("a PUT changes no stream: send If-Match with POST or DELETE"));
+    }
     let mut create = headers::create(&head.headers)?;
     if let Some(fork) = &mut create.fork {
         fork.source = paths::resolve(gateway, &fork.source).await?;
@@ -59,7 +63,7 @@ pub(crate) async fn append(
     gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
-    body: Incoming,
+    body: &mut Incoming,
 ) -> Result<Reply, Failure> {
     let append = headers::append(&head.headers)?;
     let (format, closes) = (Format::of(&append.content_type), append.closes);
@@ -80,6 +84,16 @@ pub(crate) async fn delete(
     Upload::new(gateway, head, permit, Action::Delete).await?.finish(Ok(Vec::new())).await
 }
 
+/// Before the switch a released gateway may take over a store, and it would skip the command.
+async fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
+    let late = |_| Failure::unavailable("this gateway still reads the log: try again");
+    timeout(HOLD_MAX, gateway.settled()).await.map_err(late)?;
+    let why = "If-Match needs level 4 and the streams' hold: run `loglog upgrade`, and see \
+        /health/ready";
+    let refusal = || Failure::new(StatusCode::NOT_IMPLEMENTED, why);
+    gateway.store.is_switched().then_some(()).ok_or_else(refusal)
+}
+
 /// A request on its way into the log.
 struct Upload<'a> {
     gateway: &'a Arc<Gateway>,
@@ -87,6 +101,9 @@ struct Upload<'a> {
     command: Command,
     /// What the last command will ask for.
     action: Action,
+    expected: Option<Vec<Expected>>,
+    /// Whether a PUT has `If-None-Match: *`.
+    must_be_new: bool,
 }
 
 impl<'a> Upload<'a> {
@@ -97,7 +114,13 @@ impl<'a> Upload<'a> {
         action: Action,
     ) -> Result<Self, Failure> {
         let path = paths::resolve(gateway, head.uri.path()).await?;
-        Ok(Self { gateway, permit, command: command(&path, Action::Piece), action })
+        let expected = version::expected(&head.headers)?;
+        if expected.is_some() {
+            check_takes_conditions(gateway).await?;
+        }
+        let must_be_new = head.headers.get("if-none-match").is_some_and(|it| it == "*");
+        let command = command(&path, Action::Piece);
+        Ok(Self { gateway, permit, command, action, expected, must_be_new })
     }
 
     /// Refuses the request before its data is in the log, if the store already tells the outcome.
@@ -105,7 +128,8 @@ impl<'a> Upload<'a> {
         if matches!(&self.action, Action::Append(append) if append.content_type.is_empty()) {
             return Err(Failure::bad("send the stream's Content-Type"));
         }
-        let refusal = || self.gateway.store.foresee(&self.command.path, &self.action, now_ms());
+        let asked = (&self.action, self.expected.as_deref());
+        let refusal = || self.gateway.store.foresee(&self.command.path, asked, now_ms());
         if refusal()?.is_none() {
             return Ok(());
         }
@@ -122,7 +146,7 @@ impl<'a> Upload<'a> {
     async fn receive(
         &mut self,
         head: &Parts,
-        mut body: Incoming,
+        body: &mut Incoming,
         format: Format,
     ) -> Result<Option<Vec<u8>>, Failure> {
         let (mut cutter, mut received) = (Cutter::new(format), 0);
@@ -143,6 +167,10 @@ impl<'a> Upload<'a> {
         while body.size_hint().lower().saturating_add(received) <= BODY_BYTES_MAX {
             let Some(frame) = timeout(BODY_SILENCE_MAX, body.frame()).await.map_err(silent)? else {
                 verdict?;
+                // hyper ends a body without an error if its client resets it with NO_ERROR.
+                if head.version == Version::HTTP_2 && !body.is_end_stream() {
+                    return Err(Failure::bad("the body was broken off: send it again"));
+                }
                 return (received > 0).then(|| cutter.finish()).transpose();
             };
             let bytes = frame.map_err(Failure::bad)?.into_data().unwrap_or_default();
@@ -193,10 +221,19 @@ impl<'a> Upload<'a> {
             // A command for a damaged stream would stop this gateway, unless the log can mend it.
             self.gateway.store.read(|view| view.at_path(&self.command.path))?;
         }
-        self.command.action = self.action.clone();
-        Ok(match self.submit(rest).await? {
+        (self.command.action, self.command.expected) = (self.action.clone(), self.expected.take());
+        let outcome = self.submit(rest).await?;
+        // After a repeat, the present version may have changes that the writer has not seen.
+        let tag = match &outcome {
+            Outcome::Created(it) | Outcome::Appended(it, _) => Some(version::tag(it, 0, it.tail)),
+            _ => None,
+        };
+        let reply = match outcome {
             Outcome::Done => Reply::new(StatusCode::NO_CONTENT),
             Outcome::Created(stream) => created(StatusCode::CREATED, stream),
+            Outcome::Exists(stream) if self.must_be_new => {
+                return Err(stream.other_version().into());
+            }
             Outcome::Exists(stream) => created(StatusCode::OK, stream),
             Outcome::Appended(stream, progress @ Some(_)) if has_data => {
                 appended(StatusCode::OK, stream, progress)
@@ -205,6 +242,7 @@ impl<'a> Upload<'a> {
                 appended(StatusCode::NO_CONTENT, stream, progress)
             }
             Outcome::Refused(refusal) => return Err(refusal.into()),
-        })
+        };
+        Ok(reply.with_some("etag", tag))
     }
 }

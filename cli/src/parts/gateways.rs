@@ -45,6 +45,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
     let way = || Way { node: node.clone(), archive: archive.clone() };
     let cleaner_unit = Some(config.debug.cleaner_unit.into()).filter(|it| *it > 0);
     let mut parts = Vec::<Arc<dyn Part>>::new();
+    let topics = loglog_streams::TopicLink::default();
     if config.kafka.listen.is_some() {
         let too_high = |_| "Kafka's clients take no node.id above 2147483647";
         let options = loglog_kafka::Options {
@@ -66,6 +67,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             no_topics_trimmed: config.kafka.no_topics_trimmed,
             threads: node.network.threads,
             cleaner_unit,
+            topics: topics.clone(),
             ..Default::default()
         };
         options.check().map_err(|error| with_keys("kafka", error))?;
@@ -75,6 +77,7 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
         let options = loglog_streams::Options {
             listen,
             host: host_of(node),
+            topics: config.kafka.listen.map(|_| topics),
             data: node.data.dir.join("streams"),
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),

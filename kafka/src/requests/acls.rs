@@ -38,6 +38,7 @@ const fn resource_type(kind: Kind) -> i8 {
         Kind::Topic => 2,
         Kind::Group => 3,
         Kind::Transaction => 5,
+        Kind::Stream => 0,
     }
 }
 
@@ -77,10 +78,13 @@ pub(super) fn authorized_in_cluster(own: &Permissions) -> i32 {
 
 /// A client's permissions as grants alone.
 fn grants(of: &Permissions) -> impl Iterator<Item = Grant> {
+    const KINDS: [Kind; 3] = [Kind::Topic, Kind::Group, Kind::Transaction];
     let for_all =
-        |right| Kind::ALL.map(|kind| Grant { right, kind, name: String::new(), is_prefix: true });
+        |right| KINDS.map(|kind| Grant { right, kind, name: String::new(), is_prefix: true });
     let rights = Right::ALL.into_iter().filter(|it| of.rights.has(*it));
-    rights.flat_map(for_all).chain(of.grants().iter().cloned())
+    rights
+        .flat_map(for_all)
+        .chain(of.grants().iter().filter(|it| KINDS.contains(&it.kind)).cloned())
 }
 
 fn pattern(grant: &Grant) -> (i8, &str) {

@@ -28,7 +28,7 @@ const fn subject(key: ApiKey) -> Kind {
 
 pub(super) const fn not_allowed(kind: Kind) -> Code {
     match kind {
-        Kind::Topic => Code::TopicAuthorizationFailed,
+        Kind::Topic | Kind::Stream => Code::TopicAuthorizationFailed,
         Kind::Group => Code::GroupAuthorizationFailed,
         Kind::Transaction => Code::TransactionalIdAuthorizationFailed,
     }
@@ -74,7 +74,7 @@ const fn as_repeated(key: ApiKey, code: Code) -> Code {
         // aiokafka gives up on `CoordinatorLoadInProgress` in Heartbeat and SyncGroup.
         (_, Kind::Group | Kind::Transaction, _) => Code::CoordinatorNotAvailable,
         (_, Kind::Topic, Elsewhere | NoLog) => Code::RequestTimedOut,
-        (_, Kind::Topic, _) => code,
+        (_, Kind::Topic | Kind::Stream, _) => code,
     }
 }
 

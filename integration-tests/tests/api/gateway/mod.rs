@@ -2,7 +2,11 @@
 
 mod access;
 mod bodies;
+mod conditions;
 mod crowds;
+mod last;
+mod names;
 mod paths;
 mod sharing;
 mod stopping;
+mod topics;

@@ -45,6 +45,8 @@ fn callers_may_do_what_the_access_file_says_for_as_long_as_it_does() {
             expected
         );
     }
+    fs::write(dir.join("long"), vec![0; 1 << 20]).unwrap();
+    assert_eq!(status("-T long", "PUT", "/v1/stream/s"), "401");
     let fork = &format!("{orders} -H stream-forked-from:/v1/stream/s");
     assert_eq!(status(fork, "PUT", "/v1/stream/f"), "403");
     assert_eq!(["/metrics", "/health/ready"].map(|path| status("", "GET", path)), ["401", "200"]);

@@ -64,7 +64,7 @@ fn open_in_browser(html: &str, shown: &str) {
 }
 
 /// Serves one page from another origin than the gateway's, and returns its URL.
-fn serve(html: &str) -> String {
+pub(super) fn serve(html: &str) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
     let response = format!("HTTP/1.0 200 OK\r\ncontent-type: text/html\r\n\r\n{html}");

@@ -2,6 +2,7 @@
 
 mod access;
 mod cleaning;
+mod conditions;
 mod crowds;
 mod life_cycle;
 mod manual;
@@ -10,3 +11,4 @@ mod others;
 mod outages;
 mod restarts;
 mod stores;
+mod web;

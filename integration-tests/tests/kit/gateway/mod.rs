@@ -5,6 +5,7 @@ pub(crate) mod others;
 use std::io;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -90,6 +91,10 @@ pub(crate) struct Response {
 }
 
 impl Response {
+    pub(crate) fn json<T: serde::de::DeserializeOwned>(&self) -> T {
+        serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
+    }
+
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         let mut headers = self.head.lines().filter_map(|line| line.split_once(": "));
         headers.find(|(found, _)| found.eq_ignore_ascii_case(name)).map(|(_, value)| value)
@@ -120,6 +125,12 @@ impl Http {
         body: &str,
     ) -> io::Result<Response> {
         self.send(&Self::request(method, stream, headers, body))?;
+        self.response()
+    }
+
+    /// A GET of any path.
+    pub(crate) fn get(&mut self, path: &str, headers: &str) -> io::Result<Response> {
+        self.send(&format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n{headers}\r\n"))?;
         self.response()
     }
 
@@ -178,3 +189,19 @@ pub(crate) fn loglog(dir: &Path, line: &str) -> [String; 2] {
 
 /// Held for writing by a test that goes by the clock, and for reading by those that cause load.
 pub(crate) static MACHINE: std::sync::RwLock<()> = std::sync::RwLock::new(());
+
+/// Writes the access file `access` in `dir`.
+pub(crate) fn write_access(dir: &Path, text: &str) {
+    std::fs::write(dir.join("access"), text).unwrap();
+    std::fs::set_permissions(dir.join("access"), PermissionsExt::from_mode(0o600)).unwrap();
+}
+
+/// A gateway with TLS and this access file.
+pub(crate) fn secured(dir: &Path, node: &Daemon, access: &str) -> Gateway {
+    for line in ["certs new", "certs client gateway 127.0.0.1"] {
+        loglog(dir, line);
+    }
+    write_access(dir, access);
+    let options = "--serve-tls certs/gateway --access access --allow-origin *";
+    Gateway::start(dir, node.address(), options).unwrap()
+}

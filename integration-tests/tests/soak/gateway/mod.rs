@@ -3,4 +3,5 @@
 mod crowds;
 mod others;
 mod restarts;
+mod scale;
 mod sharing;

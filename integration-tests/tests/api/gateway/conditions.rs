@@ -1,0 +1,80 @@
+//! Writes with `If-Match`.
+
+use crate::kit::gateway::{Gateway, JSON, Response, node, withhold};
+
+fn matching(response: &Response, header: &str) -> String {
+    format!("{JSON}if-match: {}\r\n", response.header(header).unwrap())
+}
+
+#[test]
+fn a_write_needs_the_present_version_of_its_own_stream() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let ask = |method, headers: &str, body: &str| gateway.ask(method, "cart", headers, body);
+    let first = matching(&ask("PUT", JSON, "[1]"), "etag");
+    assert_eq!(gateway.ask("PUT", "other", JSON, "[9]").status, 201);
+    let second = ask("POST", &first, "2");
+    assert_eq!(second.status, 204);
+
+    let (closing, long) = (format!("{first}stream-closed: true\r\n"), format!("{:?}", [7; 50_000]));
+    let weak = matching(&second, "etag").replace(": \"", ": W/\"");
+    for (method, headers, body) in [
+        ("POST", &first, "3"),
+        ("POST", &first, &long),
+        ("POST", &closing, ""),
+        ("DELETE", &first, ""),
+        ("PUT", &format!("{JSON}if-none-match: *\r\n"), "[3]"),
+    ] {
+        let refused = ask(method, headers, body);
+        assert_eq!(refused.status, 412, "{method} {headers}");
+        for name in ["etag", "stream-next-offset"] {
+            assert_eq!(refused.header(name), second.header(name));
+        }
+    }
+    assert_eq!([ask("PUT", &first, "").status, ask("POST", &weak, "3").status], [400; 2]);
+
+    for (method, path, header) in [
+        ("HEAD", "cart", "etag"),
+        ("GET", "cart?last=1", "etag"),
+        ("GET", "cart", "stream-next-offset"),
+    ] {
+        let headers = matching(&gateway.ask(method, path, "", ""), header);
+        let listed = headers.replace("if-match: ", "if-match: \"other\", ");
+        assert_eq!([&listed, &headers].map(|it| ask("POST", it, "4").status), [204, 412]);
+    }
+    assert_eq!(ask("POST", &format!("{JSON}if-match: *\r\n"), "5").status, 204);
+    let all = ask("GET", "", "");
+    assert_eq!(all.body, "[1,2,4,4,4,5]");
+    let grown = ask("POST", &matching(&all, "etag"), &long);
+    assert_eq!(ask("DELETE", &matching(&grown, "etag"), "").status, 204);
+
+    assert_eq!(ask("PUT", JSON, "[1]").status, 201);
+    assert_eq!(ask("POST", &first, "2").status, 412, "the tag is of the deleted stream");
+    assert_eq!(ask("POST", "stream-closed: true\r\n", "").status, 204);
+    assert_eq!(ask("POST", &closing, "").status, 412, "another writer has closed it");
+}
+
+#[test]
+fn a_producers_repeat_succeeds_and_gets_no_version() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let headers = matching(&gateway.ask("PUT", "s", JSON, ""), "etag")
+        + "producer-id: p\r\nproducer-epoch: 0\r\nproducer-seq: 0\r\n";
+    assert_eq!(gateway.ask("POST", "s", &headers, "1").status, 200);
+    gateway.ask("POST", "s", JSON, "2");
+    let repeat = gateway.ask("POST", "s", &headers, "1");
+    assert_eq!((repeat.status, repeat.header("etag")), (204, None));
+    assert_eq!(gateway.ask("GET", "s", "", "").body, "[1,2]");
+}
+
+#[test]
+fn a_condition_is_refused_before_the_switch() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    withhold(node.address());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let headers = matching(&gateway.ask("PUT", "s", JSON, ""), "etag");
+    assert_eq!(gateway.ask("POST", "s", &headers, "1").status, 501);
+}

@@ -1,0 +1,35 @@
+//! Reads of the last messages.
+
+use crate::kit::gateway::{Gateway, JSON, TEXT, node};
+
+#[test]
+fn last_counts_messages_across_appends_and_forks_and_lines_of_text() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let get = |path: &str| gateway.ask("GET", path, "", "");
+    let message = |n: usize| format!("{n}\n{}", "x".repeat(if n == 290 { 200_000 } else { n }));
+    let all: Vec<_> = (0..300).map(message).collect();
+    gateway.ask("PUT", "parent", JSON, &format!("{:?}", &all[..280]));
+    gateway.ask("PUT", "s", "stream-forked-from: /v1/stream/parent\r\n", "");
+    for some in all[280..].chunks(3) {
+        gateway.ask("POST", "s", JSON, &format!("{some:?}"));
+    }
+    for count in [0, 1, 2, 9, 10, 11, 20, 21, 299, 300, 301] {
+        let last: Vec<String> = get(&format!("s?last={count}")).json();
+        assert!(last == all[all.len().saturating_sub(count)..], "{count}: {}", last.len());
+    }
+    let live = get("s?last=1&offset=-1&live=long-poll");
+    assert_eq!(live.json::<Vec<String>>(), all[299..]);
+    let next = live.header("stream-next-offset").unwrap();
+    assert_eq!(get(&format!("s?last=1&offset={next}")).body, "[]");
+
+    for (name, text, last) in
+        [("a", "", ""), ("b", "1\n2\n3", "2\n3"), ("c", "1\r\n\n3\n", "\n3\n")]
+    {
+        gateway.ask("PUT", name, TEXT, text);
+        assert_eq!(get(&format!("{name}?last=2")).body, last);
+    }
+    gateway.ask("PUT", "binary", "", "bytes");
+    assert_eq!(["binary?last=1", "s?last=-1", "s?last=10001"].map(|it| get(it).status), [400; 3]);
+}

@@ -1,0 +1,95 @@
+//! Lists the streams that a caller may read. A page looks at no other stream's row.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use loglog_ingress::console::{Question, Refused};
+use loglog_ingress::permissions::{Kind, Permissions};
+use loglog_ingress::rights::Right;
+use serde_json::{Value, json};
+
+use crate::error::StoreError;
+use crate::gateway::{Gateway, now_ms};
+use crate::pages::View;
+use crate::paths::{self, ROOT};
+use crate::reply::Failure;
+use crate::rules::Stream;
+
+/// The most streams on a page.
+const LISTED_MAX: usize = 1000;
+
+/// Its name is escaped as in its URL.
+pub(crate) fn describe(stream: &Stream) -> Value {
+    json!({
+        "name": stream.path.strip_prefix(ROOT), "content_type": stream.config.content_type,
+        "bytes": stream.tail, "is_closed": stream.config.is_closed, "forks": stream.forks,
+        "expires_unix_ms": stream.expires_ms,
+    })
+}
+
+/// A page, and the query for the next one if there is more.
+pub(crate) async fn page(
+    gateway: &Arc<Gateway>,
+    question: &Question,
+) -> Result<(Value, Option<String>), Refused> {
+    let prefix: String = question.optional("prefix")?.unwrap_or_default();
+    let mut wanted = span(paths::normal(&format!("{ROOT}{prefix}")), true);
+    let after = question.optional::<String>("after")?.map(|name| format!("{ROOT}{name}\0"));
+    wanted.start = wanted.start.max(after.unwrap_or_default());
+    let limit = question.optional("limit")?.unwrap_or(LISTED_MAX).min(LISTED_MAX);
+    let permissions = question.caller.permissions.clone();
+    // The work holds the permit, also if its client hangs up.
+    let permit = gateway.fetcher.reads.take(question.caller.owner, 1).await;
+    let listing = move |view: &View| {
+        let _permit = permit;
+        first(view, &permissions, wanted, limit + 1)
+    };
+    let mut found = gateway.with_store(|it| it.read(listing)).await.map_err(Failure::from)?;
+    let has_more = found.len() > limit;
+    found.truncate(limit);
+    let last = found.last().filter(|_| has_more).and_then(|it| it.path.strip_prefix(ROOT));
+    let next = last.map(|name| {
+        let pairs = [("prefix", &*prefix), ("limit", &limit.to_string()), ("after", name)];
+        form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
+    });
+    Ok((found.iter().map(describe).collect(), next))
+}
+
+/// The paths that equal `path`, or begin with it.
+fn span(path: String, is_prefix: bool) -> Range<String> {
+    let end = format!("{path}{}", if is_prefix { char::MAX } else { '\0' });
+    path..end
+}
+
+/// They are sorted by their starts, and may overlap.
+fn readable(permissions: &Permissions) -> Vec<Range<String>> {
+    let grants = permissions.grants().iter();
+    let grants = grants.filter(|it| (it.right, it.kind) == (Right::Read, Kind::Stream));
+    let mut spans: Vec<_> = grants.map(|it| span(paths::of_name(&it.name), it.is_prefix)).collect();
+    spans.extend(permissions.rights.has(Right::Read).then(|| span(ROOT.to_owned(), true)));
+    spans.sort_by(|a, b| a.start.cmp(&b.start));
+    spans
+}
+
+fn first(
+    view: &View,
+    permissions: &Permissions,
+    mut wanted: Range<String>,
+    count: usize,
+) -> Result<Vec<Stream>, StoreError> {
+    let (mut found, now_ms) = (Vec::new(), now_ms());
+    for Range { start, end } in readable(permissions) {
+        for row in view.paths.starting_at((&start).max(&wanted.start))? {
+            let (path, id) = row?;
+            if found.len() == count || path >= wanted.end {
+                return Ok(found);
+            }
+            if path >= end {
+                break;
+            }
+            found.extend(view.stream(id)?.filter(|it| it.is_alive(now_ms)));
+        }
+        wanted.start = wanted.start.max(end);
+    }
+    Ok(found)
+}

@@ -1,0 +1,174 @@
+//! Answers GET and HEAD for a topic's partition, which is a stream of JSON that is never closed.
+
+use std::ops::Range;
+
+use futures_util::stream::{empty, unfold};
+use hyper::StatusCode;
+use hyper::http::request::Parts;
+use loglog_gateway::blocks::SequenceId;
+use loglog_gateway::topics::{Messages, TopicLink};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::access::Permit;
+use crate::appender::HOLD_MAX;
+use crate::live::{self, Control, next_cursor};
+use crate::query::{Live, Query, Start};
+use crate::reply::{Failure, Reply};
+use crate::rules::Rejection;
+
+pub(crate) const ROOT: &str = "/v1/topic/";
+const JSON: &str = "application/json";
+
+/// A partition by its name.
+struct Named {
+    link: TopicLink,
+    topic: String,
+    index: i32,
+}
+
+/// One client's position in a partition.
+struct Follower {
+    named: Named,
+    id: SequenceId,
+    at: i64,
+    permit: Permit,
+    is_stopping: watch::Receiver<bool>,
+}
+
+pub(crate) async fn get(
+    link: Option<&TopicLink>,
+    mut is_stopping: watch::Receiver<bool>,
+    head: &Parts,
+    permit: Permit,
+) -> Result<Reply, Failure> {
+    let missing = |why| Failure::new(StatusCode::NOT_FOUND, why);
+    let names = head.uri.path().strip_prefix(ROOT).and_then(|it| it.split_once('/'));
+    let (topic, index) = names
+        .and_then(|(topic, index)| Some((topic.to_owned(), index.parse().ok()?)))
+        .ok_or_else(|| missing("a topic's partitions lie at /v1/topic/NAME/0 and so on"))?;
+    let permit = permit.for_topic(&topic)?;
+    let link = link.ok_or_else(|| missing("only a daemon with kafka.listen serves topics here"))?;
+    let Query { start, live, cursor, cached } = Query::of(head)?;
+    // A browser gives up its server-sent events for good after a 503.
+    let is_too_late = tokio::select! {
+        biased;
+        _ = timeout(HOLD_MAX, link.offered()) => false,
+        _ = is_stopping.wait_for(|it| *it) => true,
+    };
+    if is_too_late && live == Some(Live::Events) {
+        return Ok(live::events(permit.cache_control(), String::new(), empty()));
+    }
+    let named = Named { link: link.clone(), topic, index };
+    let (id, offsets) = named.find().await?;
+    let mut follower = Follower { named, id, at: offsets.end, permit, is_stopping };
+    if head.method == "HEAD" {
+        let reply = Reply::new(StatusCode::OK).ending_at(follower.offset(), false);
+        return Ok(reply.with("content-type", JSON));
+    }
+    follower.seek(start, offsets).await?;
+    let from = follower.at;
+    let page = match (live, start) {
+        (Some(Live::Events), _) => return follower.events(next_cursor(cursor)).await,
+        (Some(Live::LongPoll), _) => follower.wait_and_read().await?,
+        (None, Start::Now) => follower.no_news(),
+        (None, _) => follower.read().await?,
+    };
+    let has_no_news = live.is_some() && page.json.is_none() && page.is_up_to_date;
+    let mut reply = Reply::new(if has_no_news { StatusCode::NO_CONTENT } else { StatusCode::OK })
+        .ending_at(follower.offset(), false)
+        .with_some("stream-up-to-date", page.is_up_to_date.then_some(true))
+        .with_some("stream-cursor", live.map(|_| next_cursor(cursor)));
+    if has_no_news {
+        return Ok(reply);
+    }
+    let json = page.json.unwrap_or_else(|| "[]".to_owned());
+    if let Some(known) = cached {
+        // Compaction changes a page only by making it shorter.
+        let (next, length, is_last) = (page.next, json.len(), page.is_up_to_date);
+        let tag = format!("\"{}-{from}-{next}-{length}-{is_last}\"", id.topic);
+        reply = reply.tagged(&tag, known, &follower.permit);
+    }
+    Ok(if reply.is_unmodified() { reply } else { reply.with("content-type", JSON).body(json) })
+}
+
+impl Named {
+    async fn find(&self) -> Result<(SequenceId, Range<i64>), Failure> {
+        Ok(self.link.with(|it| async move { it.find(&self.topic, self.index).await }).await?)
+    }
+}
+
+impl Follower {
+    fn offset(&self) -> String {
+        format!("{:016}_{:016}", self.id.topic, self.at)
+    }
+
+    async fn seek(&mut self, start: Start, offsets: Range<i64>) -> Result<(), Failure> {
+        let (owner, id) = (self.permit.connection.owner(), self.id);
+        self.at = match start {
+            Start::Beginning => offsets.start,
+            Start::Now => offsets.end,
+            Start::At((topic, _)) if topic != id.topic => return Err(Rejection::Recreated.into()),
+            Start::At((_, at)) => {
+                i64::try_from(at).ok().filter(|at| *at <= offsets.end).ok_or(Rejection::Position)?
+            }
+            Start::Last(count) => {
+                self.named
+                    .link
+                    .with(|it| async move { it.last(owner, id, offsets, count).await })
+                    .await?
+            }
+        };
+        Ok(())
+    }
+
+    async fn read(&mut self) -> Result<Messages, Failure> {
+        self.permit.check()?;
+        let (owner, id, at) = (self.permit.connection.owner(), self.id, self.at);
+        let page = self.named.link.with(|it| async move { it.read(owner, id, at).await }).await?;
+        self.at = page.next;
+        Ok(page)
+    }
+
+    const fn no_news(&self) -> Messages {
+        Messages { json: None, next: self.at, is_up_to_date: true }
+    }
+
+    /// Waits until there is news, either gateway stops, or it is time for a keep-alive.
+    async fn wait_and_read(&mut self) -> Result<Messages, Failure> {
+        let (id, at, until) = (self.id, self.at, Instant::now() + live::wait_max(&self.permit));
+        let news = self.named.link.with(|it| async move { it.wait(id, at).await });
+        let is_silent = tokio::select! {
+            biased;
+            // The read tells why a wait has failed.
+            _ = news => false,
+            _ = self.is_stopping.wait_for(|it| *it) => false,
+            () = sleep_until(until) => true,
+        };
+        self.permit.check()?;
+        if is_silent {
+            // A gateway that is cut off from the log must not keep its readers.
+            self.named.find().await?;
+        }
+        match self.read().await {
+            Err(_) if !self.named.link.is_offered() => Ok(self.no_news()),
+            read => read,
+        }
+    }
+
+    fn event(&self, Messages { json, is_up_to_date, .. }: Messages, cursor: u64) -> String {
+        let control = Control { next: self.offset(), is_up_to_date, is_closed: false, cursor };
+        live::event(&json.unwrap_or_default(), control)
+    }
+
+    async fn events(mut self, cursor: u64) -> Result<Reply, Failure> {
+        let page = self.read().await?;
+        let (first, cache_control) = (self.event(page, cursor), self.permit.cache_control());
+        let later = unfold(self, move |mut follower| async move {
+            (!*follower.is_stopping.borrow() && follower.named.link.is_offered()).then_some(())?;
+            let page = follower.wait_and_read().await.ok()?;
+            Some((follower.event(page, cursor), follower))
+        });
+        Ok(live::events(cache_control, first, later))
+    }
+}
