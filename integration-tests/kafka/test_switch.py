@@ -61,7 +61,7 @@ class Load(threading.Thread):
             self.step()
 
 
-@unittest.skipUnless((RELEASE / "loglog-kafka").exists(), "needs `releases/build 8f9ea458`")
+@unittest.skipUnless(RELEASE.exists(), "needs `releases/build 8f9ea458`")
 class Switch(Case):
     def start_release(self):
         cluster = Cluster(nodes=3, gateways=2, settings=["segment.bytes_max=64 KiB"])

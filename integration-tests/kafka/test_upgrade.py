@@ -22,7 +22,7 @@ def restart(gateway, programs):
     gateway.start().ready()
 
 
-@unittest.skipUnless((RELEASE / "loglog-kafka").exists(), "needs `releases/build 8f9ea458`")
+@unittest.skipUnless(RELEASE.exists(), "needs `releases/build 8f9ea458`")
 class Upgrade(Case):
     def start_with_releases(self, nodes_too):
         cluster = Cluster(gateways=2)
