@@ -9,7 +9,7 @@ use loglog_proto::request::RequestBody;
 use loglog_proto::response::ResponseBody;
 
 use crate::raw::RawClient;
-use crate::wait::within;
+use crate::wait::{until, within};
 
 use super::{Cluster, DEADLINE};
 
@@ -31,7 +31,8 @@ impl Cluster {
         format!("cluster.nodes = [{}]", nodes.collect::<String>())
     }
 
-    /// Asks the leader for a change, again and again as long as it is told to try later.
+    /// Asks the leader for a change, again and again as long as it is told to try later. After a
+    /// promotion it also waits until that node knows of it, so that the leader may die next.
     ///
     /// # Errors
     /// The refusal that stands.
@@ -50,7 +51,16 @@ impl Cluster {
                 other => panic!("{what:?}: {other:?}"),
             }
         };
-        within(&format!("{what:?}"), DEADLINE * 2, ask).0
+        let managed = within(&format!("{what:?}"), DEADLINE * 2, ask).0?;
+        if let Change::Promote(node) = what {
+            // A change counts on a node once it hears of the commit, and the answer can be faster.
+            // Until then the second of two voters cannot elect a leader without the first.
+            until("the new voter knows that it votes", DEADLINE, || {
+                let role = self.status(node.get()).map(|status| status.role);
+                matches!(role.as_deref(), Some("follower" | "candidate" | "leader"))
+            });
+        }
+        Ok(managed)
     }
 
     /// Takes in a node that waits for it, and gives it a vote when it has caught up; returns how
