@@ -163,22 +163,21 @@ fn the_last_minutes_show_the_load() {
     for sequence in 1..=50u64 {
         crate::kit::admin::append(&mut client, sequence);
     }
-    let (samples, took) = within("the load is in a sample", DEADLINE, || {
+    let sum = |samples: &[Value], of: &str| -> u64 {
+        samples.iter().map(|it| it[of].as_u64().unwrap()).sum()
+    };
+    // A second may end between an append's sync and its answer, so each counter is awaited.
+    let (samples, _) = within("the load is in the samples", DEADLINE, || {
         let samples = get_json(node.admin(), "/api/history")["samples"].as_array().unwrap().clone();
-        let appends: u64 = samples.iter().map(|sample| sample["appends"].as_u64().unwrap()).sum();
-        (appends >= 50).then_some(samples)
+        let counters = ["appends", "sync_count", "answered"];
+        counters.iter().all(|of| sum(&samples, of) >= 50).then_some(samples)
     });
-    println!("{} samples, the load shown after {took:?}", samples.len());
-    let busy: Vec<&Value> = samples.iter().filter(|sample| sample["appends"] != 0).collect();
-    assert!(
-        busy.iter()
-            .all(|it| it["sync_count"].as_u64() > Some(0) && it["sync_p99_us"].as_u64() > Some(0)),
-        "{busy:?}"
-    );
-    let sum = |of: &str| samples.iter().map(|it| it[of].as_u64().unwrap()).sum::<u64>();
-    assert_eq!(sum("answered"), 50);
-    assert!(busy.iter().any(|it| it["append_p99_us"].as_u64() > Some(0)), "{busy:?}");
-    let appended = sum("appends");
+    for sample in &samples {
+        assert_eq!(sample["sync_count"] == 0, sample["sync_p99_us"] == 0, "{sample}");
+        assert_eq!(sample["answered"] == 0, sample["append_p99_us"] == 0, "{sample}");
+    }
+    assert_eq!(sum(&samples, "answered"), 50);
+    let appended = sum(&samples, "appends");
     // One opened the term.
     assert!((50..=52).contains(&appended), "each is counted once: {appended}");
 }
