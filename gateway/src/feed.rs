@@ -30,12 +30,17 @@ const AHEAD_BYTES_MAX: Length = Length::new(32 << 20);
 const STREAK_MIN: u32 = 16;
 /// It reads again if no own entry comes within a period of this length.
 const QUIET: Duration = Duration::from_millis(4);
+/// While an append is in flight, it waits for so many periods. A slow sync is no pause, but an
+/// append that hangs must not hide the entries of others.
+const PERIODS_IN_FLIGHT: u32 = 12;
 
 /// The entries that a gateway has had acknowledged, until its [`Feed`] takes them.
 #[derive(Default)]
 pub struct OwnEntries {
     waiting: Mutex<Waiting>,
     has_grown: Notify,
+    /// Each append in flight holds a clone.
+    in_flight: Arc<()>,
 }
 
 #[derive(Default)]
@@ -46,8 +51,18 @@ struct Waiting {
 }
 
 impl OwnEntries {
-    /// The log has committed `payload`, as a service entry if it `is_marked`.
-    pub fn note(&self, Appended { offset, end, term }: Appended, payload: Bytes, is_marked: bool) {
+    /// Awaits the `append` of `payload`, which is a service entry if it `is_marked`.
+    pub async fn keep<E>(
+        &self,
+        append: impl Future<Output = Result<Appended, E>>,
+        payload: Bytes,
+        is_marked: bool,
+    ) -> Result<Appended, E> {
+        let _in_flight = Arc::clone(&self.in_flight);
+        append.await.inspect(|appended| self.note(*appended, payload, is_marked))
+    }
+
+    fn note(&self, Appended { offset, end, term }: Appended, payload: Bytes, is_marked: bool) {
         // Gateways look only at the mark in a writer and a sequence.
         let (writer, sequence) = (WriterId::new(1), service::FIRST_SEQUENCE);
         let writer = if is_marked { service::marked(writer) } else { writer };
@@ -73,7 +88,8 @@ pub struct Feed {
     streak: (u32, Offset),
     /// It ticks while no read is open.
     period: Pin<Box<Sleep>>,
-    was_busy: bool,
+    /// The ticks since the last own entry.
+    ticks: u32,
 }
 
 /// What a feed reads for.
@@ -99,7 +115,7 @@ impl Feed {
             purpose: Purpose::Follow,
             streak: (0, at),
             period: Box::pin(sleep(QUIET)),
-            was_busy: false,
+            ticks: 0,
         }
     }
 
@@ -138,7 +154,7 @@ impl Feed {
                 break;
             }
             let count = if offset == self.streak.1 { self.streak.0.saturating_add(1) } else { 1 };
-            (self.streak, self.was_busy) = ((count, end), true);
+            (self.streak, self.ticks) = ((count, end), 0);
             let entry = first.remove();
             taken.extend(is_next.then(|| self.pass(entry)));
         }
@@ -162,7 +178,9 @@ impl Feed {
             () = self.own.has_grown.notified() => {}
             () = &mut self.period => {
                 self.period.as_mut().reset(Instant::now() + QUIET);
-                if !std::mem::take(&mut self.was_busy) {
+                let is_in_flight = Arc::strong_count(&self.own.in_flight) > 1;
+                self.ticks += 1;
+                if self.ticks > if is_in_flight { PERIODS_IN_FLIGHT } else { 1 } {
                     self.streak.0 = 0;
                 }
             }
@@ -287,6 +305,22 @@ mod tests {
         rig.append_own().await;
         rig.append_own().await;
         assert_eq!(rig.take(2).await, ["kept", "kept"]);
+    }
+
+    #[tokio::test]
+    async fn a_slow_append_keeps_the_streak_and_one_that_hangs_hides_no_entry() {
+        let log = MemoryLog::new();
+        let mut rig = Rig::new(&log);
+        rig.begin_streak().await;
+        let (own, never) = (Arc::clone(&rig.own), std::future::pending::<Result<_, ()>>());
+        let mut append = Box::pin(own.keep(never, Bytes::new(), true));
+        assert!(append.as_mut().now_or_never().is_none());
+        for _ in 0..5 {
+            rig.feed.rest().await;
+        }
+        assert!(rig.feed.streak.0 >= STREAK_MIN);
+        log.client().append("user").await.unwrap();
+        assert_eq!(rig.take(1).await, ["user"]);
     }
 
     #[tokio::test]

@@ -1,8 +1,9 @@
 //! Requests that wait for what the gateway applies.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher as _, Hash, RandomState};
+use std::hash::{BuildHasher as _, Hash};
 
+use foldhash::quality::RandomState;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -69,7 +70,10 @@ impl<K: Hash + Eq, O> Drop for Awaited<'_, K, O> {
 
 impl Default for WaitLists {
     fn default() -> Self {
-        Self { lists: (0..WAIT_LISTS).map(|_| Notify::new()).collect(), hasher: RandomState::new() }
+        Self {
+            lists: (0..WAIT_LISTS).map(|_| Notify::new()).collect(),
+            hasher: RandomState::default(),
+        }
     }
 }
 

@@ -309,9 +309,8 @@ impl Gateway {
         let request = rand::random();
         let (payload, outcome) =
             (self.encode(None, request, &command, data), self.outcomes.expect(request));
-        let appended = self.log.append(payload.clone()).await?;
+        self.progress.own.keep(self.log.append(payload.clone()), payload, true).await?;
         self.presence.note_answer();
-        self.progress.own.note(appended, payload, true);
         Ok(outcome.get().await.unwrap_or_else(|| Err(timed_out())))
     }
 
@@ -331,11 +330,8 @@ impl Gateway {
         mut in_flight: mpsc::UnboundedReceiver<InFlight>,
     ) -> Result<(), GatewayError> {
         while let Some(InFlight { request, payload, ticket, _space }) = in_flight.recv().await {
-            match ticket.await {
-                Ok(appended) => {
-                    self.presence.note_answer();
-                    self.progress.own.note(appended, payload, true);
-                }
+            match self.progress.own.keep(ticket, payload, true).await {
+                Ok(_) => self.presence.note_answer(),
                 Err(AppendError::OtherHistory { .. }) => return Err(GatewayError::OtherLog),
                 Err(error) => {
                     let mut code = Code::NotEnoughReplicas;

@@ -35,6 +35,7 @@ mod log_reads;
 mod metrics;
 mod options;
 mod presence;
+mod read_ahead;
 mod reader;
 mod records;
 mod replays;

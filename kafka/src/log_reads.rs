@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use loglog_client::Error;
-use loglog_gateway::blocks::{Block, ReadError, Row, load_bodies, read_block};
+use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
 use loglog_ingress::Owner;
 use tokio::time::timeout;
 
@@ -52,14 +52,14 @@ pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row
     within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await
 }
 
-/// The same for a caller that has a cache of its own.
-pub(crate) async fn uncached_rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Vec<Row>> {
-    if let Some(rows) = asker.gateway.recent.rows_of(block) {
-        return Ok(rows);
+/// For a block that points at no batch. The caller has a cache of its own.
+pub(crate) async fn bodies_of(asker: Asker<'_>, block: &Block) -> Verdict<Bodies> {
+    if let Some(bodies) = asker.gateway.recent.bodies_of(block) {
+        return Ok(bodies);
     }
     let reading = async {
         let _permit = asker.service.quotas.reads.take(asker.owner, 1).await;
-        read_block(&asker.gateway.log, block).await
+        read_bodies(&asker.gateway.log, block).await
     };
     within_time(asker.gateway, reading).await
 }

@@ -1,19 +1,20 @@
 //! Blocks of small batches as consumers get them, so that a Fetch sends one slice of each.
-//!
-//! A consumer that replays asks for one block after the other. So the next one is read and prepared
-//! while it takes the present one.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::{BufMut as _, Bytes};
-use loglog_gateway::blocks::{Block, Body, Cache, Row};
+use bytes::{BufMut as _, Bytes, BytesMut};
+use futures_util::future::join_all;
+use loglog_gateway::blocks::{Block, Bodies, Body, Cache, Place, Row};
 use tokio::sync::OnceCell;
 
 use crate::error::Verdict;
+use crate::gateway::Gateway;
 use crate::log_reads::{self, Asker};
 use crate::records::{self, HEAD_BYTES};
-use crate::session::Session;
+
+/// Copying a batch of up to this size costs no more than sharing it.
+const TINY_BYTES: usize = 512;
 
 /// By the offsets of their blocks. Who finds one that is being read waits for that read.
 pub(crate) type Replays = Cache<Arc<OnceCell<Prepared>>>;
@@ -24,32 +25,27 @@ pub(crate) struct Prepared {
     batches: Vec<Place>,
 }
 
-struct Place {
-    base: i64,
-    last: i64,
-    /// Where it ends in the bytes.
-    end: usize,
-}
-
 /// Whether all batches of the block lie in it.
 pub(crate) const fn is_suited(block: &Block) -> bool {
     block.summary.pointed_bytes == 0
 }
 
+/// Whether the block is prepared, or about to be.
+pub(crate) fn is_cached(gateway: &Gateway, block: &Block) -> bool {
+    gateway.replays.get(block.offset).is_some()
+}
+
 impl Prepared {
-    fn of(rows: &[Row]) -> Self {
-        let mut bytes = Vec::with_capacity(rows.iter().map(|row| row.body.len()).sum());
-        let mut batches = Vec::with_capacity(rows.len());
-        for row in rows {
-            if let Body::Inline(batch) = &row.body
-                && let Some(rest) = batch.get(HEAD_BYTES..)
-            {
-                bytes.put_slice(&records::head(row.base, batch.len()));
-                bytes.put_slice(rest);
-                batches.push(Place { base: row.base, last: row.last, end: bytes.len() });
+    fn of(Bodies { bytes, places }: Bodies) -> Self {
+        // This copies only what the node or another read still shares.
+        let (mut bytes, mut begin) = (BytesMut::from(bytes), 0);
+        for &Place { base, end, .. } in &places {
+            if let Some(head) = bytes[begin..end].first_chunk_mut() {
+                *head = records::head(base, end - begin);
             }
+            begin = end;
         }
-        Self { bytes: bytes.into(), batches }
+        Self { bytes: bytes.freeze(), batches: places }
     }
 
     /// The first batches with `offsets`, up to `bytes_max` unless it `must_take` one. Also returns
@@ -65,10 +61,10 @@ impl Prepared {
     }
 }
 
-async fn prepare(asker: Asker<'_>, block: &Block) -> Verdict<Arc<OnceCell<Prepared>>> {
+pub(crate) async fn prepare(asker: Asker<'_>, block: &Block) -> Verdict<Arc<OnceCell<Prepared>>> {
     let bytes = block.summary.length as usize / 8 * 10;
     let cell = asker.gateway.replays.get_or_insert(block.offset, bytes);
-    let read = async || log_reads::uncached_rows_of(asker, block).await.map(|it| Prepared::of(&it));
+    let read = async || log_reads::bodies_of(asker, block).await.map(Prepared::of);
     cell.get_or_try_init(read).await?;
     Ok(cell)
 }
@@ -82,7 +78,7 @@ pub(crate) async fn read(
     (mut bytes_max, mut is_first): (usize, bool),
 ) -> Verdict<Vec<Bytes>> {
     let mut runs = Vec::new();
-    for cell in futures_util::future::join_all(blocks.iter().map(|it| prepare(asker, it))).await {
+    for cell in join_all(blocks.iter().map(|it| prepare(asker, it))).await {
         let cell = cell?;
         let (run, is_full) =
             cell.get().expect("it is prepared").slice(offsets, bytes_max, is_first);
@@ -97,18 +93,25 @@ pub(crate) async fn read(
     Ok(runs)
 }
 
-/// Prepares a suited block that the consumer will ask for next.
-pub(crate) fn read_ahead(session: &Session, block: Block) {
-    if session.gateway.replays.get(block.offset).is_some() {
-        return;
-    }
-    let (gateway, service) = (Arc::clone(&session.gateway), Arc::clone(&session.service));
-    let owner = session.owner();
-    tokio::spawn(async move {
-        let asker = Asker { gateway: &gateway, service: &service, owner };
-        // The Fetch that needs the block meets an error again, and tells it.
-        drop(gateway.progress.unless_ended(prepare(asker, &block)).await);
+/// The first of `rows` as consumers get them, while they are tiny and fit into `bytes_max`. Also
+/// returns the offset behind them, unless there is none.
+pub(crate) fn join_tiny<'a>(
+    rows: impl Iterator<Item = &'a Row> + Clone,
+    bytes_max: usize,
+) -> Option<(Bytes, i64)> {
+    let tiny = rows.scan(0, |bytes, row| {
+        let Body::Inline(batch) = &row.body else { return None };
+        *bytes += batch.len();
+        let fits = (HEAD_BYTES..=TINY_BYTES).contains(&batch.len()) && *bytes <= bytes_max;
+        fits.then_some((row, batch, *bytes))
     });
+    let (last, _, bytes) = tiny.clone().last()?;
+    let mut run = Vec::with_capacity(bytes);
+    for (row, batch, _) in tiny {
+        run.put_slice(&records::head(row.base, batch.len()));
+        run.put_slice(&batch[HEAD_BYTES..]);
+    }
+    Some((run.into(), last.last + 1))
 }
 
 #[cfg(test)]
@@ -116,17 +119,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slice_has_the_batches_with_the_offsets_as_far_as_they_fit() {
-        let row = |base| Row {
+    fn tiny_rows_are_joined_up_to_the_limit_or_a_larger_one() {
+        let rows = [(10, 100), (20, 100), (30, 999), (40, 100)].map(|(base, length)| Row {
             base,
             last: base + 4,
             at: 0,
             bytes_so_far: 0,
             timestamp_max: 0,
             timestamp_peak: 0,
-            body: Body::Inline(vec![7; 100].into()),
-        };
-        let prepared = Prepared::of(&[row(10), row(20), row(30)]);
+            body: Body::Inline(vec![7; length].into()),
+        });
+        let sent = |base| [&records::head(base, 100)[..], &[7; 100 - HEAD_BYTES]].concat();
+        assert_eq!(join_tiny(rows.iter(), 9999), Some(([sent(10), sent(20)].concat().into(), 25)));
+        assert_eq!(join_tiny(rows.iter(), 199), Some((sent(10).into(), 15)));
+        assert_eq!(join_tiny(rows.iter(), 99), None);
+    }
+
+    #[test]
+    fn a_slice_has_the_batches_with_the_offsets_as_far_as_they_fit() {
+        let places = [(10, 100), (20, 200), (30, 300)];
+        let places = places.map(|(base, end)| Place { base, last: base + 4, end }).into();
+        let prepared = Prepared::of(Bodies { bytes: vec![7; 300].into(), places });
         let bases = |offsets, bytes_max, must_take| {
             let (bytes, is_full) = prepared.slice(&offsets, bytes_max, must_take);
             (bytes.chunks(100).map(|batch| batch[7]).collect::<Vec<_>>(), is_full)

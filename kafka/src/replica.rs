@@ -222,7 +222,9 @@ impl Replica {
         let data = Data { offset: at + (PREFIX + payload.len() - data.len()) as u64, bytes: data };
         let mut effects = Effects::default();
         let outcome = self.state.apply(at, command, data, &mut effects);
-        effects.rows.iter().for_each(|(id, _)| wake(Watched::Partition(*id)));
+        for rows in effects.rows.chunk_by(|one, next| one.0 == next.0) {
+            wake(Watched::Partition(rows[0].0));
+        }
         self.state.absorb(&mut effects);
         for (id, abort) in effects.aborts {
             self.unsaved.entry(id).or_default().aborts.push(abort);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use smallvec::SmallVec;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
@@ -21,14 +22,17 @@ use crate::gateway::{Gateway, Space, timed_out};
 /// request would wait for the copy of its last.
 const SHARED_BYTES_MAX: usize = 256 << 10;
 
+/// Most requests have one batch, and then their lists need no allocation.
+pub(crate) type MostlyOne<T> = SmallVec<[T; 1]>;
+
 /// For each batch of a draft: the offset of its first record.
-type Offsets = Verdict<Vec<Verdict<i64>>>;
+type Offsets = Verdict<MostlyOne<Verdict<i64>>>;
 
 /// Batches that go into one entry.
 #[derive(Default)]
 pub(crate) struct Draft {
-    pub(crate) batches: Vec<Produced>,
-    pub(crate) data: Vec<Bytes>,
+    pub(crate) batches: MostlyOne<Produced>,
+    pub(crate) data: MostlyOne<Bytes>,
     /// At least what they add to an entry.
     pub(crate) bytes: usize,
 }
@@ -99,7 +103,7 @@ pub(crate) fn join(
 async fn close(gateway: Arc<Gateway>, thread: usize) {
     let entries = std::mem::take(&mut *gateway.rounds[thread].0.lock());
     let append = |Shared { terms: Terms { tenure, adds }, draft, space, waiters }| {
-        let command = Command::Produce { batches: draft.batches, adds };
+        let command = Command::Produce { batches: draft.batches.into_vec(), adds };
         (gateway.append(space, tenure, &command, &draft.data), waiters)
     };
     let (outcomes, mut waiters): (Vec<_>, VecDeque<_>) = entries.into_iter().map(append).unzip();

@@ -1,4 +1,4 @@
-//! Requests that share an entry, and consumers that keep up with them.
+//! Requests that share an entry, and consumers that keep up with them or replay.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -8,6 +8,7 @@ use kafka_protocol::messages::ProduceRequest;
 use loglog_client::MemoryLog;
 use tokio::time::Instant;
 
+use crate::Options;
 use crate::command::{Command, Produced, Tenure};
 use crate::error::Code;
 use crate::records::Batch;
@@ -16,7 +17,7 @@ use crate::rows::Body;
 use crate::testing::Rig;
 use crate::testing::commands::create;
 use crate::testing::scene::Scene;
-use crate::testing::served::Served;
+use crate::testing::served::{Served, until};
 use crate::testing::wire::{DEADLINE, batch, decode, encode, record, records, with_length};
 
 /// Joins the round with one record for each of these partitions of `t`.
@@ -25,8 +26,11 @@ async fn join(rig: &Rig, tenure: Option<Tenure>, partitions: &[i32], wait: Durat
     let batch = Batch::new(&bytes).unwrap().inspect().unwrap().summary;
     let batches =
         partitions.iter().map(|&partition| Produced { topic: "t".into(), partition, batch });
-    let draft =
-        Draft { batches: batches.collect(), data: vec![bytes; partitions.len()], bytes: 999 };
+    let draft = Draft {
+        batches: batches.collect(),
+        data: vec![bytes; partitions.len()].into(),
+        bytes: 999,
+    };
     let terms = Terms { tenure, adds: false };
     let until = Instant::now() + wait;
     let space = rig.gateway.take_space(draft.bytes, until).await.unwrap();
@@ -107,4 +111,32 @@ fn a_large_batch_stays_in_memory_only_once_there_is_a_consumer() {
         let mut answer = client.ask(11, &scene.fetch(0, offset));
         assert_eq!(records(answer.responses[0].partitions.remove(0).records.unwrap()).len(), 1);
     }
+}
+
+#[test]
+fn a_replay_finds_the_next_block_prepared() {
+    let options = Options { cleaner_unit: Some(2 << 20), ..Options::default() };
+    let served = Served::start_on(MemoryLog::new(), options);
+    let (mut client, gateway) = (served.connect("all"), served.gateway());
+    let scene = Scene::named("t");
+    client.ask(5, &scene.create("delete"));
+    let values: Vec<_> = (0..40).map(|it| format!("{it:3000}")).collect();
+    for value in &values {
+        client.ask(9, &scene.produce(0, batch([record("k", value)])));
+    }
+    let id = gateway.replica().find("t", 0).unwrap().0;
+    let second = || gateway.replica().state.sequences.get(id)?.blocks(0).nth(1).cloned();
+    until("there are blocks", || second().is_some());
+    let (second, mut read) = (second().unwrap(), Vec::new());
+    while read.len() < values.len() {
+        let mut fetch = scene.fetch(0, read.len().try_into().unwrap());
+        fetch.topics[0].partitions[0].partition_max_bytes = 20_000;
+        let batches = client.ask(11, &fetch).responses[0].partitions.remove(0).records;
+        let new = records(batches.unwrap());
+        assert!(!new.is_empty());
+        read.extend(new.into_iter().map(|it| (it.offset, it.value.unwrap())));
+        let is_prepared = || gateway.replays.get(second.offset).is_some_and(|it| it.initialized());
+        until("the second block is prepared", is_prepared);
+    }
+    assert!(read.into_iter().eq((0..).zip(values.into_iter().map(Bytes::from))));
 }

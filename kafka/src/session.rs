@@ -21,6 +21,7 @@ use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::listeners::Entrance;
 use crate::log_reads::Asker;
+use crate::read_ahead::Foresight;
 use crate::sasl::{self, Awaited, Next};
 use crate::service::{Current, Service};
 use crate::state::Outcome;
@@ -58,6 +59,7 @@ pub(crate) struct Session {
     pub(crate) opened: Instant,
     /// The number of its thread.
     pub(crate) thread: usize,
+    pub(crate) foresight: Mutex<Foresight>,
     current: Current,
     slot: Slot,
     entrance: Entrance,
@@ -126,6 +128,7 @@ impl Session {
             began_at,
             opened: Instant::now(),
             thread,
+            foresight: Mutex::default(),
             current,
             slot,
             entrance,

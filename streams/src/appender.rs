@@ -100,8 +100,7 @@ impl Appender {
         self.contact.lock().in_flight += 1;
         let _in_flight = InFlight(self);
         let (log, entry) = (if is_marked { &self.as_service } else { &self.log }, entry.into());
-        let appended = log.append(entry.clone()).await?;
-        self.own.note(appended, entry, is_marked);
+        let appended = self.own.keep(log.append(entry.clone()), entry, is_marked).await?;
         self.contact.lock().answered_at = Some(Instant::now());
         Ok(appended.offset)
     }

@@ -222,6 +222,7 @@ fn encode(rows: &[Row], out: &mut Vec<u8>) -> Option<Summary> {
 }
 
 /// As serde would, which takes several times as long as all else that a replay does with a row.
+#[inline(always)]
 fn take_encoded(rest: &mut &[u8]) -> Option<Encoded> {
     const EIGHT_FIELDS: u8 = 0x98;
     const NIL: u8 = 0xc0;
@@ -244,14 +245,26 @@ fn take_encoded(rest: &mut &[u8]) -> Option<Encoded> {
     ))
 }
 
-fn take_number<T: From<u8> + TryFrom<i128>>(rest: &mut &[u8]) -> Option<T> {
+#[inline(always)]
+fn take_number<T: From<u8> + From<u16> + TryFrom<i128>>(rest: &mut &[u8]) -> Option<T> {
     const ONE_BYTE: u8 = 0xcc;
+    const TWO_BYTES: u8 = 0xcd;
     match **rest {
         [small @ ..0x80, ref behind @ ..] | [ONE_BYTE, small, ref behind @ ..] => {
             *rest = behind;
             Some(small.into())
         }
-        _ => rmp::decode::read_int::<i128, _>(rest).ok()?.try_into().ok(),
+        [TWO_BYTES, high, low, ref behind @ ..] => {
+            *rest = behind;
+            Some(u16::from_be_bytes([high, low]).into())
+        }
+        _ => {
+            // A copy, so that `rest` can stay in registers.
+            let mut behind = *rest;
+            let number = rmp::decode::read_int::<i128, _>(&mut behind).ok()?;
+            *rest = behind;
+            number.try_into().ok()
+        }
     }
 }
 
@@ -280,6 +293,38 @@ pub(super) fn decode(summary: &Summary, bytes: &Bytes) -> Option<Vec<Row>> {
         rows.push(row);
     }
     (rest.is_empty() && rows.last()?.last == summary.last).then_some(rows)
+}
+
+/// The bodies of a block that has them all, one after the other.
+#[derive(Debug)]
+pub struct Bodies {
+    pub bytes: Bytes,
+    pub places: Vec<Place>,
+}
+
+/// A row among [`Bodies`].
+#[derive(Debug)]
+pub struct Place {
+    pub base: i64,
+    pub last: i64,
+    /// Where its body ends in their bytes.
+    pub end: usize,
+}
+
+/// As [`decode`], at a fraction of its cost. `None` also if a body lies outside the block.
+pub(super) fn decode_bodies(summary: &Summary, bytes: &Bytes) -> Option<Bodies> {
+    let mut behind = Some(&bytes[..]).filter(|it| crc32c(it) == summary.crc)?;
+    let (count, mut rest) = (rmp::decode::read_array_len(&mut behind).ok()? as usize, behind);
+    let (mut places, mut last, mut end) = (Vec::with_capacity(count.min(rest.len() / 8)), 0, 0);
+    for _ in 0..count {
+        let (gap, span, .., length, None) = take_encoded(&mut rest)? else { return None };
+        let base = gap.wrapping_add(last);
+        last = base.checked_add(span).filter(|last| (base..=summary.last).contains(last))?;
+        end = (length as usize).checked_add(end)?;
+        places.push(Place { base, last, end });
+    }
+    (end == rest.len() && places.last()?.last == summary.last)
+        .then(|| Bodies { bytes: bytes.slice_ref(rest), places })
 }
 
 #[cfg(test)]
@@ -321,6 +366,30 @@ mod tests {
             assert_eq!(decode(&summary, &bytes.clone().into()), None, "seed {seed}");
             // With a CRC that fits, any outcome but a panic will do.
             decode(&Summary { crc: crc32c(&bytes), ..summary }, &bytes.into());
+        }
+    }
+
+    #[test]
+    fn the_bodies_of_a_block_are_those_of_its_rows_whatever_its_bytes_are() {
+        for seed in 0..2000 {
+            let rng = &mut SmallRng::seed_from_u64(seed);
+            let (mut rows, mut bytes) = (drawn_rows(rng), Vec::new());
+            rows.retain(|row| seed % 10 == 0 || row.pointer().is_none());
+            let Some(mut summary) = encode(&rows, &mut bytes) else { continue };
+            let at = rng.random_range(0..bytes.len().min(300));
+            bytes[at] ^= if rng.random() { rng.random() } else { 0 };
+            summary.crc = if rng.random() { crc32c(&bytes) } else { summary.crc };
+            let bytes = Bytes::from(bytes);
+            let expected = decode(&summary, &bytes)
+                .filter(|rows| rows.iter().all(|row| row.pointer().is_none()))
+                .map(|rows| rows.into_iter().map(|it| (it.base, it.last, it.body)).collect());
+            let found = decode_bodies(&summary, &bytes).map(|Bodies { bytes, places }| {
+                let begins = std::iter::once(0).chain(places.iter().map(|it| it.end));
+                let body = |begin, end| Body::Inline(bytes.slice(begin..end));
+                let each = begins.zip(&places).map(|(at, it)| (it.base, it.last, body(at, it.end)));
+                each.collect::<Vec<_>>()
+            });
+            assert_eq!(found, expected, "seed {seed}");
         }
     }
 

@@ -9,7 +9,7 @@ use loglog_ingress::{Owner, Quota};
 use loglog_proto::entry::PREFIX;
 use loglog_proto::limits::POSITION_MAX;
 
-use super::format::{self, Block};
+use super::format::{self, Block, Bodies, Summary};
 use super::row::{Body, Row};
 
 /// Batches within so many bytes of the log share a read.
@@ -46,11 +46,24 @@ impl From<Error> for ReadError {
 
 /// The rows of a block. Their inline bodies keep the whole block in memory.
 pub async fn read_block(log: &Client, block: &Block) -> Result<Vec<Row>, ReadError> {
-    if let Some(rows) = format::decode(&block.summary, &read(log, block.place()).await?) {
-        return Ok(rows);
+    read_decoded(log, block, format::decode).await
+}
+
+/// The bodies of a block that points at none.
+pub async fn read_bodies(log: &Client, block: &Block) -> Result<Bodies, ReadError> {
+    read_decoded(log, block, format::decode_bodies).await
+}
+
+async fn read_decoded<T>(
+    log: &Client,
+    block: &Block,
+    decode: fn(&Summary, &Bytes) -> Option<T>,
+) -> Result<T, ReadError> {
+    if let Some(decoded) = decode(&block.summary, &read(log, block.place()).await?) {
+        return Ok(decoded);
     }
     let bytes = read_checked(log, block.entry_at, &block.place()).await?;
-    format::decode(&block.summary, &bytes).ok_or(ReadError::Damaged(Offset::new(block.entry_at)))
+    decode(&block.summary, &bytes).ok_or(ReadError::Damaged(Offset::new(block.entry_at)))
 }
 
 /// Makes the bodies of `rows` inline. After an error some are still in the log. Each read takes a

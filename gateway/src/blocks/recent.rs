@@ -8,7 +8,7 @@ use loglog_client::{Entry, Offset};
 use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
 
-use super::format::{self, Block};
+use super::format::{self, Block, Bodies};
 use super::row::{Body, INLINE_BYTES_MAX, Row};
 
 /// How far from the log's end an entry is kept. That also bounds the reads whose slices they are.
@@ -54,6 +54,11 @@ impl Recent {
     /// The rows of a block, if its entry is here.
     pub fn rows_of(&self, block: &Block) -> Option<Vec<Row>> {
         format::decode(&block.summary, &self.get(block.place())?)
+    }
+
+    /// The bodies of a block that points at none, if its entry is here.
+    pub fn bodies_of(&self, block: &Block) -> Option<Bodies> {
+        format::decode_bodies(&block.summary, &self.get(block.place())?)
     }
 
     /// Makes the row's body inline, if its entry is here.

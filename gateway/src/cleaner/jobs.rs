@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use futures_util::future::try_join_all;
+use tokio::task::spawn_blocking;
 
 use super::plan::Piece;
 use super::runs::Run;
@@ -72,19 +73,26 @@ async fn rewrite<P: Copy>(
         if runs.is_empty() {
             break;
         }
-        let reading = runs.iter().map(async |run| match bodies {
+        let rewrites: Vec<_> = runs.iter().map(Run::rewrite).collect();
+        let reading = runs.into_iter().map(async |run| match bodies {
             Bodies::Copied { from } if archivable.contains(&run.id().topic) => {
-                cleaner.read_from(run, from).await
+                cleaner.read_from(&run, from).await
             }
-            Bodies::Copied { .. } => cleaner.read(run).await,
-            Bodies::Left => Ok(run.loose.clone()),
+            Bodies::Copied { .. } => cleaner.read(&run).await,
+            Bodies::Left => Ok(run.loose),
         });
-        let mut draft = Draft::default();
-        for (run, rows) in runs.iter().zip(try_join_all(reading).await?) {
-            draft.add(run.rewrite(), &rows, sizes.block());
-        }
-        written += draft.bytes() as u64;
-        cleaner.append(&draft).await?;
+        let (rows, name) = (try_join_all(reading).await?, cleaner.name);
+        // This copies megabytes, for which apply must not wait.
+        let encoding = spawn_blocking(move || {
+            let mut draft = Draft::default();
+            for (rewrite, rows) in rewrites.into_iter().zip(rows) {
+                draft.add(rewrite, &rows, sizes.block());
+            }
+            (draft.bytes(), draft.encode(name))
+        });
+        let (bytes, payload) = encoding.await.map_err(Trouble::lasting)?;
+        written += bytes as u64;
+        cleaner.append_encoded(payload).await?;
     }
     Ok(())
 }

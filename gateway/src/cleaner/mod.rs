@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::try_join_all;
 use loglog_client::checkpoint::{Checkpoint, Owners};
 pub use loglog_client::checkpoint::{KAFKA, STREAMS};
@@ -325,10 +326,13 @@ impl Cleaner {
     /// Appends rewrites, and returns the offset of their entry once it is applied. A sequence whose
     /// rewrite was void has another `changed_at` than that.
     pub async fn append(&self, draft: &Draft) -> Result<u64, Trouble> {
-        let payload = draft.encode(self.name);
-        let appended = self.log.append(payload.clone()).await?;
+        self.append_encoded(draft.encode(self.name)).await
+    }
+
+    async fn append_encoded(&self, payload: Bytes) -> Result<u64, Trouble> {
+        let appended =
+            self.progress.own.keep(self.log.append(payload.clone()), payload, true).await?;
         *self.own_work_end.lock() = appended.end;
-        self.progress.own.note(appended, payload, true);
         self.progress.reach(appended.end).await?;
         Ok(appended.offset.get())
     }

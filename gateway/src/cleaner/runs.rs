@@ -136,6 +136,7 @@ impl Run {
         while run.bytes < sizes.entry() && left >= if takes_rest { 1 } else { sizes.block() as u64 }
         {
             let count = Draft::cut(rows.clone(), sizes.block());
+            run.loose.reserve(count);
             for row in rows.by_ref().take(count) {
                 (left, run.bytes) = (left - row.body.len() as u64, run.bytes + row.memory());
                 run.loose.push(row.clone());

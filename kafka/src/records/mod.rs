@@ -73,6 +73,7 @@ pub(crate) fn crc_of_records(batch: &[u8]) -> u32 {
 }
 
 /// The start of a batch of `length` bytes as consumers get it: its offset, and no leader epoch.
+#[inline]
 pub(crate) fn head(base: i64, length: usize) -> [u8; HEAD_BYTES] {
     let mut head = [0; HEAD_BYTES];
     let mut rest = &mut head[..];

@@ -16,6 +16,7 @@ use super::{codes, older, topic_ids};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::timed_out;
 use crate::limits::COMMAND_BYTES_MAX;
+use crate::rounds::MostlyOne;
 use crate::session::{Close, Session};
 
 pub(super) struct Call<'a> {
@@ -41,7 +42,7 @@ pub(super) struct Call<'a> {
 /// The bytes of an answer, with its length.
 #[derive(Default)]
 pub(crate) struct Answer {
-    pub(crate) pieces: Vec<Bytes>,
+    pub(crate) pieces: MostlyOne<Bytes>,
     /// Whether the connection is closed behind it.
     pub(crate) is_last: bool,
     pub(super) _permit: Option<Permit>,
@@ -173,6 +174,6 @@ impl Call<'_> {
         let gateway = &self.session.gateway;
         let is_last = self.repeats_here.load(Relaxed)
             && gateway.presence.is_cut_off(&gateway.replica().state.brokers);
-        Ok(Answer { pieces: vec![bytes.freeze()], is_last, _permit: Some(permit) })
+        Ok(Answer { pieces: [bytes.freeze()].into(), is_last, _permit: Some(permit) })
     }
 }

@@ -27,12 +27,9 @@ use crate::session::{Close, Session};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
 use crate::timers::duration;
-use crate::{log_reads, replays};
+use crate::{log_reads, read_ahead, replays};
 
 pub(super) const READ_COMMITTED: i8 = 1;
-/// Clients give their partitions turns. With more than one answer can serve, a block that is read
-/// ahead would leave the cache before its turn.
-const READ_AHEAD_PARTITIONS_MAX: usize = 4;
 
 /// The batches for each partition of a request, in its order.
 #[derive(Default)]
@@ -93,7 +90,10 @@ pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> 
         Arc::make_mut(&mut allowed).topics.retain(|it| may_read(&it.topic).is_ok());
     }
     let (found, permit) = match wait(&call, &allowed).await {
-        Ok((plan, permit)) => (load(&call, plan).await, Some(permit)),
+        Ok((plan, permit)) => {
+            read_ahead::begin(call.session, next_blocks(call.session, &allowed, &plan));
+            (load(&call, plan).await, Some(permit))
+        }
         Err(refusal) => (wanted(&allowed).map(|_| Err(refusal.clone())).collect(), None),
     };
     let mut found = found.into_iter();
@@ -107,7 +107,7 @@ pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> 
         fetched
     });
     let pieces = fetch_answer::encode(&call, &request, partitions.collect());
-    Ok(Answer { pieces, is_last: false, _permit: permit })
+    Ok(Answer { pieces: pieces.into(), is_last: false, _permit: permit })
 }
 
 /// Waits until there is enough to answer with. The permit pays for the plan's batches.
@@ -191,13 +191,14 @@ impl Plan {
                     continue;
                 }
             };
-            let (from, end) = (wanted.fetch_offset, bounds.end_for(reads_committed));
+            let (mut from, end) = (wanted.fetch_offset, bounds.end_for(reads_committed));
             let limit = bytes_max.min(plan.bytes + size(wanted.partition_max_bytes));
             let aborts_in = |offsets: Range<i64>| match reads_committed {
                 true => replica.state.cleaning.aborts(id, offsets),
                 false => Vec::new(),
             };
             let stored_end = replica.stored_end(id).filter(|stored_end| from < *stored_end);
+            let mut runs = Vec::new();
             let (rows, mut aborts) = match (stored_end, replica.state.sequences.get(id)) {
                 _ if from >= end || (plan.bytes > 0 && plan.bytes >= limit) => Default::default(),
                 (Some(stored_end), _) => {
@@ -214,10 +215,14 @@ impl Plan {
                     match plan.take_blocks(sequence, from..end, limit, bytes_max) {
                         Some(blocks_end) => (Vec::new(), aborts_in(from..blocks_end)),
                         None => {
+                            let mut aborts = aborts_in(from..end);
+                            // `load` keeps only the aborts of rows, and would drop those of a run.
+                            if aborts.is_empty() {
+                                runs.extend(plan.take_tiny(sequence, &mut from, end, limit));
+                            }
                             let rows =
                                 plan.take(sequence.loose(from).cloned().map(Ok), end, limit)?;
-                            let aborts =
-                                aborts_in(from..rows.last().map_or(from, |row| row.last + 1));
+                            aborts.retain(|it| rows.last().is_some_and(|row| it.first <= row.last));
                             (rows, aborts)
                         }
                     }
@@ -228,7 +233,7 @@ impl Plan {
             aborts.dedup();
             plan.bytes += size_of_val(&aborts[..]);
             plan.has_more |= rows.last().map_or(from, |row| row.last + 1) < end;
-            plan.partitions.push(Ok(Fetched { bounds, runs: Vec::new(), rows, aborts }));
+            plan.partitions.push(Ok(Fetched { bounds, runs, rows, aborts }));
         }
         Ok(Some(plan))
     }
@@ -287,7 +292,7 @@ impl Plan {
         }
         let end = blocks.last().map_or(offsets.start, |it| it.summary.last + 1);
         let (partition, bytes_max) = (self.partitions.len(), limit.saturating_sub(before));
-        let next = sequence.blocks(end).next().filter(|_| !blocks.is_empty()).cloned();
+        let next = sequence.blocks(end).next().filter(|it| it.summary.base < offsets.end).cloned();
         self.unread.push(Unread {
             partition,
             blocks,
@@ -297,6 +302,20 @@ impl Plan {
             is_first: before == 0,
         });
         Some(end)
+    }
+
+    /// Takes the first loose rows as one run if they are tiny, and moves `from` behind them.
+    fn take_tiny(
+        &mut self,
+        sequence: &Sequence,
+        from: &mut i64,
+        end: i64,
+        limit: usize,
+    ) -> Option<Bytes> {
+        let rows = sequence.loose(*from).take_while(|row| row.base < end);
+        let (run, behind) = replays::join_tiny(rows, limit.saturating_sub(self.bytes))?;
+        (self.bytes, *from) = (self.bytes + run.len(), behind);
+        Some(run)
     }
 
     /// Takes rows before offset `end` until the plan has `limit` bytes, and always the plan's first.
@@ -350,15 +369,36 @@ impl Unread {
     }
 }
 
+/// The blocks that the answer behind this one will probably have.
+fn next_blocks(session: &Session, request: &FetchRequest, plan: &Plan) -> Vec<Block> {
+    let Plan { partitions, unread, .. } = plan;
+    let Some(first) = unread.iter().flat_map(|it| &it.blocks).find(|it| replays::is_suited(it))
+    else {
+        return Vec::new();
+    };
+    let is_hit = replays::is_cached(&session.gateway, first);
+    let left_out = unread.iter().find(|it| it.blocks.is_empty() && it.next.is_some());
+    let served = left_out.map_or(partitions.len(), |it| it.partition);
+    let names: Vec<_> = wanted(request).map(|(topic, it)| (topic, it.partition)).collect();
+    let Some(first) = session.foresight.lock().next_first(&names, served, is_hit) else {
+        return Vec::new();
+    };
+    let (later, sooner) = unread.split_at(unread.partition_point(|it| it.partition < first));
+    let (mut blocks, mut bytes) = (Vec::new(), 0);
+    for Unread { partition, next, .. } in sooner.iter().chain(later) {
+        let (Some(block), Ok(fetched)) = (next, &partitions[*partition]) else { continue };
+        bytes += block.weight();
+        if bytes > size(request.max_bytes) {
+            break;
+        }
+        blocks.extend(fetched.aborts.is_empty().then(|| block.clone()));
+    }
+    blocks
+}
+
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.
 async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec<Verdict<Fetched>> {
     let has_aborts = |at: usize| partitions[at].as_ref().is_ok_and(|it| !it.aborts.is_empty());
-    if partitions.len() <= READ_AHEAD_PARTITIONS_MAX {
-        let next = unread.iter().filter(|it| !has_aborts(it.partition)).flat_map(|it| &it.next);
-        next.filter(|it| replays::is_suited(it))
-            .cloned()
-            .for_each(|block| replays::read_ahead(call.session, block));
-    }
     let reading = join_all(unread.iter().map(|it| it.read(call.session, has_aborts(it.partition))));
     for (unread, read) in unread.iter().zip(reading.await) {
         match (&mut partitions[unread.partition], read) {
@@ -374,7 +414,9 @@ async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec
         let Ok(Fetched { runs, rows, aborts, .. }) = partition else { continue };
         bytes += runs.iter().map(|run| run.len() as u64).sum::<u64>();
         match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {
-            Some(0) => *partition = loaded.clone().and(Err(Code::KafkaStorageError.into())),
+            Some(0) if runs.is_empty() => {
+                *partition = loaded.clone().and(Err(Code::KafkaStorageError.into()))
+            }
             missing => {
                 rows.truncate(missing.unwrap_or(usize::MAX));
                 aborts.retain(|abort| has_batch_of(abort, rows));

@@ -81,7 +81,7 @@ pub(super) async fn bare(session: &Session, message: &[u8]) -> Result<Answer, Cl
     let mut frame = BytesMut::new();
     frame.put_uint(answer.len() as u64, 4);
     frame.put(answer.as_bytes());
-    Ok(Answer { pieces: vec![frame.freeze()], ..Answer::default() })
+    Ok(Answer { pieces: [frame.freeze()].into(), ..Answer::default() })
 }
 
 /// Tells who has a password for SCRAM. A caller without `manage` learns only of its own.

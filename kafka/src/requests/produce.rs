@@ -19,7 +19,7 @@ use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::{Gateway, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
 use crate::records::{self, Batch, Inspected};
-use crate::rounds::{self, Draft, Joined, Terms};
+use crate::rounds::{self, Draft, Joined, MostlyOne, Terms};
 use crate::session::{Close, Session};
 use crate::timers::duration;
 
@@ -53,7 +53,7 @@ struct Admitted {
 }
 
 /// Each topic, and its partitions by their indexes.
-type Parts = Vec<(TopicName, Uuid, Vec<(i32, Part)>)>;
+type Parts = MostlyOne<(TopicName, Uuid, Vec<(i32, Part)>)>;
 
 /// A draft in its round, and the number of its batches.
 type Sent = (Verdict<Joined>, usize);
@@ -88,7 +88,7 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
     let runs_alone = has_waited_in_vain || sent.iter().any(|(submitted, _)| submitted.is_err());
     let answer = async move {
         let _permit = permit;
-        let mut offsets = Vec::new();
+        let mut offsets = MostlyOne::new();
         for (submitted, count) in sent {
             match async { submitted?.offsets().await }.await {
                 Ok(each) if offsets.is_empty() => offsets = each,
@@ -211,10 +211,10 @@ async fn draft(
     acks: i16,
     (room, until): (Verdict, Instant),
     parts: &mut Parts,
-) -> Vec<Draft> {
+) -> MostlyOne<Draft> {
     let (session, gateway) = (call.session, &call.session.gateway);
     let serves = if acks == 0 { room } else { check_served(session, parts).and(room) };
-    let (mut drafts, mut fresh) = (Vec::<Draft>::new(), None);
+    let (mut drafts, mut fresh) = (MostlyOne::<Draft>::new(), None);
     for (topic, _, partitions) in parts {
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
@@ -246,10 +246,10 @@ async fn draft(
             }
             session.service.metrics.produced_bytes.inc_by(bytes.len() as u64);
             let size = bytes.len() + topic.len() + SUMMARY_BYTES;
-            let draft = match drafts.last_mut() {
-                Some(last) if last.bytes + size <= ENTRY_BYTES => last,
-                _ => drafts.push_mut(Draft::default()),
-            };
+            if drafts.last().is_none_or(|last| last.bytes + size > ENTRY_BYTES) {
+                drafts.push(Draft::default());
+            }
+            let draft = drafts.last_mut().expect("there is a draft");
             draft.bytes += size;
             draft.batches.push(Produced {
                 topic: topic.to_string(),
@@ -263,8 +263,13 @@ async fn draft(
 }
 
 /// Gives the entries their places in the round. None follows one that was refused.
-async fn submit(call: &Call<'_>, acks: i16, until: Instant, drafts: Vec<Draft>) -> Vec<Sent> {
-    let (session, mut sent) = (call.session, Vec::<Sent>::with_capacity(drafts.len()));
+async fn submit(
+    call: &Call<'_>,
+    acks: i16,
+    until: Instant,
+    drafts: MostlyOne<Draft>,
+) -> MostlyOne<Sent> {
+    let (session, mut sent) = (call.session, MostlyOne::<Sent>::with_capacity(drafts.len()));
     for draft in drafts {
         let count = draft.batches.len();
         // It means nothing to other batches, so old and new clients can share an entry.
@@ -287,7 +292,7 @@ async fn submit(call: &Call<'_>, acks: i16, until: Instant, drafts: Vec<Draft>) 
     sent
 }
 
-fn respond(call: &Call<'_>, parts: Parts, offsets: Vec<Verdict<i64>>) -> ProduceResponse {
+fn respond(call: &Call<'_>, parts: Parts, offsets: MostlyOne<Verdict<i64>>) -> ProduceResponse {
     let (mut offsets, mut namable) = (offsets.into_iter(), records::KEYLESS_NAMED_MAX);
     let mut next = || offsets.next().expect("each admitted batch has a verdict");
     let mut respond = |topic: &str, index, part: Part| {

@@ -169,6 +169,8 @@ impl State {
             }
             Command::Produce { batches, adds } => {
                 let Data { mut offset, bytes: mut rest } = data;
+                outcome.each.reserve(batches.len());
+                effects.rows.reserve(batches.len());
                 for produced in batches {
                     let bytes =
                         rest.split_off(..produced.batch.length).ok_or(Code::CorruptMessage)?;
