@@ -100,7 +100,7 @@ impl PeerIdentity {
         let saved = dir.note(Note::Receipts)?.unwrap_or_default();
         if let Some(receipts) = Receipts::decode(&saved) {
             self.peer_auth_mut().recall_former(receipts.former.clone());
-            self.peer_auth_mut().recall_unchanged(&receipts.unchanged);
+            self.peer_auth_mut().recall_unchanged(&receipts.unchanged, &receipts.present);
             *self.receipts.lock() = receipts;
         }
         notes.receipts = Arc::new(saved.into());

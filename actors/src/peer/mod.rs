@@ -190,6 +190,7 @@ impl PeerIdentity {
     fn update_receipts(&self) {
         let (peer_auth, mut receipts) = (self.peer_auth(), self.receipts.lock());
         receipts.former = peer_auth.former().to_vec();
+        receipts.present = peer_auth.present();
         receipts.unchanged = peer_auth.unchanged();
         if peer_auth.has_been_led() {
             receipts.drop_inherited();

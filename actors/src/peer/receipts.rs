@@ -3,7 +3,7 @@
 //! Only this directory and its copies have the key. `core::cluster::peer_auth` decides what
 //! receipts prove.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use loglog_proto::peer::{PeerHello, Receipt};
@@ -20,6 +20,10 @@ const SHARED_BITS: u64 = u64::MAX << 32;
 /// A receipt in the file is four numbers.
 const RECEIPT_BYTES: usize = 32;
 
+/// In the file, this stands between the former and the present members. Older programs skip it, as
+/// it is no Raft id, and ignore a member among their former ones.
+const PRESENT_FOLLOW: u64 = 0;
+
 /// The keys of this directory, and the newest receipt of each other member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Receipts {
@@ -28,6 +32,8 @@ pub(super) struct Receipts {
     old_keys: Vec<u64>,
     /// The former members, for the file.
     pub(super) former: Vec<RaftId>,
+    /// The same for the present ones.
+    pub(super) present: BTreeSet<RaftId>,
     /// The same for its memberships that name the present nodes.
     pub(super) unchanged: RangeInclusive<Index>,
     pub(super) held: BTreeMap<RaftId, Receipt>,
@@ -42,6 +48,7 @@ impl Receipts {
             key: rand::random(),
             old_keys: Vec::new(),
             former: Vec::new(),
+            present: BTreeSet::new(),
             unchanged: Index::ZERO..=Index::ZERO,
             held: BTreeMap::new(),
             inherited: Vec::new(),
@@ -105,9 +112,11 @@ impl Receipts {
 
     /// The file `receipts` (docs/reference/format.md).
     pub(super) fn encode(&self) -> Vec<u8> {
-        let former = self.former.iter().map(|id| id.get()).collect();
+        let former = self.former.iter().map(|id| id.get());
+        let present = self.present.iter().map(|id| id.get());
+        let members = former.chain([PRESENT_FOLLOW]).chain(present).collect();
         let lists =
-            [&self.old_keys, &former].map(|list| [&[list.len() as u64], &list[..]].concat());
+            [&self.old_keys, &members].map(|list| [&[list.len() as u64], &list[..]].concat());
         let numbers = std::iter::once(self.key).chain(lists.concat());
         let held = Receipt::encode_all(self.held.values());
         let unchanged = [self.unchanged.start(), self.unchanged.end()];
@@ -119,7 +128,9 @@ impl Receipts {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (key, rest) = bytes.split_first_chunk()?;
         let (old_keys, rest) = split_list(rest)?;
-        let (former, held) = split_list(rest)?;
+        let (members, held) = split_list(rest)?;
+        let mut members = members.into_iter();
+        let former = members.by_ref().take_while(|it| *it != PRESENT_FOLLOW);
         // Older programs neither write nor read what follows the last receipt.
         let (_, last) = held.as_chunks::<RECEIPT_BYTES>();
         let unchanged: [[u8; 8]; 2] = last.as_chunks().0.try_into().unwrap_or_default();
@@ -129,7 +140,8 @@ impl Receipts {
             key: u64::from_le_bytes(*key),
             old_keys,
             inherited: Vec::new(),
-            former: former.into_iter().filter_map(RaftId::from_raw).collect(),
+            former: former.filter_map(RaftId::from_raw).collect(),
+            present: members.filter_map(RaftId::from_raw).collect(),
             held: Receipt::decode_all(held).into_iter().map(|it| (it.issuer, it)).collect(),
         })
     }
@@ -166,6 +178,7 @@ mod tests {
         let receipt = own.issue(first, batch(2, 7));
         own.held.insert(second, other.issue(second, batch(1, 3)));
         own.former = vec![first, second];
+        own.present = [3, 4].map(|node| RaftId::from_raw(5 << 32 | node).unwrap()).into();
         let without_indices = Receipts::decode(own.encode().split_last_chunk::<16>().unwrap().0);
         assert_eq!(without_indices.as_ref(), Some(&own));
         own.unchanged = Index::new(3)..=Index::new(7);
@@ -183,6 +196,15 @@ mod tests {
         assert!(!read.has_issued(&copy.issue(first, batch(2, 9))));
         own.drop_inherited();
         assert_eq!((copy.held.len(), own.held.len()), (1, 0));
+    }
+
+    #[test]
+    fn the_file_of_a_release_names_only_former_members() {
+        let former = RaftId::from_raw(5 << 32 | 2).unwrap();
+        let file = [77, 0, 1, former.get(), 3, 7].map(u64::to_le_bytes);
+        let read = Receipts::decode(file.as_flattened()).unwrap();
+        assert_eq!((read.former, read.present), (vec![former], BTreeSet::new()));
+        assert_eq!(read.unchanged, Index::new(3)..=Index::new(7));
     }
 
     #[test]

@@ -755,9 +755,26 @@ impl PeerAuth {
         self.last_change..=self.saved_members().index
     }
 
-    /// Takes what [`PeerAuth::unchanged`] gave before this start, unless the log has gone on.
-    pub fn recall_unchanged(&mut self, unchanged: &RangeInclusive<Index>) {
-        if *unchanged.end() == self.saved_members().index {
+    /// The nodes that the log names. They are to be saved with [`PeerAuth::unchanged`].
+    #[must_use]
+    pub fn present(&self) -> BTreeSet<RaftId> {
+        self.logged.iter().flat_map(all).map(|member| member.id).collect()
+    }
+
+    /// Takes what [`PeerAuth::unchanged`] and [`PeerAuth::present`] gave before this start, after
+    /// [`PeerAuth::recall_former`]. They are saved later than `meta`, so a crash can leave them
+    /// behind the log. The `nodes` then tell what has changed since. Older programs saved none.
+    pub fn recall_unchanged(
+        &mut self,
+        unchanged: &RangeInclusive<Index>,
+        nodes: &BTreeSet<RaftId>,
+    ) {
+        let (index, present) = (self.saved_members().index, self.present());
+        let is_behind = *unchanged.end() < index;
+        if is_behind {
+            self.former.extend(nodes.difference(&present));
+        }
+        if *unchanged.end() == index || is_behind && *nodes == present {
             self.last_change = self.last_change.min(*unchanged.start());
         }
     }

@@ -18,6 +18,8 @@ use crate::kit::forks::copy;
 const DEADLINE: Duration = Duration::from_secs(30);
 /// More than the three election timeouts for which a copy does not vote.
 const DOUBT_WAIT: Duration = Duration::from_secs(4);
+/// The file `receipts` among three members, with the receipts of both others.
+const RECEIPTS_BYTES: u64 = 140;
 
 /// Nodes 1, 2 and 3 become 1, 4 and 5, which then take an append.
 fn retire_second_and_third(cluster: &mut Cluster) {
@@ -141,6 +143,11 @@ fn s40_retired_members_that_are_reverted_stop_beside_a_member_from_when_it_was_a
 /// Nodes 1, 2 and 3 are copied, and node 1 misses the changes. Only nodes 4 and 5 run at the end.
 fn retired_without_first(copied: impl Fn(u32) -> PathBuf) -> Cluster {
     let mut cluster = Cluster::start(LOGLOGD, 3);
+    // Nodes save receipts in the background, and only that of node 1 introduces 4 and 5 to it.
+    until("the others have saved the receipt of node 1", DEADLINE, || {
+        let file = |id| cluster.data(id).join("receipts").metadata();
+        (2..=3).all(|id| file(id).is_ok_and(|it| it.len() == RECEIPTS_BYTES))
+    });
     copy_all(&mut cluster, copied);
     cluster.kill(1);
     retire_second_and_third(&mut cluster);
@@ -175,11 +182,16 @@ fn s40_retired_members_stop_with_a_member_that_only_lagged() {
         let mut cluster = retired_without_first(copied);
         [4, 5].into_iter().for_each(|id| cluster.kill(id));
         (2..=3).for_each(|id| go_back(&cluster, id, &copied(id)));
+        let receipts = cluster.data(1).join("receipts");
+        let before = std::fs::read(&receipts).unwrap();
         (1..=3).for_each(|id| cluster.launch(id));
         cluster.all_serve();
         append(&cluster, 2, &[1, 2, 3]);
         until("the retired side is ready", DEADLINE, || (1..=3).all(|id| is_ready(&cluster, id)));
         cluster.kill(1);
+        // A leader in doubt has named the members again, and the kill may have come after the write
+        // of `meta` and before that of `receipts`.
+        std::fs::write(&receipts, before).unwrap();
         cluster.launch(1);
         cluster.all_serve();
         until("node 1 is ready again", DEADLINE, || is_ready(&cluster, 1));

@@ -382,6 +382,23 @@ fn s40_a_member_that_the_log_has_removed_stops_nobody_also_after_a_restart() {
 }
 
 #[test]
+fn s40_a_restart_catches_up_with_members_that_only_meta_has() {
+    let saved = peer_auth(4, &[1, 2, 3]);
+    for (index, nodes, since, former) in [
+        (6, &[1, 2, 3][..], 4, &[][..]),
+        (6, &[1, 2], 6, &[id(3)]),
+        (6, &[1, 2, 3, 4], 6, &[]),
+        // A backup copies `meta` first, and so may lack a member that must stop it.
+        (2, &[1, 2], 2, &[]),
+    ] {
+        let mut restarted = peer_auth(index, nodes);
+        restarted.recall_unchanged(&saved.unchanged(), &saved.present());
+        assert_eq!(restarted.unchanged(), Index::new(since)..=Index::new(index), "{nodes:?}");
+        assert_eq!(restarted.former(), former, "{nodes:?}");
+    }
+}
+
+#[test]
 fn s39_a_copy_doubts_its_members_once_a_member_names_newer_ones_without_it() {
     let newer = members(9, &[2, 4, 5]);
     for (is_copy, claimed) in [(true, Index::new(9)), (false, Index::ZERO)] {
