@@ -232,6 +232,11 @@ fn a_cluster_that_was_killed_opens_whole() {
 fn its_clients_append_read_and_follow_while_leaders_are_killed() {
     let Some(programs) = programs_of(COMMIT).filter(|_| has_msgpack()) else { return };
     let mut cluster = Cluster::start(LOGLOGD, 3);
+    // The Python client learns the members only when it connects, and a node names none before it
+    // has had a leader.
+    until("node 1 has a leader", DEADLINE, || {
+        cluster.status(1).is_some_and(|it| it.leader.is_some())
+    });
     let module = format!("{COMMIT}:integration-tests/client.py");
     let module = output_of(Command::new("git").current_dir(root()).args(["show", &module]));
     fs::write(cluster.path().join("client.py"), module).unwrap();
