@@ -83,6 +83,8 @@ pub struct Feed {
     /// The entry before `at`, without its payload.
     last: Option<Entry>,
     follow: Option<Fuse<Follow>>,
+    /// How far `follow` has come. That is before `at` if own entries have overtaken it.
+    read_to: Offset,
     purpose: Purpose,
     /// How many own entries have followed each other directly, and where the last one ends.
     streak: (u32, Offset),
@@ -112,6 +114,7 @@ impl Feed {
             at,
             last: None,
             follow: None,
+            read_to: at,
             purpose: Purpose::Follow,
             streak: (0, at),
             period: Box::pin(sleep(QUIET)),
@@ -201,6 +204,7 @@ impl Feed {
             }
             (None, _) => Purpose::Follow,
         };
+        self.read_to = from;
         self.log.follow_with(from, options).fuse()
     }
 
@@ -216,7 +220,7 @@ impl Feed {
         let purpose = std::mem::replace(&mut self.purpose, Purpose::Follow);
         let mut entries = match (purpose, read) {
             (Purpose::Resume(_), Err(Error::Trimmed { .. })) => {
-                self.follow = Some(self.log.follow(self.at).fuse());
+                (self.follow, self.read_to) = (Some(self.log.follow(self.at).fuse()), self.at);
                 return Ok(None);
             }
             (Purpose::Resume(_), Err(Error::NotAnEntry { .. })) => {
@@ -229,6 +233,7 @@ impl Feed {
         {
             return Err(Error::OtherHistory { offset: self.at });
         }
+        self.check_overtaken(&entries)?;
         if let Purpose::Bridge(own_at) = purpose {
             self.follow = None;
             match entries.first() {
@@ -238,6 +243,18 @@ impl Feed {
         }
         entries.retain(|it| it.offset >= self.at);
         Ok(Some(entries.into_iter().map(|it| self.pass(it)).collect()))
+    }
+
+    /// Fails unless `read` begins with the own entries that have overtaken it, which all have the
+    /// term of `last`. A log that was put back may lack just these, and `follow` cannot tell.
+    fn check_overtaken(&mut self, read: &[Entry]) -> Result<(), Error> {
+        for entry in read {
+            let is_overtaken = std::mem::replace(&mut self.read_to, entry.end) < self.at;
+            if is_overtaken && self.last.as_ref().is_some_and(|last| last.term != entry.term) {
+                return Err(Error::OtherHistory { offset: self.at });
+            }
+        }
+        Ok(())
     }
 }
 
@@ -255,6 +272,7 @@ async fn ready_entries(follow: &mut Fuse<Follow>) -> Result<Vec<Entry>, Error> {
 #[cfg(test)]
 mod tests {
     use loglog_client::MemoryLog;
+    use loglog_proto::TermTag;
 
     use super::*;
 
@@ -350,6 +368,23 @@ mod tests {
         rig.begin_streak().await;
         log.client().append("user").await.unwrap();
         assert_eq!(rig.take(1).await, ["user"]);
+    }
+
+    #[tokio::test]
+    async fn a_read_fails_if_the_log_has_lost_an_own_entry_that_overtook_it() {
+        let log = MemoryLog::new();
+        let mut rig = Rig::new(&log);
+        rig.append_own().await;
+        rig.take(1).await;
+        // The log's own term stands for the one after the restore.
+        let (offset, term) = (rig.feed.at, TermTag::new(77));
+        rig.feed.last.as_mut().unwrap().term = term;
+        rig.own.note(Appended { offset, end: offset + Length::new(36), term }, "lost".into(), true);
+        assert_eq!(rig.take(1).await, ["lost"]);
+        for _ in 0..3 {
+            log.client().append("user").await.unwrap();
+        }
+        assert!(matches!(rig.feed.next().await, Err(Error::OtherHistory { .. })));
     }
 
     #[tokio::test]
