@@ -200,10 +200,12 @@ fn run(args: &Args) -> Result<()> {
     save(&tables)?;
     for part in &args.parts {
         let mut table = Table::new(*part);
-        part.run(args, &mut table)?;
+        // A late failure should not cost the rounds before it.
+        let outcome = part.run(args, &mut table);
         println!("{table}");
         tables.push(table);
         save(&tables)?;
+        outcome.map_err(|error| format!("{error}\nThis part's figures are incomplete."))?;
     }
     Ok(())
 }

@@ -110,6 +110,16 @@ impl System {
         self.cluster.pids().iter().map(of).sum()
     }
 
+    /// The size of one server's files, on average.
+    pub(crate) fn disk_mb(&self) -> Result<f64> {
+        let mut bytes = 0;
+        each_file(self.cluster.path(), &mut |file| {
+            bytes += file.metadata()?.len();
+            Ok(())
+        })?;
+        Ok(bytes as f64 / 1e6 / self.clients().len() as f64)
+    }
+
     /// Fills the buffers and caches of a fresh server, for whose memory it pays only once.
     pub(crate) fn break_in(&self, args: &Args) -> Result<()> {
         let args = Args { depth: 32, duration: Duration::from_millis(400), ..args.clone() };
@@ -191,23 +201,27 @@ impl System {
         Ok(Figures { began, rate, p50_us: latencies.at(0.5), client_us, threads_us })
     }
 
-    /// Waits up to 2 s until the servers use under a tenth of a core, so that the next load does
-    /// not pay for this one.
+    /// Waits for the servers, so that the next load does not pay for this one.
     pub(crate) fn settle(&self) -> Result<()> {
         if self.kind == Kind::Kafka {
             // What it has left in the page cache would be written during the next load.
             rustix::fs::syncfs(fs::File::open(self.cluster.path())?)?;
         }
+        self.await_calm(Duration::from_millis(10)).map(drop)
+    }
+
+    /// Waits, for at most 200 steps, until the servers use under a tenth of a core during one.
+    /// Returns when that step began.
+    pub(crate) fn await_calm(&self, step: Duration) -> Result<Instant> {
         let used = || self.threads().map(|all| Duration::from_nanos(all.values().sum()));
-        let step = Duration::from_millis(10);
         for _ in 0..200 {
-            let before = used()?;
+            let (began, before) = (Instant::now(), used()?);
             thread::sleep(step);
             if used()? < before + step / 10 {
-                break;
+                return Ok(began);
             }
         }
-        Ok(())
+        Ok(Instant::now())
     }
 
     /// The nanoseconds that each thread has run, by its id and name.
@@ -240,19 +254,18 @@ impl System {
 
     /// Drops the servers' files from the page cache.
     pub(crate) fn evict(&self) -> Result<()> {
-        evict(self.cluster.path())
+        each_file(self.cluster.path(), &mut |file| {
+            Ok(rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed)?)
+        })
     }
 }
 
-fn evict(path: &Path) -> Result<()> {
+fn each_file(path: &Path, visit: &mut impl FnMut(fs::File) -> Result<()>) -> Result<()> {
     if path.is_dir() {
-        return fs::read_dir(path)?.try_for_each(|entry| evict(&entry?.path()));
+        return fs::read_dir(path)?.try_for_each(|entry| each_file(&entry?.path(), visit));
     }
     // The node may have renamed the file meanwhile.
-    if let Ok(file) = fs::File::open(path) {
-        rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed)?;
-    }
-    Ok(())
+    fs::File::open(path).map_or(Ok(()), visit)
 }
 
 /// Returns the server that took the append. NATS says who leads; with the others, `at` is tried.

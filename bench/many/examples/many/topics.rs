@@ -19,6 +19,15 @@ const REPLAYED: usize = 400_000;
 const REPLAY: &str = "replay of 100 B";
 /// With this setting of a topic, Kafka syncs before it acknowledges, as LogLog always does.
 pub(crate) const SYNCING: &[(&str, &str)] = &[("flush.messages", "1")];
+/// What a measured topic of the part `kafka` keeps. Even with 100 partitions, batches live long
+/// enough to be gathered into blocks.
+const RETAINED_BYTES: usize = 256 << 20;
+/// The size of the batches that bring such a topic to its limit.
+const FILLER_BYTES: usize = 16_000;
+/// The cleaner begins its work on a load within this time.
+const CLEANER_REST: Duration = Duration::from_secs(1);
+/// Longer than its pauses while it has a backlog.
+const CLEANER_CALM: Duration = Duration::from_millis(50);
 /// The connections of the part `sizes`, and the requests in flight on each.
 const SIZES_IN_FLIGHT: (usize, usize) = (8, 5);
 
@@ -47,10 +56,10 @@ pub(crate) fn delete(topic: Topic, system: &System) -> Result<()> {
     system.settle()
 }
 
-/// Writes what a replay reads.
-fn fill(mut writers: Client<impl Session>) -> Result<()> {
+/// Writes at least `count` payloads.
+fn fill(mut writers: Client<impl Session>, count: usize) -> Result<()> {
     let mut written = 0;
-    while written < REPLAYED as u64 {
+    while written < count as u64 {
         let until = Instant::now() + Duration::from_millis(50);
         written += writers.run(32, |_, now| now >= until)?.len();
     }
@@ -59,7 +68,7 @@ fn fill(mut writers: Client<impl Session>) -> Result<()> {
 
 fn filled_topic(system: &System, partitions: usize) -> Result<Topic> {
     let topic = Topic::create(system.clients(), partitions, &[])?;
-    fill(Producer::connect(&topic, 6, 100)?)?;
+    fill(Producer::connect(&topic, 6, 100)?, REPLAYED)?;
     system.settle().map(|()| topic)
 }
 
@@ -82,7 +91,7 @@ pub(crate) fn beside_native(args: &Args, round: usize, table: &mut Table) -> Res
     };
     let native = || {
         let system = System::start(args, Kind::LogLog, 1)?;
-        fill(Writer::connect(system.leader(), 6, 100)?)?;
+        fill(Writer::connect(system.leader(), 6, 100)?, REPLAYED)?;
         system.settle()?;
         let replayed = library::replay(system.leader())?;
         let append = |&(count, depth, bytes): &Load| {
@@ -125,41 +134,68 @@ pub(crate) fn warm_pair(args: &Args, nodes: usize) -> Result<[System; 2]> {
     Ok([start(Kind::Gateway)?, start(Kind::Kafka)?])
 }
 
-/// All rounds of the part `kafka`. The servers stay, and each round has new topics.
+/// All rounds of the part `kafka`. The servers stay.
 pub(crate) fn beside_kafka(args: &Args, table: &mut Table) -> Result<()> {
-    let loads = loads(args);
     for &nodes in &args.nodes {
-        let [ours, theirs] = &warm_pair(args, nodes)?;
+        let pair @ [ours, theirs] = &warm_pair(args, nodes)?;
         for &partitions in args.partitions.as_deref().unwrap_or(&[1, 12, 100]) {
-            let measure = |system: &System, settings| -> Result<Vec<f64>> {
-                let topic = Topic::create(system.clients(), partitions, settings)?;
-                let each = loads.iter().map(|it| Ok(produce(args, system, &topic, *it)?.rate));
-                let rates = each.collect::<Result<_>>()?;
-                delete(topic, system).map(|()| rates)
-            };
+            let place = format!("{nodes}, {partitions}");
+            // These topics have no limit, so the cleaner must copy ours during the writes.
             let filled = [filled_topic(ours, partitions)?, filled_topic(theirs, partitions)?];
+            write_beside_kafka(args, pair, partitions, &place, table)?;
             // The JVM compiles its code for reading.
             (0..5).try_for_each(|_| replay(&filled[1]).map(drop))?;
             for round in 1..=args.rounds {
-                eprintln!(
-                    "{nodes} nodes, {partitions} partitions: round {round} of {}",
-                    args.rounds
-                );
-                let kafka =
-                    || in_turns(round, || measure(theirs, SYNCING), || measure(theirs, &[]));
-                let (loglog, (syncing, plain)) = in_turns(round, || measure(ours, &[]), kafka)?;
                 let read = in_turns(round, || replay(&filled[0]), || replay(&filled[1]))?;
-                let written = (0..loads.len())
-                    .map(|it| (name(loads[it]), [loglog[it], syncing[it], plain[it]]));
-                for (load, rates) in written.chain([(REPLAY.to_owned(), [read.0, read.1, read.1])])
-                {
-                    table.row(&format!("{nodes}, {partitions}: {load}")).add_beside_kafka(rates);
-                }
+                table.row(&format!("{place}: {REPLAY}")).add_beside_kafka([read.0, read.1, read.1]);
             }
             filled.into_iter().try_for_each(Topic::delete)?;
         }
     }
     Ok(())
+}
+
+/// All rounds of each load. Our topic is at its limit throughout, so each byte displaces another.
+fn write_beside_kafka(
+    args: &Args,
+    [ours, theirs]: &[System; 2],
+    partitions: usize,
+    place: &str,
+    table: &mut Table,
+) -> Result<()> {
+    let limit = (RETAINED_BYTES / partitions).to_string();
+    let create = |system: &System, more: &[(&str, &str)]| {
+        let settings = [&[("retention.bytes", limit.as_str())], more].concat();
+        Topic::create(system.clients(), partitions, &settings)
+    };
+    let (full, syncing, plain) =
+        (create(ours, &[])?, create(theirs, SYNCING)?, create(theirs, &[])?);
+    // The cleaner copies and trims once two thirds of the log are dead.
+    fill(Producer::connect(&full, 6, FILLER_BYTES)?, 4 * RETAINED_BYTES / FILLER_BYTES)?;
+    for load in loads(args) {
+        let title = format!("{place}: {}", name(load));
+        for round in 1..=args.rounds {
+            eprintln!("{title}: round {round} of {}", args.rounds);
+            let rate = |topic| Ok(produce(args, theirs, topic, load)?.rate);
+            let kafka = || in_turns(round, || rate(&syncing), || rate(&plain));
+            let (loglog, kafka) = in_turns(round, || lasting_rate(args, ours, &full, load), kafka)?;
+            let row = table.row(&title);
+            row.add_beside_kafka([loglog, kafka.0, kafka.1]);
+            row.add_with_range("Our disk, MB", ours.disk_mb()?);
+        }
+    }
+    full.delete()?;
+    syncing.delete()?;
+    delete(plain, theirs)
+}
+
+/// Our rate with the cleaner at work. The time that it needs after the load counts as well.
+fn lasting_rate(args: &Args, ours: &System, topic: &Topic, load: Load) -> Result<f64> {
+    let warmup = args.warmup.max(CLEANER_REST);
+    let figures = produce(&Args { warmup, ..args.clone() }, ours, topic, load)?;
+    let calm_since = ours.await_calm(CLEANER_CALM)?;
+    let (loaded, busy) = (warmup + args.duration, warmup + (calm_since - figures.began));
+    Ok(figures.rate * loaded.div_duration_f64(busy))
 }
 
 /// One round of the part `sizes`. A step is the rate in bytes, divided by that at half the size.
