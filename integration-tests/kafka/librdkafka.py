@@ -167,11 +167,13 @@ def run(tests: list[str], suite: Path, protocol: str, jobs: int) -> None:
     with Daemons(3, ["kafka.partitions=4"]) if is_ours else Kafka(3, KAFKA_SETTINGS) as cluster:
         install_scripts(cluster.folder)
         passed: dict[str, bool] = {}
+        alone = [test for test in tests if test in TESTS["run"]["alone"]]
         bulk = [test for test in tests if test in TESTS["run"]["bulk"]]
         timed = TESTS["run"]["timed"].split() + parts_of("timed_parts")
         timed = [test for test in tests if test in timed]
         # High numbers begin, since they take longest.
-        for batch in sorted(set(tests) - {*bulk, *timed}, reverse=True), bulk, timed:
+        most = sorted(set(tests) - {*alone, *bulk, *timed}, reverse=True)
+        for batch in alone, most, bulk, timed:
             with ThreadPoolExecutor(jobs) as pool:
                 verdicts = pool.map(lambda it: passes(it, suite, cluster, protocol, logs), batch)
                 passed.update(zip(batch, verdicts))
