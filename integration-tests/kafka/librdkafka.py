@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import KAFKA, ROOT, SYSTEM, Daemons, Kafka, System, java, until
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from isolation import isolate
 
 # Of the crate rdkafka-sys, which contains librdkafka 2.16.0.
@@ -117,6 +118,18 @@ def install_scripts(folder: Path) -> None:
         (folder / "bin" / name).chmod(0o755)
 
 
+def quicken_heartbeats(cluster: System, log: Path) -> None:
+    """0113:x_incremental allows 3 s between a member's first partition and its second. The two can
+    come with different heartbeats, which by default are 5 s apart."""
+    # The group has the random name of the topic.
+    named = until("the group's name", lambda: re.search(rb"\w+_0113_x", log.read_bytes()))
+    how = {"incremental_operation": AlterConfigOpType.SET}
+    entry = ConfigEntry("consumer.heartbeat.interval.ms", "1000", **how)
+    change = ConfigResource("group", named[0].decode(), incremental_configs=[entry])
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+    until("the setting", lambda: not admin.incremental_alter_configs([change])[change].exception())
+
+
 def passes(test: str, suite: Path, cluster: System, protocol: str, logs: Path) -> bool:
     number, _, part = test.partition(":")
     creates = number not in TESTS["run"]["without_creation"]
@@ -138,11 +151,14 @@ def passes(test: str, suite: Path, cluster: System, protocol: str, logs: Path) -
     }
     log, start = logs / f"{re.sub('[: ]+', '-', test)}.log", time.monotonic()
     try:
-        with log.open("wb") as output:
+        with log.open("wb") as output, ThreadPoolExecutor(1) as pool:
             # -L leaves out the test's variants that need no broker.
             command = [suite / "tests/test-runner", "-L"]
             options = {"cwd": suite / "tests", "env": environment, "timeout": SECONDS_MAX}
-            code = subprocess.call(command, stdout=output, stderr=output, **options)
+            runner = pool.submit(subprocess.call, command, stdout=output, stderr=output, **options)
+            if (test, protocol) == ("0113:x_incremental", "consumer"):
+                quicken_heartbeats(cluster, log)
+            code = runner.result()
         cause = failure(re.sub(r"\x1b\[\d+m", "", log.read_text(errors="replace")), code, part)
     except subprocess.TimeoutExpired:
         cause = "the runner hangs"
