@@ -1,5 +1,5 @@
-//! Whole clusters in simulated time. Unoptimised they take six times as long, so `.ci/run` builds
-//! them with the profile `checked`.
+//! Whole clusters in simulated time. Unoptimised they take six times as long, so run them with
+//! the profile `checked`.
 
 // Helpers of tests are tests: an unwrap that fails is a test that fails.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation)]
