@@ -27,10 +27,11 @@ use crate::connections::Direction;
 use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, Fetcher, ForkBase};
 use crate::notices::{tell, tell_deletion};
+use crate::old_gateways::{OldGateways, Unmarked};
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
-use crate::upkeep;
+use crate::{upgrade, upkeep};
 
 /// A gateway that was killed applies the entries of this time again.
 pub(crate) const SYNC_INTERVAL: Duration = Duration::from_secs(1);
@@ -60,6 +61,7 @@ pub(crate) struct Gateway {
     touched: Mutex<HashSet<u64>>,
     is_stopping: AtomicBool,
     has_history: AtomicBool,
+    old_gateways: Mutex<OldGateways>,
     /// Whether the log has switched, or is known not to for now. No write is taken before.
     pub(crate) is_settled: watch::Sender<bool>,
     pub(crate) switch_trouble: Mutex<Option<String>>,
@@ -129,6 +131,7 @@ impl Gateway {
             touched: Mutex::default(),
             is_stopping: AtomicBool::new(false),
             has_history: AtomicBool::new(state.last.is_some()),
+            old_gateways: Mutex::default(),
             is_settled: watch::Sender::new(false),
             switch_trouble: Mutex::default(),
             cursor_trouble: Mutex::default(),
@@ -140,11 +143,25 @@ impl Gateway {
         self.has_history.load(SeqCst)
     }
 
+    /// Whether a gateway has written lately that would skip a command with a condition.
+    pub(crate) fn forbids_conditions(&self) -> bool {
+        self.old_gateways.lock().forbids_conditions(now_ms())
+    }
+
+    fn note_unmarked(&self, at: Offset, sent_ms: u64) {
+        let Some(is_applied) = self.store.switched(|it| Some(it.head.takes_unmarked)) else {
+            return;
+        };
+        let warning = self.old_gateways.lock().note(Unmarked { at, sent_ms, is_applied }, now_ms());
+        warning.iter().for_each(|it| tell(it));
+    }
+
     /// Why an operator must look, if so.
     pub(crate) fn trouble(&self) -> Option<String> {
         let own = [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
+        let old = self.old_gateways.lock().warning(now_ms());
         let all: Vec<_> =
-            own.into_iter().chain([self.loss(), self.cleaner.trouble()]).flatten().collect();
+            own.into_iter().chain([old, self.loss(), self.cleaner.trouble()]).flatten().collect();
         (!all.is_empty()).then(|| all.join(". Also, "))
     }
 
@@ -213,6 +230,9 @@ impl Gateway {
             self.cleaner.note(&entry);
             if let Some((command, data)) = Command::decode(&entry.payload) {
                 self.has_history.store(true, SeqCst);
+                if !entry.is_service() && command.expected.is_none() {
+                    self.note_unmarked(entry.offset, command.now_ms);
+                }
                 if data.len() > INLINE_BYTES_MAX {
                     let within = PREFIX + entry.payload.len() - data.len();
                     self.fetcher.note_body(entry.offset.get() + within as u64, data);
@@ -223,6 +243,8 @@ impl Gateway {
                     }
                     fork_base = self.read_for_fork(&entry, fork).await?;
                 }
+            } else if upgrade::switch_of(&entry).is_some() {
+                self.old_gateways.lock().note_switch(now_ms());
             }
             batch.push(entry);
         }

@@ -36,6 +36,7 @@ mod list;
 mod live;
 mod metrics;
 mod notices;
+mod old_gateways;
 mod options;
 mod pages;
 mod paths;

@@ -84,14 +84,19 @@ pub(crate) async fn delete(
     Upload::new(gateway, head, permit, Action::Delete).await?.finish(Ok(Vec::new())).await
 }
 
-/// Before the switch a released gateway may take over a store, and it would skip the command.
+/// A released gateway would skip the command. Before the switch, one may also take over a store.
 async fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
     let late = |_| Failure::unavailable("this gateway still reads the log: try again");
     timeout(HOLD_MAX, gateway.settled()).await.map_err(late)?;
-    let why = "If-Match needs level 4 and the streams' hold: run `loglog upgrade`, and see \
-        /health/ready";
-    let refusal = || Failure::new(StatusCode::NOT_IMPLEMENTED, why);
-    gateway.store.is_switched().then_some(()).ok_or_else(refusal)
+    let why = if !gateway.store.is_switched() {
+        "If-Match needs level 4 and the streams' hold: run `loglog upgrade`, and see /health/ready"
+    } else if gateway.forbids_conditions() {
+        "If-Match is refused for some minutes after a gateway of an earlier release has written: \
+         see /health/ready"
+    } else {
+        return Ok(());
+    };
+    Err(Failure::new(StatusCode::NOT_IMPLEMENTED, why))
 }
 
 /// A request on its way into the log.

@@ -1,6 +1,7 @@
 //! Upgrades from the programs of earlier commits, which `integration-tests/releases/build` builds.
 
 mod first_release;
+mod streams;
 
 use std::path::PathBuf;
 use std::time::Duration;
