@@ -24,7 +24,8 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 /// | 3 | [seals](crate::seal) |
 /// | 4 | [holds](crate::holds), [service entries](crate::service), [late seals](crate::seal), version 2 of the gateways' commands |
-pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_2 };
+/// | 5 | version 3 of the gateways' commands |
+pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_3 };
 
 /// The level from which on leaders write times and names into the log.
 pub const TIMES_AND_NAMES: u32 = 2;
@@ -34,6 +35,9 @@ pub const SEALS: u32 = 3;
 
 /// The level from which on gateways may switch to version 2 of their commands.
 pub const GATEWAYS_2: u32 = 4;
+
+/// The level from which on gateways may write commands that those of 0.2.0 do not know.
+pub const GATEWAYS_3: u32 = 5;
 
 /// The level from which on leaders also seal behind the cluster's own entries.
 pub const LATE_SEALS: u32 = 4;

@@ -11,12 +11,12 @@ use crate::kit::daemon;
 #[test]
 fn a_new_log_has_level_4_and_its_backup_and_its_archive_open() {
     let level = |log: &Client| block_on(log.status()).unwrap().level;
-    assert_eq!(block_on(async { MemoryLog::new().client().status().await }).unwrap().level, 4);
+    assert_eq!(block_on(async { MemoryLog::new().client().status().await }).unwrap().level, 5);
     let dir = Scratch::new();
     let [data, backup, archive, restored] =
         ["data", "backup", "archive", "restored"].map(|name| dir.path(name));
     let (node, log) = dir.node("data", &[]);
-    assert_eq!(level(&log), 4);
+    assert_eq!(level(&log), 5);
     append(&log, 0..3);
     run!(0, "archive {archive} --endpoints {}", node.address());
     node.stop();
