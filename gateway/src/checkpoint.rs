@@ -8,7 +8,7 @@ use loglog_client::checkpoint::{Checkpoint, Writer};
 use loglog_client::{Client, Offset};
 use tokio::sync::mpsc;
 
-use crate::cleaner::Trouble;
+use crate::cleaner::Setback;
 use crate::rows::Field;
 
 const PIECE_BYTES: usize = 1 << 20;
@@ -47,18 +47,18 @@ impl Cutter {
 
 /// Appends the checkpoint of a state that has applied the log up to `at`. `cut` returns its last
 /// piece.
-pub async fn write<F: Future<Output = Result<Bytes, Trouble>>>(
+pub async fn write<F: Future<Output = Result<Bytes, Setback>>>(
     log: &Client,
     service: &str,
     at: Offset,
     cut: impl FnOnce(Cutter) -> F,
-) -> Result<Checkpoint, Trouble> {
+) -> Result<Checkpoint, Setback> {
     let ((cutter, mut pieces), mut writer) = (Cutter::new(), Writer::new(log, service, at));
     let appending = async move {
         while let Some(piece) = pieces.recv().await {
             writer.write(&piece).await?;
         }
-        Ok::<_, Trouble>(writer)
+        Ok::<_, Setback>(writer)
     };
     let (last, mut writer) = tokio::try_join!(cut(cutter), appending)?;
     writer.write(&last).await?;

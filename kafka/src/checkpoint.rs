@@ -9,7 +9,7 @@ use loglog_client::Client;
 use loglog_client::checkpoint::{Checkpoint, ReadError, Reader};
 use loglog_gateway::StoreError;
 use loglog_gateway::checkpoint::{self, Cutter};
-use loglog_gateway::cleaner::{KAFKA, Trouble};
+use loglog_gateway::cleaner::{KAFKA, Setback};
 use loglog_gateway::rows::Field;
 use redb::Durability;
 use slog::info;
@@ -23,7 +23,7 @@ const STATE_ROW: u8 = 0;
 const BATCH_ROW: u8 = 1;
 const ABORT_ROW: u8 = 2;
 
-pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Trouble> {
+pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback> {
     let snapshot = gateway.snapshot().await?;
     let checkpoint = checkpoint::write(&gateway.log, KAFKA, snapshot.end, async |cutter| {
         Ok(gateway.with_store(move |_| cut(&snapshot, cutter)).await?)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::{Row, Sequences};
-use loglog_gateway::cleaner::{Cleaner, Report, Service, Trouble};
+use loglog_gateway::cleaner::{Cleaner, Report, Service, Setback};
 
 use crate::checkpoint;
 use crate::command::Command;
@@ -30,7 +30,7 @@ pub(crate) fn is_sound(_: &Row, batch: &[u8]) -> bool {
 }
 
 /// The log does not answer, or the gateway stops. Health tells both by itself.
-impl From<Refusal> for Trouble {
+impl From<Refusal> for Setback {
     fn from(refusal: Refusal) -> Self {
         Self::passing(refusal)
     }
@@ -67,7 +67,7 @@ impl Service for Gateway {
         topics.filter(|it| it.settings.is_archivable()).map(|it| it.id).collect()
     }
 
-    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Trouble> {
+    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {
         checkpoint::write(self).await
     }
 
@@ -77,7 +77,7 @@ impl Service for Gateway {
             || jobs.compactor.is_due(&self.replica().state, report.sizes)
     }
 
-    async fn work(self: &Arc<Self>, jobs: &mut Jobs, report: &Report) -> Result<(), Trouble> {
+    async fn work(self: &Arc<Self>, jobs: &mut Jobs, report: &Report) -> Result<(), Setback> {
         if self.must_announce_archive(report) {
             self.submit(Command::UseArchive).await?;
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use loglog_gateway::cleaner::Trouble;
+use loglog_gateway::cleaner::Setback;
 use loglog_proto::versions::GATEWAYS_2;
 use slog::info;
 
@@ -13,7 +13,7 @@ use crate::legacy;
 
 /// The switch stops older gateways for good. So it waits until the operator has given up the way
 /// back by `loglog upgrade`, and until no such gateway lives.
-pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
+pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     let is_due = || {
         let state = &gateway.replica().state;
         state.version() < VERSION_NEWEST && state.brokers.all_know(VERSION_NEWEST)
@@ -58,7 +58,7 @@ pub(crate) fn check_understood(command: &Command, version: u8) -> Verdict {
     Ok(())
 }
 
-async fn keep_checkpoint(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
+async fn keep_checkpoint(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     let start = gateway.log.holds().await?.start.get();
     if start > 0 && gateway.replica().checkpoints().range(start..).next().is_none() {
         legacy::checkpoint::write(gateway).await?;
@@ -67,13 +67,13 @@ async fn keep_checkpoint(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
 }
 
 /// All rows of the store go into the log, which cannot be trimmed meanwhile.
-async fn check_room(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
+async fn check_room(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     gateway.save(redb::Durability::None).await?;
     let extents = gateway.with_store(|it| it.store.view()?.extents()).await?;
     let needed = 2 * extents.iter().map(|(_, it)| it.bytes).sum::<u64>();
     let free = gateway.log.holds().await?.free_bytes;
     if free < needed {
-        return Err(Trouble::lasting(format!(
+        return Err(Setback::lasting(format!(
             "it needs {} MiB of free space on the nodes, which have {}",
             needed.div_ceil(1 << 20),
             free >> 20

@@ -6,18 +6,18 @@ use std::sync::Arc;
 use loglog_client::Client;
 use loglog_client::checkpoint::{Checkpoint, ReadError, Reader};
 use loglog_gateway::checkpoint::{self, take_rows};
-use loglog_gateway::cleaner::{STREAMS, Trouble};
+use loglog_gateway::cleaner::{STREAMS, Setback};
 
 use crate::error::{GatewayError, StoreError};
 use crate::gateway::{Gateway, blocking};
 use crate::store::{Draft, Store};
 use crate::tables::{TABLES, has_data};
 
-pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Trouble> {
+pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback> {
     let position = gateway.position.lock().await;
     let (at, snapshot) = (gateway.progress.applied(), gateway.store.snapshot());
     drop(position);
-    let snapshot = snapshot.map_err(Trouble::lasting)?;
+    let snapshot = snapshot.map_err(Setback::lasting)?;
     checkpoint::write(&gateway.log, STREAMS, at, async |mut cutter| {
         let cut = move |store: &Store| {
             store.watched(|| {
@@ -33,7 +33,7 @@ pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Trouble>
                 Ok(cutter.finish())
             })
         };
-        gateway.with_store(cut).await.map_err(Trouble::lasting)
+        gateway.with_store(cut).await.map_err(Setback::lasting)
     })
     .await
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::{Draft, Rewrite, SequenceId, Sequences};
-use loglog_gateway::cleaner::{Cleaner, Report, Service, Sizes, Trouble};
+use loglog_gateway::cleaner::{Cleaner, Report, Service, Setback, Sizes};
 
 use crate::checkpoint;
 use crate::error::StoreError;
@@ -35,7 +35,7 @@ impl Service for Gateway {
         self.store.switched(|it| it.head.oldest_read_since(at))
     }
 
-    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Trouble> {
+    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {
         checkpoint::write(self).await
     }
 
@@ -44,7 +44,7 @@ impl Service for Gateway {
     }
 
     /// All stores have the same chunks, so it goes on where any gateway has stopped.
-    async fn work(self: &Arc<Self>, (): &mut (), report: &Report) -> Result<(), Trouble> {
+    async fn work(self: &Arc<Self>, (): &mut (), report: &Report) -> Result<(), Setback> {
         let sizes = report.sizes;
         let drafting = self.with_store(move |store| {
             store.read(|view| {
@@ -57,7 +57,7 @@ impl Service for Gateway {
                 draft(view, left, sizes)
             })
         });
-        match drafting.await.map_err(Trouble::lasting)? {
+        match drafting.await.map_err(Setback::lasting)? {
             Some(draft) => self.cleaner.append(&draft).await.map(drop),
             None => Ok(()),
         }

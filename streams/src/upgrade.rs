@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use loglog_client::Entry;
 use loglog_client::checkpoint::Named;
-use loglog_gateway::cleaner::{STREAMS, Trouble};
+use loglog_gateway::cleaner::{STREAMS, Setback};
 use loglog_proto::versions::GATEWAYS_2;
 use tokio::time::sleep;
 
@@ -51,7 +51,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>, tell: impl Fn(&str)) {
     }
 }
 
-async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
+async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     if gateway.store.is_switched() {
         return Ok(());
     }
@@ -64,11 +64,11 @@ async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Trouble> {
         return Ok(());
     }
     // All data of the store goes into the log, which cannot be trimmed meanwhile.
-    let needed = 2 * gateway.store.state().map_err(Trouble::lasting)?.bytes;
+    let needed = 2 * gateway.store.state().map_err(Setback::lasting)?.bytes;
     if holds.free_bytes < needed {
         let (needed, free) = (needed.div_ceil(1 << 20), holds.free_bytes >> 20);
         let why = format!("their copy needs {needed} MiB on the nodes, which have {free} free");
-        return Err(Trouble::lasting(why));
+        return Err(Setback::lasting(why));
     }
     gateway.cleaner.hold_all().await?;
     let mut switch = Named::header(STREAMS, KIND);

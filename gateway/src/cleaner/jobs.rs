@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use super::plan::Piece;
 use super::runs::Run;
 use super::sizes::Sizes;
-use super::{Service, Trouble};
+use super::{Service, Setback};
 use crate::blocks::{Draft, Sequence, SequenceId};
 
 /// With so many more entries, one sequence can fill a round.
@@ -29,7 +29,7 @@ pub(super) async fn gather(
     service: &impl Service,
     loose: &[(SequenceId, bool)],
     sizes: Sizes,
-) -> Result<(), Trouble> {
+) -> Result<(), Setback> {
     let run = |id, sequence: &Sequence, takes_rest| Run::gathered(id, sequence, takes_rest, sizes);
     // One entry may not take all full blocks of a busy sequence, whose rows would then pile up.
     let again = loose.iter().map(|(id, _)| (*id, false));
@@ -44,7 +44,7 @@ pub(super) async fn copy(
     pieces: &[Piece],
     Range { start: from, end: offset }: Range<u64>,
     sizes: Sizes,
-) -> Result<(), Trouble> {
+) -> Result<(), Setback> {
     let old = pieces.iter().take_while(|it| it.extent.start < offset).filter_map(|it| it.place);
     let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, offset), sizes);
     rewrite(service, old.collect(), run, Bodies::Copied { from }, sizes).await
@@ -54,7 +54,7 @@ pub(super) async fn merge(
     service: &impl Service,
     small: &[(SequenceId, i64)],
     sizes: Sizes,
-) -> Result<(), Trouble> {
+) -> Result<(), Setback> {
     let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
     rewrite(service, small.iter().copied().collect(), run, Bodies::Copied { from: 0 }, sizes).await
 }
@@ -66,7 +66,7 @@ async fn rewrite<P: Copy>(
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
     bodies: Bodies,
     sizes: Sizes,
-) -> Result<(), Trouble> {
+) -> Result<(), Setback> {
     let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
     while written < sizes.round() {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
@@ -90,7 +90,7 @@ async fn rewrite<P: Copy>(
             }
             (draft.bytes(), draft.encode(name))
         });
-        let (bytes, payload) = encoding.await.map_err(Trouble::lasting)?;
+        let (bytes, payload) = encoding.await.map_err(Setback::lasting)?;
         written += bytes as u64;
         cleaner.append_encoded(payload).await?;
     }

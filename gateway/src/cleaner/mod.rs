@@ -61,7 +61,7 @@ pub trait Service: Send + Sync + 'static {
     /// Appends a checkpoint of all that is applied.
     fn write_checkpoint(
         self: &Arc<Self>,
-    ) -> impl Future<Output = Result<Checkpoint, Trouble>> + Send;
+    ) -> impl Future<Output = Result<Checkpoint, Setback>> + Send;
 
     /// Whether a job of its own is due, such as compaction or blocks for inherited rows.
     fn has_work(&self, jobs: &mut Self::Jobs, report: &Report) -> bool;
@@ -71,19 +71,19 @@ pub trait Service: Send + Sync + 'static {
         self: &Arc<Self>,
         jobs: &mut Self::Jobs,
         report: &Report,
-    ) -> impl Future<Output = Result<(), Trouble>> + Send;
+    ) -> impl Future<Output = Result<(), Setback>> + Send;
 }
 
 /// Why a step has failed. The cleaner tries again.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{why}")]
-pub struct Trouble {
+pub struct Setback {
     why: String,
     /// Whether it goes away by itself, or health tells it anyway.
     is_passing: bool,
 }
 
-impl Trouble {
+impl Setback {
     /// One that somebody has to cure.
     pub fn lasting(why: impl ToString) -> Self {
         Self { why: why.to_string(), is_passing: false }
@@ -98,7 +98,7 @@ impl Trouble {
     }
 }
 
-impl From<Error> for Trouble {
+impl From<Error> for Setback {
     fn from(error: Error) -> Self {
         // Another cleaner, or an operator, may trim what this one reads.
         let is_passing = error.is_retryable() || matches!(error, Error::Trimmed { .. });
@@ -106,7 +106,7 @@ impl From<Error> for Trouble {
     }
 }
 
-impl From<AppendError> for Trouble {
+impl From<AppendError> for Setback {
     fn from(error: AppendError) -> Self {
         Self {
             is_passing: error.is_retryable() || error.may_have_happened(),
@@ -115,7 +115,7 @@ impl From<AppendError> for Trouble {
     }
 }
 
-impl From<ReadError> for Trouble {
+impl From<ReadError> for Setback {
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::Log(error) => error.into(),
@@ -124,7 +124,7 @@ impl From<ReadError> for Trouble {
     }
 }
 
-impl From<Behind> for Trouble {
+impl From<Behind> for Setback {
     fn from(behind: Behind) -> Self {
         Self::passing(behind)
     }
@@ -172,7 +172,7 @@ const FULL: &str = "the nodes' disks are nearly full, so new data is refused: de
 struct Wish {
     /// Whether all live data is copied, or only a checkpoint is written.
     copies: bool,
-    answer: oneshot::Sender<Result<Offset, Trouble>>,
+    answer: oneshot::Sender<Result<Offset, Setback>>,
 }
 
 /// What a gateway's tasks share with its [cleaner](run).
@@ -270,7 +270,7 @@ impl Cleaner {
     }
 
     /// Makes sure that the service has a hold. A new one holds the whole log.
-    pub async fn hold_all(&self) -> Result<(), Trouble> {
+    pub async fn hold_all(&self) -> Result<(), Setback> {
         let holds = self.log.holds().await?;
         if holds.get(self.name).is_none() {
             // A released gateway may have saved the cursor, and still needs it there.
@@ -281,33 +281,33 @@ impl Cleaner {
         Ok(())
     }
 
-    async fn set_hold(&self, held: HeldCursor) -> Result<(), Trouble> {
+    async fn set_hold(&self, held: HeldCursor) -> Result<(), Setback> {
         match self.log.set_hold(held).await {
             Ok(_) => Ok(()),
             Err(error) => {
                 let is_trimmed =
                     matches!(&error, Error::Refused(it) if it.code == loglog_client::Code::Trimmed);
                 let why = format!("the nodes refuse the hold {}: {error}", self.name);
-                Err(Trouble { why, is_passing: error.is_retryable() || is_trimmed })
+                Err(Setback { why, is_passing: error.is_retryable() || is_trimmed })
             }
         }
     }
 
     /// Has a checkpoint written, and with `copies` all live data copied. Returns the hold then.
-    pub async fn wish(&self, copies: bool) -> Result<Offset, Trouble> {
+    pub async fn wish(&self, copies: bool) -> Result<Offset, Setback> {
         let (answer, answered) = oneshot::channel();
         self.wishes.lock().push(Wish { copies, answer });
         self.is_wished.notify_one();
-        answered.await.map_err(|_| Trouble::passing("the gateway stops"))?
+        answered.await.map_err(|_| Setback::passing("the gateway stops"))?
     }
 
     /// The rows of `run` that are not deleted, with all bodies inline and checked.
-    pub async fn read(&self, run: &Run) -> Result<Vec<Row>, Trouble> {
+    pub async fn read(&self, run: &Run) -> Result<Vec<Row>, Setback> {
         self.read_from(run, 0).await
     }
 
     /// The same, but a block whose rows are all older than offset `from` goes on pointing at them.
-    async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Trouble> {
+    async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
         let left = run.blocks.iter().take_while(|it| it.summary.last_at < from).last();
         let is_wanted = |row: &&mut Row| left.is_none_or(|it| it.summary.last < row.last);
         let reading = run.blocks.iter().map(|block| async {
@@ -325,11 +325,11 @@ impl Cleaner {
 
     /// Appends rewrites, and returns the offset of their entry once it is applied. A sequence whose
     /// rewrite was void has another `changed_at` than that.
-    pub async fn append(&self, draft: &Draft) -> Result<u64, Trouble> {
+    pub async fn append(&self, draft: &Draft) -> Result<u64, Setback> {
         self.append_encoded(draft.encode(self.name)).await
     }
 
-    async fn append_encoded(&self, payload: Bytes) -> Result<u64, Trouble> {
+    async fn append_encoded(&self, payload: Bytes) -> Result<u64, Setback> {
         let appended =
             self.progress.own.keep(self.log.append(payload.clone()), payload, true).await?;
         *self.own_work_end.lock() = appended.end;

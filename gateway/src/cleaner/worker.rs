@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::plan::{Facts, Piece, Plan, plan};
 use super::sizes::Sizes;
 use super::survey::Survey;
-use super::{Cleaner, Report, Service, Trouble, Wish, jobs};
+use super::{Cleaner, Report, Service, Setback, Wish, jobs};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
@@ -124,7 +124,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
 }
 
 /// `None` unless the checkpoint is whole.
-async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u64>, Trouble> {
+async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u64>, Setback> {
     let (mut reader, mut bytes) = (Reader::new(&cleaner.log, cleaner.name, checkpoint), 0);
     loop {
         match reader.next().await {
@@ -138,7 +138,7 @@ async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u6
 
 impl<S: Service> Worker<S> {
     /// Returns whether it has done something, so that more may be due.
-    async fn round(&mut self) -> Result<bool, Trouble> {
+    async fn round(&mut self) -> Result<bool, Setback> {
         let service = Arc::clone(&self.service);
         let cleaner = service.cleaner();
         let new: Vec<_> = std::mem::take(&mut *cleaner.wishes.lock());
@@ -175,7 +175,7 @@ impl<S: Service> Worker<S> {
         let seen = cleaner.sightings.lock().owners.clone();
         let trimmed = self.trimmer.step(&cleaner.log, cleaner.name, holds, target, &seen).await;
         let gathered = jobs::gather(&*service, &survey.loose, *sizes).await;
-        let has_trimmed = saved.and(gathered).and(trimmed.map_err(Trouble::from))?;
+        let has_trimmed = saved.and(gathered).and(trimmed.map_err(Setback::from))?;
         if checkpoints {
             self.write_checkpoint().await?;
         }
@@ -199,7 +199,7 @@ impl<S: Service> Worker<S> {
     }
 
     /// `None` if the service has no hold.
-    async fn look(&mut self) -> Result<Option<Look>, Trouble> {
+    async fn look(&mut self) -> Result<Option<Look>, Setback> {
         let service = Arc::clone(&self.service);
         let cleaner = service.cleaner();
         let holds = cleaner.log.holds().await?;
@@ -242,7 +242,7 @@ impl<S: Service> Worker<S> {
     }
 
     /// Takes the checkpoint at the cursor, unless this gateway has written a newer one.
-    async fn learn_checkpoint(&mut self, held: &HeldCursor) -> Result<(), Trouble> {
+    async fn learn_checkpoint(&mut self, held: &HeldCursor) -> Result<(), Setback> {
         let cleaner = self.service.cleaner();
         if self.checkpoint.is_none_or(|(known, _)| known.first < held.cursor) {
             let found = checkpoint::at(&cleaner.log, cleaner.name, held.cursor).await?;
@@ -262,14 +262,14 @@ impl<S: Service> Worker<S> {
         Ok(())
     }
 
-    async fn save_hold(&mut self, Look { held, plan, .. }: &Look) -> Result<(), Trouble> {
+    async fn save_hold(&mut self, Look { held, plan, .. }: &Look) -> Result<(), Setback> {
         let cleaner = self.service.cleaner();
         let (hold, cursor) = (Offset::new(plan.hold), self.checkpoint.map(|(it, _)| it.first));
         let held = HeldCursor::new(cleaner.name, hold, cursor.unwrap_or(held.cursor), plan.live);
         cleaner.set_hold(held).await.inspect(|()| self.hold_saved = Instant::now())
     }
 
-    async fn write_checkpoint(&mut self) -> Result<(), Trouble> {
+    async fn write_checkpoint(&mut self) -> Result<(), Setback> {
         let cleaner = self.service.cleaner();
         self.checkpoint = Some((self.service.write_checkpoint().await?, 0));
         *cleaner.own_work_end.lock() = cleaner.log.end().await?;
@@ -345,10 +345,10 @@ impl<S: Service> Worker<S> {
     fn answer_wishes(
         &mut self,
         Look { holds, held, plan, sizes, survey, .. }: &Look,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Setback> {
         self.wishes.retain(|(wish, _)| !wish.answer.is_closed());
         if survey.has_inherited && !self.wishes.is_empty() {
-            return Err(Trouble::passing(
+            return Err(Setback::passing(
                 "the gateways still move their old data into blocks: try again",
             ));
         }
@@ -369,7 +369,7 @@ impl<S: Service> Worker<S> {
             let needed = (plan.bytes_before(end) + sizes.reserve(0)) >> 20;
             let why =
                 format!("a copy of all live data needs {needed} MiB of free space on the nodes");
-            drop(wish.answer.send(Err(Trouble::lasting(why))));
+            drop(wish.answer.send(Err(Setback::lasting(why))));
         }
         Ok(())
     }

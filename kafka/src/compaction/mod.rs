@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_gateway::blocks::Sequence;
-use loglog_gateway::cleaner::{Sizes, Trouble};
+use loglog_gateway::cleaner::{Setback, Sizes};
 use tokio::time::Instant;
 
 pub(crate) use self::filter::{hash, open};
@@ -138,7 +138,7 @@ impl Compactor {
         &mut self,
         gateway: &Arc<Gateway>,
         sizes: Sizes,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Setback> {
         for _ in 0..RUNS_PER_STEP {
             let Some(running) =
                 self.running.take().or_else(|| self.begin(&gateway.replica().state))

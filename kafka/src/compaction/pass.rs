@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use loglog_gateway::blocks::{Draft, Row};
-use loglog_gateway::cleaner::{Run, Sizes, Trouble};
+use loglog_gateway::cleaner::{Run, Setback, Sizes};
 
 use super::Terms;
 use super::filter::Filter;
@@ -35,8 +35,8 @@ enum Phase {
 /// Runs `work`, which unpacks batches, off the network's thread.
 async fn unpacking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Trouble> {
-    tokio::task::spawn_blocking(work).await.map_err(Trouble::lasting)
+) -> Result<T, Setback> {
+    tokio::task::spawn_blocking(work).await.map_err(Setback::lasting)
 }
 
 impl Running {
@@ -54,7 +54,7 @@ impl Running {
         self,
         gateway: &Arc<Gateway>,
         sizes: Sizes,
-    ) -> Result<Option<Self>, Trouble> {
+    ) -> Result<Option<Self>, Setback> {
         let range = match &self.phase {
             Phase::Learning { from } => *from..self.terms.stable_end,
             Phase::Rewriting { left, .. } => left.clone(),
@@ -130,7 +130,7 @@ impl Running {
         mut run: Run,
         aborts: Vec<Abort>,
         sizes: Sizes,
-    ) -> Result<Option<Self>, Trouble> {
+    ) -> Result<Option<Self>, Setback> {
         let Phase::Rewriting { left, .. } = &mut self.phase else { return Ok(None) };
         left.start = run.range().end;
         let (rows, end) = (gateway.cleaner.read(&run).await?, left.end);
@@ -150,7 +150,7 @@ impl Running {
         draft.add(run.rewrite(), &rows, sizes.block());
         if draft.bytes() > BATCH_BYTES_MAX + (BATCH_BYTES_MAX >> 5) {
             let why = format!("a batch at offset {} is too large after compaction", range.start);
-            return Err(Trouble::lasting(why));
+            return Err(Setback::lasting(why));
         }
         let at = gateway.cleaner.append(&draft).await?;
         // Rule 3: behind a void rewrite, a marker could go before the records that it aborts.

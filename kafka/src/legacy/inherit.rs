@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use loglog_gateway::blocks::{Draft, Rewrite, Row};
-use loglog_gateway::cleaner::{Report, Trouble};
+use loglog_gateway::cleaner::{Report, Setback};
 
 use super::retention::follow_trims;
 use crate::command::Command;
@@ -47,7 +47,7 @@ impl Heir {
         gateway: &Arc<Gateway>,
         id: PartitionId,
         report: &Report,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Setback> {
         if !self.knows_floors {
             follow_trims(gateway, &mut (0, 0)).await?;
             if gateway.log.has_archive() && gateway.log.known_ends().await?.start < report.start {
