@@ -151,6 +151,7 @@ pub use state_machine::{
 
 pub use loglog_proto::entry::EntryError;
 pub use loglog_proto::error::{Code, Detail, Refusal};
+pub use loglog_proto::health::Trouble;
 pub use loglog_proto::holds::{HeldCursor, Holds};
 pub use loglog_proto::manage::{Change, Managed, MemberStatus, Name, NameChange, NewMember};
 pub use loglog_proto::parts::{PartKind, PartReport, PartStatus};

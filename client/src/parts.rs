@@ -66,5 +66,10 @@ fn shortened(mut report: PartReport) -> PartReport {
     for text in report.trouble.iter_mut().chain([&mut report.instance, &mut report.summary]) {
         text.truncate(text.floor_char_boundary(900));
     }
+    let mut room = 1800usize;
+    report.troubles.retain(|it| {
+        let bytes = 64 + it.code.len() + it.subject.len() + it.problem.len() + it.cure.len();
+        room.checked_sub(bytes).map(|left| room = left).is_some()
+    });
     report
 }

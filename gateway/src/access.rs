@@ -10,6 +10,7 @@ use loglog_ingress::scram::{Mechanism, Verifier};
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir, Oldest};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::owner;
+use loglog_proto::health::Trouble;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -121,10 +122,11 @@ impl Gate {
 
     /// Reads files that have changed, and tells each new trouble, for ever.
     pub async fn watch(self: Arc<Self>, tell: impl Fn(&str)) {
-        let mut told = [None, None];
+        let mut told = Vec::new();
         loop {
-            let troubles = [self.trouble(), self.warning_of_names()];
-            troubles.iter().filter(|it| !told.contains(it)).flatten().for_each(|why| tell(why));
+            let mut troubles: Vec<_> = self.troubles().iter().map(Trouble::to_string).collect();
+            troubles.extend(self.warning_of_names());
+            troubles.iter().filter(|it| !told.contains(*it)).for_each(|why| tell(why));
             told = troubles;
             sleep(LOOK_INTERVAL).await;
             let tls = self.tls.as_ref().filter(|it| it.has_changed());
@@ -135,11 +137,17 @@ impl Gate {
         }
     }
 
-    /// Why the files need attention, if they do.
-    pub fn trouble(&self) -> Option<String> {
-        if let Some(error) = &*self.file_error.lock() {
-            return Some(format!("new files cannot be used, old ones stay: {error}"));
-        }
-        Some(self.tls.as_ref()?.current().ends().ending("gateway", SystemTime::now())?.why)
+    /// Why the files need attention.
+    pub fn troubles(&self) -> Vec<Trouble> {
+        let unusable = self.file_error.lock().as_ref().map(|error| {
+            let problem = format!("new files cannot be used, old ones stay: {error}");
+            Trouble::warning("files_unusable", "gateway", problem, "mend or restore the file")
+        });
+        let ending = self.tls().and_then(|it| it.ends().ending("gateway", SystemTime::now()));
+        let ending = ending.map(|it| match it.is_fatal {
+            true => Trouble::error("certificate_ended", "gateway", it.problem, it.cure),
+            false => Trouble::warning("certificate_ends", "gateway", it.problem, it.cure),
+        });
+        ending.into_iter().chain(unusable).collect()
     }
 }

@@ -38,7 +38,7 @@ pub fn text(mut all: Registry, port: &Port, applied: Offset) -> String {
     let help = "Log offset that the store has reached. Compare with loglog_committed_offset";
     gauge("applied_offset", help, applied.get());
     let help = "1 if certificates or the access file need attention. /health/ready says why";
-    gauge("files_trouble", help, port.gate.trouble().is_some().into());
+    gauge("files_trouble", help, (!port.gate.troubles().is_empty()).into());
     let ends = port.gate.tls().and_then(|tls| tls.ends().earliest());
     if let Some(since) = ends.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
         let help = "When the first certificate in tls.crt and ca.crt expires, in Unix time";

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use loglog_client::{Client, Offset, PartReport};
+use loglog_client::{Client, Offset, PartReport, Trouble};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -16,13 +16,14 @@ const UNREADY_MAX: Duration = Duration::from_secs(20);
 pub struct Health {
     pub applied: Offset,
     pub summary: String,
-    pub trouble: Option<String>,
+    pub troubles: Vec<Trouble>,
 }
 
 impl Health {
     /// The answer of `/health/ready`.
     pub fn text(&self) -> String {
-        self.trouble.as_ref().map_or("ready".to_owned(), |why| format!("ready, but {why}"))
+        Trouble::sentence(&self.troubles)
+            .map_or("ready".to_owned(), |why| format!("ready, but {why}"))
     }
 }
 
@@ -38,13 +39,18 @@ pub async fn run<F: Future<Output = Result<Health, String>>>(
     let report = || async {
         let mut report = own.clone();
         match check().await {
-            Ok(Health { applied, summary, trouble }) => {
+            Ok(Health { applied, summary, troubles }) => {
                 *ready_at.lock() = Instant::now();
-                (report.offset, report.summary, report.trouble) = (applied, summary, trouble);
+                (report.offset, report.summary) = (applied, summary);
+                report.set_troubles(troubles);
             }
             Err(why) => {
                 report.summary = "not ready".to_owned();
-                report.trouble = Some(why).filter(|_| ready_at.lock().elapsed() > UNREADY_MAX);
+                if ready_at.lock().elapsed() > UNREADY_MAX {
+                    let cure = "read its log";
+                    let unready = Trouble::warning("gateway_not_ready", "gateway", why, cure);
+                    report.set_troubles(vec![unready]);
+                }
             }
         }
         report

@@ -229,7 +229,7 @@ fn a_users_entry_stops_the_trims_and_health_names_it() {
     assert!(log_start(&log) <= own.offset);
     block_on(log.client().trim(own.end)).unwrap();
     until("the trims to go on", || log_start(&log).get() > own.end.get() + 5 * UNIT);
-    until("health to be well", || served.gateway().trouble().is_none());
+    until("health to be well", || served.gateway().troubles().is_empty());
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use loglog_client::{AppendError, Client, Offset, Pipeline, PipelineOptions, Ticket};
+use loglog_client::{AppendError, Client, Offset, Pipeline, PipelineOptions, Ticket, Trouble};
 use loglog_gateway::blocks::{Cache, Recent, Row};
 use loglog_gateway::cleaner::{Cleaner, KAFKA};
 use loglog_gateway::{Feed, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained};
@@ -207,9 +207,11 @@ impl Gateway {
         self.has_missed_log.swap(false, Relaxed)
     }
 
-    /// Why an operator must look at the checkpoints or the nodes' disks, if so.
-    pub(crate) fn trouble(&self) -> Option<String> {
-        self.trouble.lock().clone().or_else(|| self.cleaner.trouble())
+    /// Why an operator must look at the checkpoints or the nodes' disks.
+    pub(crate) fn troubles(&self) -> Vec<Trouble> {
+        let own = self.trouble.lock().clone();
+        let own = own.map(|why| Trouble::warning("checkpoint_failing", "topics", why, ""));
+        own.into_iter().chain(self.cleaner.troubles()).collect()
     }
 
     /// Waits until this gateway has all that any gateway has acknowledged before this call.

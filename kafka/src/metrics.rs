@@ -85,7 +85,7 @@ fn add_state(all: &mut Registry, gateway: &Gateway, seen: &Permissions) {
     let mark = mark.max(gateway.cleaner.report().checkpoint_at.get());
     gauge("checkpoint_offset", "Log offset of the newest checkpoint", mark);
     let help = "1 if no checkpoint is written or no space is freed. /health/ready says why";
-    gauge("checkpoint_trouble", help, gateway.trouble().is_some().into());
+    gauge("checkpoint_trouble", help, (!gateway.troubles().is_empty()).into());
     loglog_gateway::metrics::add_cleaner(all, &gateway.cleaner);
     let (members, lags) = (Gauges::<1>::default(), Gauges::<2>::default());
     let losses = Gauges::<2>::default();

@@ -12,6 +12,7 @@ pub mod error;
 mod floats;
 pub mod frame;
 pub mod header;
+pub mod health;
 pub mod holds;
 pub mod ids;
 pub mod legacy;

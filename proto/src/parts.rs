@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::health::Trouble;
 use crate::position::Offset;
 
 /// How often a part reports.
@@ -34,8 +35,11 @@ pub struct PartReport {
     pub offset: Offset,
     /// What it serves, for people.
     pub summary: String,
-    /// What needs attention. Everybody may read it.
+    /// What needs attention, in one text. Everybody may read it.
     pub trouble: Option<String>,
+    /// The same as a list. Parts of 0.2.0 send none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub troubles: Vec<Trouble>,
     /// Whether it stops as it was asked to, so that its silence is no fault.
     pub is_last: bool,
 }
@@ -99,6 +103,11 @@ impl PartReport {
     #[must_use]
     pub fn new(cursor: impl Into<String>, instance: impl Into<String>) -> Self {
         Self { cursor: cursor.into(), instance: instance.into(), ..Self::default() }
+    }
+
+    /// Sets both forms of what needs attention.
+    pub fn set_troubles(&mut self, troubles: Vec<Trouble>) {
+        (self.trouble, self.troubles) = (Trouble::sentence(&troubles), troubles);
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hyper::StatusCode;
-use loglog_client::{Client, Entry, Error, Offset};
+use loglog_client::{Client, Entry, Error, Offset, Trouble};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
@@ -156,22 +156,26 @@ impl Gateway {
         warning.iter().for_each(|it| tell(it));
     }
 
-    /// Why an operator must look, if so.
-    pub(crate) fn trouble(&self) -> Option<String> {
-        let own = [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
+    /// Why an operator must look.
+    pub(crate) fn troubles(&self) -> Vec<Trouble> {
+        let [cursor, switch] =
+            [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
         let old = self.old_gateways.lock().warning(now_ms());
-        let all: Vec<_> =
-            own.into_iter().chain([old, self.loss(), self.cleaner.trouble()]).flatten().collect();
-        (!all.is_empty()).then(|| all.join(". Also, "))
+        let own = [
+            self.loss(),
+            cursor.map(|why| Trouble::warning("cursor_refused", "streams", why, "")),
+            switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
+            old.map(|why| Trouble::warning("old_gateway_writes", "streams", why, "")),
+        ];
+        own.into_iter().flatten().chain(self.cleaner.troubles()).collect()
     }
 
-    fn loss(&self) -> Option<String> {
+    fn loss(&self) -> Option<Trouble> {
         let id = self.cleaner.report().lost.filter(|_| !self.log.has_archive())?;
         let path = self.store.read(|view| view.stream(id.topic)).ok()??.path;
-        Some(format!(
-            "{path} has lost data to a trim while its hold was released: delete it, or name the \
-             log's archive in --endpoints"
-        ))
+        let problem = format!("{path} has lost data to a trim while its hold was released");
+        let cure = "delete it, or name the log's archive in --endpoints";
+        Some(Trouble::error("stream_data_lost", "streams", problem, cure))
     }
 
     /// Waits until the streams have their hold, or are known to get none.

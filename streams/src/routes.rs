@@ -99,11 +99,11 @@ impl Routes {
             ));
         };
         let count = gateway.store.read(|view| view.paths.count())?;
-        let trouble = gateway.trouble().or_else(|| self.access.gate.trouble());
+        let troubles = [gateway.troubles(), self.access.gate.troubles()].concat();
         Ok(Health {
             applied: gateway.progress.applied(),
             summary: format!("streams {count}"),
-            trouble,
+            troubles,
         })
     }
 

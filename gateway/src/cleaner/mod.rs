@@ -21,7 +21,7 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use loglog_client::checkpoint::{Checkpoint, Owners};
 pub use loglog_client::checkpoint::{KAFKA, STREAMS};
-use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset};
+use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset, Trouble};
 use loglog_ingress::{Owner, Quota};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -257,16 +257,19 @@ impl Cleaner {
         }
     }
 
-    /// Why an operator must look, if so.
-    pub fn trouble(&self) -> Option<String> {
+    /// Why an operator must look.
+    pub fn troubles(&self) -> Vec<Trouble> {
         let Report { trouble, is_inheriting, .. } = self.report();
-        let inheriting = "the gateways still copy their data into the log: keep their folders";
-        let trouble = trouble.or_else(|| is_inheriting.then(|| inheriting.to_owned()));
-        match (self.room(0) == Room::None, trouble) {
-            (true, Some(why)) => Some(format!("{FULL}. Also, {why}")),
-            (true, None) => Some(FULL.to_owned()),
-            (false, trouble) => trouble,
-        }
+        let full = (self.room(0) == Room::None).then(|| {
+            let (problem, cure) = FULL.split_once(": ").unwrap_or((FULL, ""));
+            Trouble::error("writes_refused", self.name, problem, cure)
+        });
+        let stuck = trouble.map(|why| Trouble::warning("space_not_freed", self.name, why, ""));
+        let inheriting = is_inheriting.then(|| {
+            let problem = "the gateways still copy their data into the log";
+            Trouble::warning("switch_copying", self.name, problem, "keep their folders")
+        });
+        [full, stuck, inheriting].into_iter().flatten().collect()
     }
 
     /// Makes sure that the service has a hold. A new one holds the whole log.

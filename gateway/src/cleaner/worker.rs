@@ -102,7 +102,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
                 report.trouble = Some(format!("space cannot be freed: {trouble}"));
             }
         }
-        let trouble = cleaner.trouble();
+        let trouble = loglog_client::Trouble::sentence(&cleaner.troubles());
         if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
             tell(why);
         }

@@ -27,6 +27,9 @@ pub struct Ending {
     pub is_fatal: bool,
     /// Which ones, and what to do.
     pub why: String,
+    /// The two halves of `why`.
+    pub problem: String,
+    pub cure: String,
 }
 
 #[derive(Debug)]
@@ -81,10 +84,15 @@ impl Ends {
     pub fn ending(&self, owner: &str, now: SystemTime) -> Option<Ending> {
         let due: Vec<&End> = self.0.iter().filter(|end| end.warning <= now).collect();
         let first = due.first()?;
-        let named: Vec<String> = due.iter().take(NAMED_MAX).map(|it| it.tell(owner, now)).collect();
+        let named: Vec<_> = due.iter().take(NAMED_MAX).map(|it| it.tell(owner, now)).collect();
         // rustls does not look at the dates of an authority.
         let is_fatal = first.at < now && first.role != Role::Authority;
-        Some(Ending { is_fatal, why: named.join("; ") })
+        let whole: Vec<_> =
+            named.iter().map(|(problem, cure)| format!("{problem}: {cure}")).collect();
+        let (problems, mut cures): (Vec<_>, Vec<_>) = named.into_iter().unzip();
+        cures.dedup();
+        let (problem, cure) = (problems.join("; "), cures.join("; "));
+        Some(Ending { is_fatal, why: whole.join("; "), problem, cure })
     }
 }
 
@@ -97,7 +105,8 @@ impl End {
         Self { role, name: short_name(certificate.subject()), at, warning }
     }
 
-    fn tell(&self, owner: &str, now: SystemTime) -> String {
+    /// The problem and its cure.
+    fn tell(&self, owner: &str, now: SystemTime) -> (String, &'static str) {
         let name = &self.name;
         let (what, consequence, advice) = match self.role {
             Role::Own => (
@@ -121,7 +130,7 @@ impl End {
             Ok(..=1) => "ends within a day".to_owned(),
             Ok(days) => format!("ends within {days} days"),
         };
-        format!("{what} {when}: {advice}")
+        (format!("{what} {when}"), advice)
     }
 }
 
