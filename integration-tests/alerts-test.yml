@@ -150,3 +150,22 @@ tests:
       - expr: count by (group) (ALERTS{alertname="LogLogGroupStuck", alertstate="firing"})
         eval_time: 20m
         exp_samples: [{ labels: '{group="stuck"}', value: 1 }]
+
+  - name: each trouble in a node's list fires one alert, and lost records hide none
+    interval: 1m
+    input_series:
+      - series: 'loglog_trouble{code="records_lost", severity="warning", why="Kafka gateway 1: a"}'
+        values: 1x9
+      - series: 'loglog_trouble{code="files_unusable", severity="warning", why="HTTP gateway 1: b"}'
+        values: 1x9
+      - { series: 'loglog_trouble{code="settings_differ", severity="warning", why="c"}', values: 1x9 }
+      - { series: 'loglog_trouble{code="disk_full", severity="error", why="d"}', values: 1x9 }
+      - { series: 'loglog_trouble{code="part_failed", severity="error", why="e"}', values: 1x9 }
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{code!="", alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="LogLogPartTrouble", code="files_unusable"}', value: 1 }
+          - { labels: '{alertname="LogLogWarning", code="settings_differ"}', value: 1 }
+          - { labels: '{alertname="LogLogTrouble", code="disk_full"}', value: 1 }
+          - { labels: '{alertname="LogLogTrouble", code="part_failed"}', value: 1 }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use loglog_core::log::names::{Cursor, HoldSet, NamedWriters};
 use loglog_core::{Committed, ConsensusStatus, PeerProgress, Role};
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::health::Trouble;
 use loglog_proto::manage::MemberStatus;
 use loglog_proto::response::Hold;
 use loglog_proto::{Index, Offset, RaftId, WriterId};
@@ -59,6 +60,7 @@ pub(crate) struct CursorSnapshot {
 pub struct LogView {
     committed: AtomicU64,
     committed_index: AtomicU64,
+    users_end: AtomicU64,
     available: AtomicU64,
     generation: AtomicU64,
     torn_bytes: AtomicU64,
@@ -67,7 +69,7 @@ pub struct LogView {
     /// hangs, perhaps with its disk.
     consensus: Mutex<Option<(ConsensusStatus, Instant)>>,
     peers: Mutex<Vec<PeerStatus>>,
-    waits_for: Mutex<Option<String>>,
+    waits_for: Mutex<Option<Trouble>>,
     hold: Mutex<Option<Hold>>,
     is_overdue: AtomicBool,
     /// With the cursor that is furthest behind.
@@ -92,6 +94,17 @@ impl LogView {
     #[must_use]
     pub fn committed_index(&self) -> Index {
         Index::new(self.committed_index.load(Ordering::Acquire))
+    }
+
+    /// No committed entry of a user lies behind this offset, where an entry ends.
+    pub(crate) fn users_end(&self) -> Offset {
+        let committed = self.committed();
+        committed.min(Offset::new(self.users_end.load(Ordering::Acquire)))
+    }
+
+    /// Comes before the commit that it belongs to.
+    pub(crate) fn publish_users_end(&self, end: Offset) {
+        self.users_end.store(end.get(), Ordering::Release);
     }
 
     /// First byte kept.
@@ -166,9 +179,9 @@ impl LogView {
         }
     }
 
-    /// What the log waits for before it can be opened, in a sentence: other nodes, or a repair.
+    /// What the log waits for before it can be opened: other nodes, or a repair.
     #[must_use]
-    pub fn waits_for(&self) -> Option<String> {
+    pub fn waits_for(&self) -> Option<Trouble> {
         self.waits_for.lock().clone()
     }
 
@@ -289,7 +302,7 @@ impl LogView {
         *self.peers.lock() = peers;
     }
 
-    pub(crate) fn publish_wait(&self, what: String) {
+    pub(crate) fn publish_wait(&self, what: Trouble) {
         *self.waits_for.lock() = Some(what);
     }
 

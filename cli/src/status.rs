@@ -9,10 +9,10 @@ use loglog::units::about_bytes;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
-use loglog_cli_common::statuses::ask;
+use loglog_cli_common::statuses::{Said, ask};
 use loglog_cli_common::table::{counted, facts, grouped, table};
 use loglog_cli_common::tell;
-use loglog_client::{Client, PartStatus};
+use loglog_client::{Client, PartStatus, Trouble};
 use loglog_proto::response::{ActorStatus, MemberAddress, Severity, Status};
 use tokio::time::timeout;
 
@@ -34,45 +34,63 @@ pub(crate) struct Args {
     check: bool,
 }
 
+/// What the node at an address has said, or why it has not, if that is known.
+type Answer = Result<Said, Option<String>>;
+
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
-    let members = client.welcome().await.map_err(|error| stop(&error))?.members;
+    let welcome = client.welcome().await.map_err(|error| stop(&error))?;
     let mut output = Output::new();
-    let is_cluster = members.len() > 1 && !args.node;
-    let asked: Vec<String> = if is_cluster {
-        members.iter().map(|member| member.address.clone()).collect()
-    } else {
-        at.list().map(str::to_owned).collect()
-    };
-    let statuses = if asked.len() > 1 { ask(&asked).await } else { Vec::new() };
-    if let Some(mixed) = several_clusters(&asked, &statuses) {
-        if args.check {
-            return Err(Stop::new(Exit::Failed, mixed));
-        }
+    let (mut members, mut asked) = (welcome.members, Vec::new());
+    let endpoints: Vec<String> = at.list().map(str::to_owned).collect();
+    let mut answers = Vec::new();
+    if endpoints.len() > 1 && (members.len() < 2 || args.node) {
+        (answers, asked) = (ask(&endpoints).await, endpoints);
+    }
+    // A node that waits to be taken in knows no members, and the cluster may be well without it.
+    let mut outsider = None;
+    if members.is_empty() && !args.node {
+        let each = answers.iter().flatten();
+        let best = each.max_by_key(|it| (it.status.leader.is_some(), it.members.len()));
+        members = best.map_or_else(Vec::new, |it| it.members.clone());
+        let is_first = |it: &&Said| it.status.node == welcome.node.get() && it.members.is_empty();
+        let is_member = members.iter().any(|it| it.node == welcome.node);
+        outsider = answers.iter().flatten().find(is_first).filter(|_| !is_member).cloned();
+    }
+    let is_cluster =
+        !args.node && (members.len() > 1 || (!members.is_empty() && outsider.is_some()));
+    if is_cluster {
+        asked = members.iter().map(|member| member.address.clone()).collect();
+        answers = ask(&asked).await;
+    }
+    let mixed = several_clusters(&asked, &answers);
+    if let Some(mixed) = mixed.as_ref().filter(|_| !args.check) {
         tell!("loglog: {mixed}");
     }
     if is_cluster {
+        let troubles = troubles(&members, &answers, outsider.as_ref());
         if args.check {
-            return check(troubles(&members, &statuses), statuses.iter().flatten());
+            return check(mixed, troubles, answers.iter().flatten().map(|it| &it.status));
         }
         if args.json {
             let parts = parts(&client).await;
-            let each = statuses.iter().map(|it| it.as_ref().map(|it| WithParts::of(it, &parts)));
+            let each = answers.iter().map(|it| it.as_ref().ok().map(|it| Shown::of(it, &parts)));
             output.json(&each.collect::<Vec<_>>())?;
         } else {
-            output.bytes(cluster(&members, &statuses).as_bytes())?;
+            let statuses: Vec<_> = answers.into_iter().map(|it| Some(it.ok()?.status)).collect();
+            output.bytes(cluster(&members, &statuses, &troubles).as_bytes())?;
             output.bytes(table_of(parts(&client).await).as_bytes())?;
         }
         return output.flush();
     }
-    let status = client.status().await.map_err(|error| stop(&error))?;
+    let said = Said::of(&client).await.map_err(|error| stop(&error))?;
     if args.check {
-        return check(sentences([&status].into_iter()).collect(), [&status].into_iter());
+        return check(mixed, sentences(troubles_of(&said)), [&said.status].into_iter());
     }
     if args.json {
-        output.json(&WithParts::of(&status, &parts(&client).await))?;
+        output.json(&Shown::of(&said, &parts(&client).await))?;
     } else {
-        output.bytes(for_people(&status).as_bytes())?;
+        output.bytes(for_people(&said.status, &sentences(troubles_of(&said))).as_bytes())?;
         output.bytes(table_of(parts(&client).await).as_bytes())?;
     }
     output.flush()
@@ -80,16 +98,17 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
 
 /// A node's status as JSON. That of the leader has the gateways and archivers, if there are any.
 #[derive(serde::Serialize)]
-struct WithParts<'a> {
+struct Shown<'a> {
     #[serde(flatten)]
     status: &'a Status,
+    troubles: &'a [Trouble],
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     parts: &'a [PartStatus],
 }
 
-impl<'a> WithParts<'a> {
-    fn of(status: &'a Status, parts: &'a [PartStatus]) -> Self {
-        Self { status, parts: if status.role == "leader" { parts } else { &[] } }
+impl<'a> Shown<'a> {
+    fn of(Said { status, troubles, .. }: &'a Said, parts: &'a [PartStatus]) -> Self {
+        Self { status, troubles, parts: if status.role == "leader" { parts } else { &[] } }
     }
 }
 
@@ -118,60 +137,83 @@ fn table_of(parts: Vec<PartStatus>) -> String {
 }
 
 /// What is wrong if the nodes at these addresses have different logs.
-fn several_clusters(addresses: &[String], statuses: &[Option<Status>]) -> Option<String> {
+fn several_clusters(addresses: &[String], answers: &[Answer]) -> Option<Trouble> {
     let mut clusters = BTreeMap::<&str, Vec<&str>>::new();
-    for (address, status) in addresses.iter().zip(statuses) {
-        if let Some(status) = status {
+    for (address, answer) in addresses.iter().zip(answers) {
+        if let Ok(Said { status, .. }) = answer {
             clusters.entry(&status.cluster).or_default().push(address);
         }
     }
     let each = clusters.iter().map(|(cluster, at)| format!("{cluster} at {}", at.join(" and ")));
     let each: Vec<String> = each.collect();
     (each.len() > 1).then(|| {
-        format!(
+        let problem = format!(
             "these addresses belong to different clusters, so clients may append to the wrong \
              one: {}",
             each.join(", ")
-        )
+        );
+        let cure = "name only one cluster's nodes, or stop the node that has lost its directory";
+        Trouble::error("clusters_mixed", "endpoints", problem, cure)
     })
 }
 
-/// What needs attention, in sentences.
-fn troubles(members: &[MemberAddress], statuses: &[Option<Status>]) -> Vec<String> {
-    let (mut answers, mut silent) = (Vec::new(), Vec::new());
-    for (member, status) in members.iter().zip(statuses) {
-        match status {
-            Some(status) if status.node == member.node.get() => answers.push(status),
-            _ => silent.push(format!("node {} does not answer clients", member.node)),
-        }
+/// What needs attention in a cluster, and on an `outsider` that waits to join it, in sentences.
+fn troubles(members: &[MemberAddress], answers: &[Answer], outsider: Option<&Said>) -> Vec<String> {
+    let mut all: Vec<_> = outsider.into_iter().flat_map(troubles_of).collect();
+    for (member, answer) in members.iter().zip(answers) {
+        let why = match answer {
+            Ok(said) if said.status.node == member.node.get() => {
+                all.extend(troubles_of(said));
+                continue;
+            }
+            Ok(said) => Some(format!("node {} answers at its address", said.status.node)),
+            Err(why) => why.clone(),
+        };
+        let subject = format!("node {}", member.node);
+        let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
+        let problem = format!("{subject} does not answer clients{why}");
+        let cure = "start it, or check its client address and the firewall";
+        all.push((member.node.get(), Trouble::warning("node_unreachable", subject, problem, cure)));
     }
-    sentences(answers.into_iter()).chain(silent).collect()
+    sentences(all.into_iter())
 }
 
-fn sentences<'a>(statuses: impl Iterator<Item = &'a Status>) -> impl Iterator<Item = String> {
-    let said = |status: &'a Status| {
-        let severity = status.severity.unwrap_or(Severity::Error);
-        Some((severity, status.trouble.as_deref()?, status.node))
-    };
-    attention(statuses.filter_map(said)).into_iter().map(|(_, sentence)| sentence)
+fn troubles_of(said: &Said) -> impl Iterator<Item = (u32, Trouble)> {
+    said.troubles.iter().map(|trouble| (said.status.node, trouble.clone()))
 }
 
-/// What nodes say needs attention: errors first, and each sentence once.
-pub(crate) fn attention<'a>(
-    said: impl Iterator<Item = (Severity, &'a str, u32)>,
-) -> Vec<(Severity, String)> {
-    let mut troubles = BTreeMap::<_, Vec<String>>::new();
-    for (severity, why, node) in said {
-        troubles.entry((Reverse(severity), why)).or_default().push(node.to_string());
+fn sentences(said: impl Iterator<Item = (u32, Trouble)>) -> Vec<String> {
+    attention(said).into_iter().map(|(_, sentence)| sentence).collect()
+}
+
+/// The troubles that nodes name: errors first, each sentence once, and else in the nodes' order.
+/// Those of cursors come last, since one of their cures gives entries up.
+pub(crate) fn attention(said: impl Iterator<Item = (u32, Trouble)>) -> Vec<(Severity, String)> {
+    let mut troubles = BTreeMap::<_, (usize, Vec<String>)>::new();
+    for (position, (node, trouble)) in said.enumerate() {
+        let key = (trouble.severity, trouble.to_string(), trouble.code);
+        troubles.entry(key).or_insert((position, Vec::new())).1.push(node.to_string());
     }
-    let line = |((Reverse(severity), why), nodes): ((Reverse<Severity>, &str), Vec<String>)| {
+    let mut troubles: Vec<_> = troubles.into_iter().collect();
+    troubles.sort_by_key(|((severity, _, code), (position, _))| {
+        (Reverse(*severity), matches!(&**code, "cursor_holds" | "cursor_lost"), *position)
+    });
+    let lines = troubles.into_iter().map(|((severity, why, code), (_, nodes))| {
         let s = if nodes.len() > 1 { "s" } else { "" };
-        (severity, format!("{severity} on node{s} {}: {why}", nodes.join(", ")))
-    };
-    troubles.into_iter().map(line).collect()
+        (severity, format!("{severity} on node{s} {}: {why} [{code}]", nodes.join(", ")))
+    });
+    lines.collect()
 }
 
-fn check<'a>(troubles: Vec<String>, mut statuses: impl Iterator<Item = &'a Status>) -> Outcome {
+fn check<'a>(
+    mixed: Option<Trouble>,
+    mut troubles: Vec<String>,
+    mut statuses: impl Iterator<Item = &'a Status>,
+) -> Outcome {
+    if let Some(mixed) = mixed {
+        troubles.insert(0, format!("{}: {mixed} [{}]", mixed.severity, mixed.code));
+        return Err(Stop::new(Exit::Failed, troubles.join("\n")));
+    }
     let exit = match statuses.any(|status| status.leader.is_some()) {
         true if troubles.is_empty() => {
             let mut output = Output::new();
@@ -188,7 +230,7 @@ fn check<'a>(troubles: Vec<String>, mut statuses: impl Iterator<Item = &'a Statu
 }
 
 /// What needs attention, and a table with one line for each member.
-fn cluster(members: &[MemberAddress], statuses: &[Option<Status>]) -> String {
+fn cluster(members: &[MemberAddress], statuses: &[Option<Status>], troubles: &[String]) -> String {
     let end = statuses.iter().flatten().map(|status| status.committed).max().unwrap_or(0);
     let heading = [
         "node",
@@ -224,8 +266,7 @@ fn cluster(members: &[MemberAddress], statuses: &[Option<Status>]) -> String {
             _ => vec![node, address, "no answer".to_owned()],
         });
     }
-    let troubles: String =
-        troubles(members, statuses).iter().map(|trouble| format!("{trouble}\n")).collect();
+    let troubles: String = troubles.iter().map(|trouble| format!("{trouble}\n")).collect();
     let troubles = troubles + &statuses.iter().flatten().filter_map(hold).collect::<String>();
     let gap = if troubles.is_empty() { "" } else { "\n" };
     format!("{troubles}{gap}{}", table(&rows))
@@ -242,7 +283,7 @@ fn hold(status: &Status) -> Option<String> {
     ))
 }
 
-fn for_people(status: &Status) -> String {
+fn for_people(status: &Status, troubles: &[String]) -> String {
     let leader = match status.leader {
         Some(leader) if leader == status.node => "this node".to_owned(),
         Some(leader) => format!("node {leader}"),
@@ -301,8 +342,9 @@ fn for_people(status: &Status) -> String {
     if !status.actors.iter().any(|actor| actor.kind == "PeerListener") {
         rows.retain(|(name, _)| *name != "peers");
     }
-    let trouble: String = sentences([status].into_iter())
-        .map(|it| it + "\n\n")
+    let trouble: String = troubles
+        .iter()
+        .map(|it| format!("{it}\n\n"))
         .chain(hold(status).map(|it| it + "\n"))
         .collect();
     // Only a client that may manage is told of the directory and the actors.
@@ -380,7 +422,7 @@ mod tests {
             ],
             ..Status::default()
         };
-        let text = for_people(&status);
+        let text = for_people(&status, &[]);
         for part in [
             "node          1 (leader, term 3)\n",
             "leader        this node\n",
@@ -393,8 +435,22 @@ mod tests {
         ] {
             assert!(text.contains(part), "{part:?} in\n{text}");
         }
-        let alone = for_people(&Status::default());
+        let alone = for_people(&Status::default(), &[]);
         assert!(!alone.contains("recoveries") && !alone.contains("peers"), "{alone}");
+    }
+
+    #[test]
+    fn attention_has_errors_first_each_sentence_once_and_cursors_last() {
+        let cursor = Trouble::warning("cursor_holds", "", "a cursor holds", "release it");
+        let silent = Trouble::warning("voter_silent", "", "node 3 is silent", "");
+        let full = Trouble::error("disk_full", "", "the disk is full", "add space");
+        let said = [(1, cursor), (1, silent.clone()), (2, full), (2, silent)];
+        let lines = [
+            "error on node 2: the disk is full: add space [disk_full]",
+            "warning on nodes 1, 2: node 3 is silent [voter_silent]",
+            "warning on node 1: a cursor holds: release it [cursor_holds]",
+        ];
+        assert_eq!(sentences(said.into_iter()), lines);
     }
 
     #[test]

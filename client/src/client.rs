@@ -4,8 +4,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use loglog_proto::health::Trouble;
 use loglog_proto::request::RequestBody;
-use loglog_proto::response::{Appended, ResponseBody, Status, Welcome};
+use loglog_proto::response::{Appended, ResponseBody, Severity, Status, Welcome};
 use loglog_proto::{ClusterId, Length, Offset, TermTag};
 use tokio::sync::Semaphore;
 
@@ -248,10 +249,29 @@ impl Client {
     /// # Errors
     /// [`Error`] if no node answers.
     pub async fn status(&self) -> Result<Status, Error> {
-        match self.ask(Route::Any, RequestBody::Status, Duration::ZERO).await? {
-            Answer { body: ResponseBody::Status(status), .. } => Ok(*status),
-            answer => Err(answer.unexpected()),
+        Ok(self.status_with_troubles().await?.0)
+    }
+
+    /// The state of the node, and all that needs attention there, errors first. Only the leader
+    /// knows the troubles of gateways and archivers.
+    ///
+    /// # Errors
+    /// [`Error`] if no node answers.
+    pub async fn status_with_troubles(&self) -> Result<(Status, Vec<Trouble>), Error> {
+        let answer = self.ask(Route::Any, RequestBody::Status, Duration::ZERO).await?;
+        let (status, mut troubles) = match answer {
+            Answer { body: ResponseBody::Status(status, troubles), .. } => (*status, troubles),
+            answer => return Err(answer.unexpected()),
+        };
+        if let Some(sentence) = status.trouble.as_ref().filter(|_| troubles.is_empty()) {
+            let severity = status.severity.unwrap_or(Severity::Error);
+            troubles.push(Trouble::unclassified(
+                severity,
+                format!("node {}", status.node),
+                sentence,
+            ));
         }
+        Ok((status, troubles))
     }
 
     /// The node's answer when the connection was opened: cluster, members, limits.

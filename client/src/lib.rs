@@ -155,5 +155,5 @@ pub use loglog_proto::health::Trouble;
 pub use loglog_proto::holds::{HeldCursor, Holds};
 pub use loglog_proto::manage::{Change, Managed, MemberStatus, Name, NameChange, NewMember};
 pub use loglog_proto::parts::{PartKind, PartReport, PartStatus};
-pub use loglog_proto::response::{ActorStatus, Appended, Data, Status, Welcome};
+pub use loglog_proto::response::{ActorStatus, Appended, Data, Severity, Status, Welcome};
 pub use loglog_proto::{ClusterId, Length, NodeId, Offset, Sequence, TermTag, WriterId};

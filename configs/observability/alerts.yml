@@ -65,13 +65,25 @@ groups:
           description: "A client read damaged bytes, and the node confirmed that its disk has them. In a cluster it repairs itself, and its log tells the result. Check the disk and memory of this machine."
 
       - alert: LogLogTrouble
-        # In the node's own words, as on its page: a fork, a stuck actor, a full disk.
+        # One alert for each error in a node's list: a fork, a stuck actor, a full disk.
         expr: loglog_trouble{severity="error"}
         for: 15s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.why }}"
           description: "docs/operations/troubleshooting.md has the cause and the cure of this message."
+
+      - alert: LogLogWarning
+        # Each warning in a node's list for which no other rule fires. A start or a rollout of a
+        # changed file takes less time.
+        expr: |
+          loglog_trouble{severity="warning", code!~"|certificate_ends|cursor_holds|cursor_lost",
+            why!~"(Kafka gateway|HTTP gateway|archiver) .*"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.why }}"
+          description: "docs/operations/troubleshooting.md explains the code {{ $labels.code }}."
 
       - alert: LogLogActorPanicked
         expr: increase(loglog_actor_panics_total[10m]) > 0
@@ -156,8 +168,8 @@ groups:
           description: "One ran within the last hour. Start it again, and read its log to see why it stopped."
 
       - alert: LogLogPartTrouble
-        # In the leader's words: a part is silent, or has reported a problem.
-        expr: loglog_trouble{severity="warning", why=~"(Kafka gateway|HTTP gateway|archiver) .*", why!~".* has lost records.*"}
+        # In the leader's words: one alert for each silent part, and for each warning of a part.
+        expr: loglog_trouble{severity="warning", why=~"(Kafka gateway|HTTP gateway|archiver) .*", code!="records_lost", why!~".* has lost records.*"}
         for: 15s
         labels: { severity: warning }
         annotations:

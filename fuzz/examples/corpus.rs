@@ -164,7 +164,7 @@ fn responses() {
         ("appended", ResponseBody::Appended(appended)),
         ("data", ResponseBody::Data(data)),
         ("end", ResponseBody::End { start: Offset::ZERO, end: Offset::new(200), term: None }),
-        ("status", ResponseBody::Status(Box::new(status))),
+        ("status", ResponseBody::Status(Box::new(status), Vec::new())),
         ("injected", ResponseBody::Injected),
         ("managed", ResponseBody::Managed(Box::new(managed))),
         ("checked", ResponseBody::Checked(Box::new(checked))),
@@ -204,6 +204,7 @@ fn peer_messages(contents: &[(&str, bytes::Bytes)]) {
         admin_address: "127.0.0.1:19196".to_owned(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     };
     let confirm = Confirm {
         levels: LEVELS,

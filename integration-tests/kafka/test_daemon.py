@@ -361,11 +361,11 @@ class Failures(unittest.TestCase):
             self.fail(f"status does not say {words}, but: {trouble(cluster) or 'all is well'}")
 
     def assert_alerted(self, cluster):
-        """The node's message is an error, or is one that LogLogPartTrouble selects."""
+        """One of the node's troubles is an error, or is one that LogLogPartTrouble selects."""
         rules = (ROOT / "configs/observability/alerts.yml").read_text()
         (start,) = re.findall(r'why=~"(.*?)"', rules)
-        (sample,) = [name for name in metrics(cluster) if name.startswith("loglog_trouble")]
-        self.assertRegex(sample, f'severity="error"|why="{start}')
+        samples = [name for name in metrics(cluster) if name.startswith("loglog_trouble")]
+        self.assertRegex("\n".join(samples), f'severity="error"|why="{start}')
 
     def panics(self, part):
         with self.daemon() as cluster:

@@ -403,7 +403,7 @@ impl Cluster {
     #[must_use]
     pub fn status(&self, id: u32) -> Option<Status> {
         match RawClient::open(self.client(id), PATIENCE).ok()?.try_ask(RequestBody::Status).ok()? {
-            ResponseBody::Status(status) => Some(*status),
+            ResponseBody::Status(status, _) => Some(*status),
             other => panic!("no status: {other:?}"),
         }
     }

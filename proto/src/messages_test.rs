@@ -264,16 +264,18 @@ fn responses_have_golden_bytes_and_come_back() {
 fn a_status_may_lack_and_have_more_names() {
     let mut out = BytesMut::new();
     let status = Status { node: 3, role: "leader".into(), ..Status::default() };
-    Response { id: ID, body: ResponseBody::Status(Box::new(status.clone())) }.encode(&mut out);
+    let troubles = vec![crate::health::Trouble::warning("code", "subject", "problem", "cure")];
+    let body = ResponseBody::Status(Box::new(status), troubles);
+    Response { id: ID, body: body.clone() }.encode(&mut out);
     let back = Response::decode(&frame(out)).unwrap();
-    assert_eq!(back.body, ResponseBody::Status(Box::new(status)));
+    assert_eq!(back.body, body);
 
     let mut older = BytesMut::new();
     older.put_slice(&[0x93, 0x46, 9, 0x83]);
     older.put_slice(b"\xa4node\x05\xa3new\xc3\xa8severity\xa3new");
     let back = Response::decode(&older.freeze()).unwrap();
     let status = Status { node: 5, severity: Some(Severity::Error), ..Status::default() };
-    assert_eq!(back.body, ResponseBody::Status(Box::new(status)));
+    assert_eq!(back.body, ResponseBody::Status(Box::new(status), Vec::new()));
 }
 
 #[test]

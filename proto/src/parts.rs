@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::health::Trouble;
 use crate::position::Offset;
+use crate::versions::LEVELS;
 
 /// How often a part reports.
 pub const REPORT_INTERVAL: Duration = Duration::from_secs(3);
@@ -40,6 +41,8 @@ pub struct PartReport {
     /// The same as a list. Parts of 0.2.0 send none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub troubles: Vec<Trouble>,
+    /// The newest level that its program knows. 0 before 0.3.0.
+    pub level_newest: u32,
     /// Whether it stops as it was asked to, so that its silence is no fault.
     pub is_last: bool,
 }
@@ -102,11 +105,13 @@ impl fmt::Display for PartKind {
 impl PartReport {
     #[must_use]
     pub fn new(cursor: impl Into<String>, instance: impl Into<String>) -> Self {
-        Self { cursor: cursor.into(), instance: instance.into(), ..Self::default() }
+        let (cursor, instance) = (cursor.into(), instance.into());
+        Self { cursor, instance, level_newest: LEVELS.newest, ..Self::default() }
     }
 
     /// Sets both forms of what needs attention.
-    pub fn set_troubles(&mut self, troubles: Vec<Trouble>) {
+    pub fn set_troubles(&mut self, mut troubles: Vec<Trouble>) {
+        Trouble::arrange(&mut troubles);
         (self.trouble, self.troubles) = (Trouble::sentence(&troubles), troubles);
     }
 }

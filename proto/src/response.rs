@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::Checked;
 use crate::error::{Code, Detail, Refusal};
 use crate::frame::{FrameError, Frames, Reader, Writer, frames};
+use crate::health::Trouble;
 use crate::holds::Holds;
 use crate::ids::{ClusterId, NodeId, RequestId};
 use crate::limits::{
@@ -43,7 +44,8 @@ pub enum ResponseBody {
         /// The term of the entry before `end`, if the answer is linearizable.
         term: Option<TermTag>,
     },
-    Status(Box<Status>),
+    /// With all of the node's troubles. Nodes before 0.3.0 send no list.
+    Status(Box<Status>, Vec<Trouble>),
     /// The actor was told to fail.
     Injected,
     Managed(Box<Managed>),
@@ -181,7 +183,7 @@ pub struct Status {
     pub disk_free: u64,
     /// Whether the disk is nearly full, here or on a majority. `trouble` says if appends go on.
     pub disk_full: bool,
-    /// What needs attention, in one sentence. The node may serve all the same.
+    /// Why the node is not ready, or else the worst of its troubles, in one sentence.
     pub trouble: Option<String>,
     pub severity: Option<Severity>,
     /// From the leader: the cursor that holds retention back.
@@ -199,6 +201,15 @@ pub struct Status {
     /// Restarts of all actors.
     pub restarts: u64,
     pub actors: Vec<ActorStatus>,
+}
+
+/// The map of a status on the wire. [`Status`] is released, and can gain no field.
+#[derive(Serialize, Deserialize)]
+struct StatusMap<S, T> {
+    #[serde(flatten)]
+    status: S,
+    #[serde(default)]
+    troubles: T,
 }
 
 /// A cursor that keeps the log beyond its limits.
@@ -335,9 +346,9 @@ impl Response {
                 to.optional(term.map(|term| term.get().into()));
                 to.finish();
             }
-            ResponseBody::Status(status) => {
+            ResponseBody::Status(status, troubles) => {
                 let mut to = begin(out, kind::STATUS, 1);
-                to.map(&**status);
+                to.map(&StatusMap { status, troubles });
                 to.finish();
             }
             ResponseBody::Injected => begin(out, kind::FAULT, 0).finish(),
@@ -397,7 +408,8 @@ impl Response {
                 });
             }
             kind::STATUS => {
-                return Ok(Self { id, body: ResponseBody::Status(Box::new(from.map("status")?)) });
+                let StatusMap { status, troubles } = from.map("status")?;
+                return Ok(Self { id, body: ResponseBody::Status(status, troubles) });
             }
             kind::MANAGE => {
                 return Ok(Self {

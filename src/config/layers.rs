@@ -155,9 +155,37 @@ impl Effective {
     pub fn options(&self, logging: Option<&Logging>) -> NodeOptions {
         NodeOptions {
             config: self.entries().map(|(key, value, _)| (key, value)).collect(),
+            shared_settings: self.shared_settings(),
             log_control: logging.map(Logging::control),
             ..NodeOptions::new(self.config.settings.clone(), env!("CARGO_PKG_VERSION"))
         }
+    }
+
+    /// What must be the same on all nodes, since the leader's value counts, or that of the gateway
+    /// that a client happens to reach.
+    fn shared_settings(&self) -> Vec<(String, String)> {
+        let PartsConfig { archive, kafka, .. } = &self.parts;
+        let is_folder = !archive.url.contains("://") || archive.url.starts_with("file://");
+        let shared = self.entries().filter_map(|(key, value, _)| {
+            let value = match &*key {
+                "archive.url" if archive.url.is_empty() => value,
+                // Every node fills a folder, which may be its own.
+                "archive.url" if is_folder => "a folder".to_owned(),
+                "archive.url" => archive.url.trim_end_matches('/').to_owned(),
+                "archive.every" | "archive.serve" if !archive.url.is_empty() => value,
+                "kafka.partitions" | "kafka.auto_create" if kafka.listen.is_some() => value,
+                "kafka.topic_defaults" if kafka.listen.is_some() => {
+                    let each = kafka.topic_defaults.iter().filter_map(|it| it.split_once('='));
+                    let each = each.map(|(name, value)| (name.trim(), value.trim()));
+                    let sorted = each.collect::<BTreeMap<_, _>>().into_iter();
+                    sorted.flat_map(|(name, value)| [name, "=", value, "\n"]).collect()
+                }
+                _ if key.starts_with("keep.") => value,
+                _ => return None,
+            };
+            Some((key, value))
+        });
+        shared.collect()
     }
 
     /// Every key with its value as it would be written in a file, and its origin.

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use loglog_platform::tls::{Credentials, CredentialsDir};
 use loglog_platform::{FileError, LOOK_INTERVAL};
 use loglog_proto::certificates::{NODE_NAME, check_one_identity, member_name, member_of};
-use loglog_proto::response::Severity;
+use loglog_proto::health::Trouble;
 use slog::{error, info};
 use tokio::sync::watch::Receiver;
 use tokio::time::sleep;
@@ -78,13 +78,15 @@ impl Access {
                 self.changes.send_replace(());
                 Ok(())
             });
-        let error: Option<FileError> = tls.into_iter().chain(rights).find_map(Result::err);
-        let error = error.map(|error| format!("new files cannot be used, old ones stay: {error}"));
-        let mut last = self.file_error.lock();
-        if let Some(why) = error.as_ref().filter(|why| last.as_ref() != Some(why)) {
+        let errors = tls.into_iter().chain(rights).filter_map(Result::<(), FileError>::err);
+        let errors: Vec<String> = errors
+            .map(|error| format!("new files cannot be used, old ones stay: {error}"))
+            .collect();
+        let mut last = self.file_errors.lock();
+        for why in errors.iter().filter(|why| !last.contains(why)) {
             error!(self.log, "{why}");
         }
-        *last = error;
+        *last = errors;
     }
 
     /// The name by which the other nodes know this one.
@@ -93,14 +95,23 @@ impl Access {
         Some(member_name(member_of(&self.own_certificate()?.names, cluster)?, cluster))
     }
 
-    /// Why the files need attention, if they do.
-    pub(crate) fn trouble(&self) -> Option<(Severity, String)> {
-        let error = self.file_error.lock().clone();
-        if let Some(error) = error {
-            return Some((Severity::Error, error));
-        }
-        let ending = self.tls.as_ref()?.current().ends().ending("node", SystemTime::now())?;
-        Some((if ending.is_fatal { Severity::Error } else { Severity::Warning }, ending.why))
+    /// Why the files of the node `own` need attention.
+    pub(crate) fn troubles(&self, own: &str) -> Vec<Trouble> {
+        let errors = self.file_errors.lock().clone().into_iter();
+        let unusable = errors
+            .map(|why| Trouble::error("files_unusable", own, why, "mend or restore the file"));
+        let credentials = self.tls.as_ref().map(|tls| tls.current());
+        let ending = credentials.and_then(|it| it.ends().ending("node", SystemTime::now()));
+        let ending = ending.map(|it| match it.is_fatal {
+            true => Trouble::error("certificate_ended", own, it.problem, it.cure),
+            false => Trouble::warning("certificate_ends", own, it.problem, it.cure),
+        });
+        unusable.chain(ending).collect()
+    }
+
+    /// Tells access files apart by what they allow. It is 0 without one.
+    pub(crate) fn file_digest(&self) -> u64 {
+        self.access_file().is_some().into()
     }
 
     /// When the first of the node's certificates and authorities ends, and when the node begins to

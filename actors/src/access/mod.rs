@@ -53,7 +53,7 @@ pub(crate) struct Access {
     /// Signals that a client may have lost a right.
     changes: watch::Sender<()>,
     /// Why newer files are not used.
-    file_error: Mutex<Option<String>>,
+    file_errors: Mutex<Vec<String>>,
     pub(crate) log: Logger,
 }
 
@@ -79,7 +79,7 @@ impl Access {
             cluster: OnceLock::new(),
             members: RwLock::default(),
             changes: watch::Sender::new(()),
-            file_error: Mutex::default(),
+            file_errors: Mutex::default(),
             log,
         }
     }

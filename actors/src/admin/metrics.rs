@@ -23,7 +23,7 @@ use prometheus_client::registry::Registry;
 
 use super::answers::{self, MemberReport};
 use super::described::{self as metric, Metric};
-use super::health::{self, Health};
+use super::health;
 use crate::admin::{parts, process};
 use crate::state::NodeState;
 
@@ -120,14 +120,18 @@ impl NodeCollector {
         out.gauge(&metric::TERM, consensus.as_ref().map_or(0, |it| it.term.round()))?;
         out.gauge(&metric::IS_LEADER, is(|it| it.role == Role::Leader))?;
         out.counter(&metric::LEADER_CHANGES, self.0.measures.leader_changes())?;
-        let mut trouble = out.describe(&metric::TROUBLE, MetricType::Gauge)?;
-        match health::ready(&self.0) {
-            Health { severity: Some(severity), why: Some(why), .. } => {
-                let labels = [("severity", severity.to_string()), ("why", why)];
-                trouble.encode_family(&labels)?.encode_gauge(&1_u64)
-            }
-            _ => Ok(()),
+        let mut encoder = out.describe(&metric::TROUBLE, MetricType::Gauge)?;
+        for trouble in health::ready(&self.0).troubles {
+            let (severity, why) = (trouble.severity.to_string(), trouble.to_string());
+            let labels = [
+                ("severity", severity),
+                ("why", why),
+                ("code", trouble.code),
+                ("subject", trouble.subject),
+            ];
+            encoder.encode_family(&labels)?.encode_gauge(&1_u64)?;
         }
+        Ok(())
     }
 
     fn peers(&self, out: &mut Out<'_>) -> fmt::Result {

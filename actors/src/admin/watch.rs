@@ -2,13 +2,14 @@
 //! the program around the node how it is.
 //!
 //! Owns:   a task in the node's own thread, which runs no actor. It ends with this value.
-//! Keeps:  a stall is counted and logged once, when it is noticed; so is the node's health when it
-//!         changes for longer than a second. The history has a sample a second.
+//! Keeps:  a stall is counted and logged once, when it is noticed; so is each trouble that lasts
+//!         longer than a second. The history has a sample a second.
 //! Never:  does anything about a stall: a handler that blocks cannot be broken off.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use loglog_proto::health::Trouble;
 use loglog_proto::response::Severity;
 use loglog_runtime::thread::spawn_here;
 use slog::{Logger, error, info, warn};
@@ -35,7 +36,7 @@ impl Watch {
         Self(spawn_here(async move {
             let mut looks = interval_at(Instant::now() + INTERVAL, INTERVAL);
             looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            let (mut seen, mut told) = (Health::default(), Health::default());
+            let (mut seen, mut told) = (Health::default(), Vec::new());
             loop {
                 looks.tick().await;
                 state.measures.sample();
@@ -44,10 +45,7 @@ impl Watch {
                         "for" => ?stall.lasted, "queued" => stall.queued);
                 }
                 let now = health::ready(&state);
-                if now == seen && (&now.why, now.severity) != (&told.why, told.severity) {
-                    tell(&now, &log);
-                    told.clone_from(&now);
-                }
+                tell(&now.troubles, &seen.troubles, &mut told, &log);
                 if let Some(health) = health.as_ref().filter(|_| now != seen) {
                     health.send_replace(now.clone());
                 }
@@ -57,11 +55,21 @@ impl Watch {
     }
 }
 
-fn tell(health: &Health, log: &Logger) {
-    match (health.severity, &health.why) {
-        (Some(Severity::Error), Some(why)) => error!(log, "{}", why),
-        (_, Some(why)) => warn!(log, "{}", why),
-        (_, None) => info!(log, "all is well again"),
+/// Logs what is new `now` and was there at the look `before`, too. `told` is what was logged.
+fn tell(now: &[Trouble], before: &[Trouble], told: &mut Vec<Trouble>, log: &Logger) {
+    if now.is_empty() && before.is_empty() && !told.is_empty() {
+        info!(log, "all is well again");
+        told.clear();
+    }
+    let lasting: Vec<Trouble> = now.iter().filter(|it| before.contains(it)).cloned().collect();
+    for trouble in lasting.iter().filter(|it| !told.contains(it)) {
+        match trouble.severity {
+            Severity::Error => error!(log, "{}", trouble; "code" => &trouble.code),
+            Severity::Warning => warn!(log, "{}", trouble; "code" => &trouble.code),
+        }
+    }
+    if !lasting.is_empty() {
+        *told = lasting;
     }
 }
 

@@ -116,12 +116,12 @@ impl Connection {
                     self.reply(id, ResponseBody::End { start, end, term: None });
                 }
                 RequestBody::Status => {
-                    let mut status = self.services.status();
+                    let (mut status, troubles) = self.services.status();
                     if !rights.is_some_and(|rights| rights.has(Right::Manage)) {
                         status.data_dir.clear();
                         status.actors.clear();
                     }
-                    self.reply(id, ResponseBody::Status(Box::new(status)));
+                    self.reply(id, ResponseBody::Status(Box::new(status), troubles));
                 }
                 RequestBody::Fault { actor, how } => self.inject(id, &actor, &how, ctx),
                 RequestBody::Manage(manage) => self.manage(id, *manage, ctx),

@@ -16,6 +16,7 @@ use loglog_core::{ConsensusStatus, Role};
 use loglog_ingress::Owner;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::health::Trouble;
 use loglog_proto::manage::Managed;
 use loglog_proto::response::{
     ActorStatus, MemberAddress, ResponseBody, Status, Welcome, WireLimits,
@@ -183,11 +184,11 @@ impl Services {
             .collect()
     }
 
-    pub(crate) fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> (Status, Vec<Trouble>) {
         let consensus = self.state.view.consensus();
         let role = role(consensus);
         let Survey { actors, health, .. } = self.surveys.of(&self.state);
-        Status {
+        let status = Status {
             version: self.state.version.to_owned(),
             level: self.identity.levels().oldest,
             level_newest: self.identity.levels().newest,
@@ -221,7 +222,8 @@ impl Services {
             torn_bytes: self.state.view.torn_bytes(),
             restarts: self.state.registry.restarts(),
             actors,
-        }
+        };
+        (status, health.troubles)
     }
 }
 

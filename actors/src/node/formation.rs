@@ -22,6 +22,7 @@ use loglog_core::cluster::peer_auth::Predecessor;
 use loglog_platform::Socket;
 use loglog_proto::codec::Codec;
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::health::Trouble;
 use loglog_proto::limits::FRAME_BYTES_MAX;
 use loglog_proto::peer::PeerMessage;
 use loglog_proto::request::Request;
@@ -161,11 +162,13 @@ pub(crate) async fn gather(
             }
         };
         let awaited: Vec<&str> = awaited.iter().map(|node| nodes[node].peer.as_str()).collect();
-        view.publish_wait(format!(
+        let problem = format!(
             "node {} waits for {}: a cluster forms only with all of its nodes",
             identity.node,
             awaited.join(" and ")
-        ));
+        );
+        let cure = "start them, or check the firewall and cluster.nodes";
+        view.publish_wait(Trouble::warning("cluster_forming", "cluster", problem, cure));
         actix_rt::time::sleep(PAUSE).await;
     }
 }
@@ -253,7 +256,8 @@ pub(crate) async fn turn_away(
 async fn refuse(client: Socket, view: &LogView) -> io::Result<()> {
     let mut client = Framed::new(client, Codec::<Request>::new(FRAME_BYTES_MAX));
     let Some(hello) = client.next().await else { return Ok(()) };
-    let refusal = Refusal::new(Code::Unavailable, view.waits_for().unwrap_or_default());
+    let why = view.waits_for().map(|it| it.to_string());
+    let refusal = Refusal::new(Code::Unavailable, why.unwrap_or_default());
     client.send(&Response { id: hello?.id, body: ResponseBody::Refused(refusal) }).await
 }
 

@@ -698,6 +698,7 @@ impl Node {
             let others = settings.cluster.nodes.iter().filter(|node| node.id != settings.node.id);
             let mut identity = PeerIdentity::new(cluster, id, segment_bytes_max, address);
             identity.free_min = Some(consensus.free_min);
+            identity.shared_settings.clone_from(&options.shared_settings);
             identity.client_address.clone_from(&client_address);
             identity.admin_address = admin_address.flatten().unwrap_or_default();
             identity.configure(others.map(|node| (node.id, node.peer.clone())).collect());

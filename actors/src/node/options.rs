@@ -23,6 +23,8 @@ pub struct NodeOptions {
     pub disk: Arc<dyn Vfs>,
     /// Every key of the configuration with its value, as the admin endpoint shows them.
     pub config: Vec<(String, String)>,
+    /// The keys whose values must be the same on all nodes that have the key, with those values.
+    pub shared_settings: Vec<(String, String)>,
     /// What administrators may see and change of the program's log.
     pub log_control: Option<Arc<dyn LogControl>>,
     /// Told of each change of the node's health, also while it starts.
@@ -43,6 +45,7 @@ impl NodeOptions {
             consensus: Settings::default(),
             disk: Arc::new(OsVfs::new(settings.data.direct_io)),
             config: Vec::new(),
+            shared_settings: Vec::new(),
             log_control: None,
             health: None,
             reloads: None,

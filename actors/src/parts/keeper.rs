@@ -17,7 +17,7 @@ use serde_json::json;
 use slog::error;
 use tokio::runtime::Builder;
 use tokio::sync::{oneshot, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::Host;
 use crate::tree::permanent;
@@ -31,7 +31,7 @@ const LIMITS: Limits = Limits {
 };
 /// The pause after an error. Object stores charge for each request.
 const RETRY_WAIT: Duration = Duration::from_secs(5);
-/// A run that has lasted so long has got over the failure of the one before.
+/// A run that serves and has lasted so long has got over the failure of the one before.
 const RECOVERED_AFTER: Duration = Duration::from_secs(10);
 const BEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// A store's threads never end: tokio panics if it has none left and cannot make one.
@@ -64,7 +64,7 @@ impl Actor for Keeper {
     type Context = Ctx<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        ctx.show(|keeper| json!({ "trouble": keeper.host.hosted.trouble() }));
+        ctx.show(|keeper| json!({ "trouble": keeper.host.hosted.sentence() }));
         ctx.spawn(wrap_future(keep(self.host.clone(), self.faults.clone())));
     }
 }
@@ -81,13 +81,17 @@ impl Handler<Fault> for Keeper {
 async fn keep(host: Host, faults: watch::Sender<Option<How>>) {
     let hosted = &host.hosted;
     while !*hosted.is_stopping.borrow() {
-        let mut ended = Box::pin(run_on_thread(host.clone(), faults.subscribe()));
-        let ended = match timeout(RECOVERED_AFTER, &mut ended).await {
-            Ok(ended) => ended,
-            Err(_) => {
-                hosted.failure.lock().take();
-                ended.await
-            }
+        hosted.is_starting.send_replace(hosted.part.takes_time_to_start());
+        let recovering = async {
+            sleep(RECOVERED_AFTER).await;
+            let _ = hosted.is_starting.subscribe().wait_for(|it| !it).await;
+            hosted.failure.lock().take();
+            std::future::pending::<Infallible>().await
+        };
+        let ended = tokio::select! {
+            biased;
+            ended = run_on_thread(host.clone(), faults.subscribe()) => ended,
+            never = recovering => match never {},
         };
         let why = match ended {
             Ok(Ok(())) => return drop(hosted.failure.lock().take()),
@@ -98,7 +102,9 @@ async fn keep(host: Host, faults: watch::Sender<Option<How>>) {
                 resume_unwind(panic)
             }
         };
-        if hosted.failure.lock().replace(why.clone()).is_none_or(|before| before != why) {
+        let before = hosted.trouble();
+        *hosted.failure.lock() = Some(why.clone());
+        if hosted.trouble() != before {
             error!(host.log, "a part has failed, and is tried again"; "error" => why);
         }
         sleep(RETRY_WAIT).await;
@@ -137,12 +143,13 @@ fn run(host: Host, faults: watch::Receiver<Option<How>>) -> Result<(), String> {
     })
 }
 
-/// Withdraws a run's console, which would keep its store open.
+/// Withdraws a run's console, which would keep its store open, and the trouble that it has noted.
 struct Offer<'a>(&'a super::Hosted);
 
 impl Drop for Offer<'_> {
     fn drop(&mut self) {
         self.0.console.lock().take();
+        self.0.noted.lock().take();
     }
 }
 

@@ -15,7 +15,7 @@ use futures_util::future::{BoxFuture, LocalBoxFuture, join_all};
 use loglog_core::Role;
 use loglog_ingress::console::{Answer, Console, Question, Refused};
 use loglog_ingress::permissions::Permissions;
-use loglog_proto::response::Severity;
+use loglog_proto::health::Trouble;
 use loglog_proto::{ClusterId, NodeId};
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::ThreadHandle;
@@ -93,7 +93,12 @@ impl Host {
     }
 
     pub fn note_started(&self) {
-        self.hosted.is_starting.store(false, Relaxed);
+        self.hosted.is_starting.send_replace(false);
+    }
+
+    /// Adds a trouble to this node's list, until the next call or the end of the part's run.
+    pub fn note_trouble(&self, trouble: Option<Trouble>) {
+        *self.hosted.noted.lock() = trouble;
     }
 
     /// Has the admin endpoint show this, until the part's run ends.
@@ -105,22 +110,43 @@ impl Host {
 /// A part, and how it fares.
 struct Hosted {
     part: Arc<dyn Part>,
-    /// Why its last run has ended, until the next one has lasted.
+    /// Why its last run has ended, until the next one serves and has lasted.
     failure: Mutex<Option<String>>,
+    noted: Mutex<Option<Trouble>>,
     /// While it has a thread: when that last ran a timer.
     beat: watch::Sender<Option<Instant>>,
-    is_starting: AtomicBool,
+    is_starting: watch::Sender<bool>,
     is_stopping: watch::Sender<bool>,
     console: Mutex<Option<(Arc<dyn Console>, tokio::runtime::Handle)>>,
 }
 
 impl Hosted {
-    fn trouble(&self) -> Option<String> {
-        let name = self.part.name();
+    fn subject(&self) -> String {
+        format!("part '{}'", self.part.name())
+    }
+
+    /// Why it hangs or has failed.
+    fn trouble(&self) -> Option<Trouble> {
+        let subject = self.subject();
         if self.beat.borrow().is_some_and(|at| at.elapsed() > HANG_AFTER) {
-            return Some(format!("the part '{name}' hangs: check the disk, and restart loglogd"));
+            let (problem, cure) =
+                (format!("the {subject} hangs"), "check the disk, and restart loglogd");
+            return Some(Trouble::error("part_hangs", subject, problem, cure));
         }
-        self.failure.lock().as_ref().map(|why| format!("the part '{name}' has failed: {why}"))
+        let problem = format!("the {subject} has failed: {}", self.failure.lock().as_ref()?);
+        let cure = "remove the cause, and it starts by itself";
+        Some(Trouble::error("part_failed", subject, problem, cure))
+    }
+
+    fn sentence(&self) -> Option<String> {
+        self.trouble().as_ref().map(Trouble::to_string)
+    }
+
+    fn starting(&self) -> Option<Trouble> {
+        let subject = self.is_starting.borrow().then(|| self.subject())?;
+        let problem = format!("the {subject} starts, and does not work yet");
+        let cure = "wait, and read the node's log if that lasts";
+        Some(Trouble::warning("part_starting", subject, problem, cure))
     }
 }
 
@@ -135,8 +161,9 @@ impl Parts {
         let hosted = |part: &Arc<dyn Part>| Hosted {
             part: Arc::clone(part),
             failure: Mutex::default(),
+            noted: Mutex::default(),
             beat: watch::Sender::new(None),
-            is_starting: AtomicBool::new(part.takes_time_to_start()),
+            is_starting: watch::Sender::new(part.takes_time_to_start()),
             is_stopping: watch::Sender::new(false),
             console: Mutex::default(),
         };
@@ -197,18 +224,21 @@ impl Parts {
         }
     }
 
-    pub(crate) fn trouble(&self) -> Option<(Severity, String)> {
-        self.all.iter().find_map(|it| Some((Severity::Error, it.trouble()?)))
+    /// The name and the trouble of each part that does not serve.
+    pub(crate) fn troubles(&self) -> Vec<(&'static str, Trouble)> {
+        let each = self.all.iter();
+        each.filter_map(|it| Some((it.part.name(), it.trouble().or_else(|| it.starting())?)))
+            .collect()
     }
 
-    pub(crate) fn starting(&self) -> Option<(Severity, String)> {
-        let name = self.all.iter().find(|it| it.is_starting.load(Relaxed))?.part.name();
-        Some((Severity::Warning, format!("the part '{name}' starts, and does not work yet")))
+    /// What the parts have [noted](Host::note_trouble).
+    pub(crate) fn noted(&self) -> Vec<Trouble> {
+        self.all.iter().filter_map(|it| it.noted.lock().clone()).collect()
     }
 
     /// Each part's name, and its trouble.
     pub(crate) fn states(&self) -> impl Iterator<Item = (&'static str, Option<String>)> {
-        self.all.iter().map(|it| (it.part.name(), it.trouble()))
+        self.all.iter().map(|it| (it.part.name(), it.sentence()))
     }
 
     pub(crate) async fn ask(&self, name: &str, question: Question) -> Answer {
@@ -217,8 +247,9 @@ impl Parts {
                 "this node runs no gateway: set {name}.listen"
             )));
         };
-        let absent =
-            || Refused::unavailable(hosted.trouble().unwrap_or_else(|| format!("'{name}' starts")));
+        let absent = || {
+            Refused::unavailable(hosted.sentence().unwrap_or_else(|| format!("'{name}' starts")))
+        };
         let (console, runtime) = hosted.console.lock().clone().ok_or_else(absent)?;
         let answering =
             runtime.spawn(async { timeout(ANSWER_TIMEOUT, console.answer(question)).await });

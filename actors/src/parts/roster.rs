@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::health::Trouble;
 use loglog_proto::parts::{PartKind, PartReport, PartStatus};
 use loglog_proto::response::Severity;
 use loglog_proto::{Offset, Term};
@@ -102,29 +103,60 @@ impl Roster {
         self.parts.values().map(status).collect()
     }
 
-    /// The worst of what needs attention. `holds` are the names of the log's holds.
-    pub(crate) fn trouble<'a>(
+    /// All that needs attention. `expected` are the kinds of gateways whose data the log holds.
+    pub(crate) fn troubles(
         &mut self,
-        holds: impl Iterator<Item = &'a str>,
+        expected: impl Iterator<Item = PartKind>,
         now: Instant,
-    ) -> Option<(Severity, String)> {
-        for (hold, kind) in holds.filter_map(|it| Some((it, PartKind::of(it)?))) {
+    ) -> Vec<Trouble> {
+        let mut troubles = Vec::new();
+        for kind in expected {
             if now - *self.missed_since.entry(kind).or_insert(now) > SILENT_AFTER {
-                let why = format!(
-                    "no {kind} runs: start one, as with {}.listen. To give up its data instead, run \
-                     `loglog names release {hold} --accept-loss`",
+                // One may start where this node does not see it, so no release is advised.
+                let cure = format!(
+                    "start one, as with {}.listen, or mend the one that does not serve. If you no \
+                     longer use it, see docs/operations/troubleshooting.md",
                     kind.section()
                 );
-                return Some((Severity::Error, why));
+                troubles.push(Trouble::error(
+                    "gateway_missing",
+                    kind,
+                    format!("no {kind} runs"),
+                    cure,
+                ));
             }
         }
-        let parts = self.list(now);
-        let silent = parts.iter().find(|it| it.is_silent);
-        let silent = silent.map(|it| format!("{it} is silent: start it again, and read its log"));
-        let told =
-            || parts.iter().find_map(|it| Some(format!("{it}: {}", it.report.trouble.as_ref()?)));
-        Some((Severity::Warning, silent.or_else(told)?))
+        for part in self.list(now) {
+            troubles.extend(part.is_silent.then(|| {
+                let cure = "start it again, and read its log";
+                Trouble::warning("part_silent", &part, format!("{part} is silent"), cure)
+            }));
+            // What a silent part has said last may be over.
+            troubles.extend(if part.is_silent { Vec::new() } else { told_by(&part) });
+        }
+        troubles
     }
+}
+
+/// Each sentence begins with the part's name, by which released alerts select it.
+fn told_by(part: &PartStatus) -> Vec<Trouble> {
+    let PartReport { trouble, troubles, .. } = &part.report;
+    if let Some(sentence) = trouble.as_ref().filter(|_| troubles.is_empty()) {
+        return vec![Trouble::unclassified(
+            Severity::Warning,
+            part,
+            &format!("{part}: {sentence}"),
+        )];
+    }
+    let named = troubles.iter().map(|told| {
+        let is_itself = matches!(&*told.subject, "" | "gateway");
+        let subject = if is_itself { part.to_string() } else { told.subject.clone() };
+        let problem = format!("{part}: {}", told.problem);
+        let mut trouble = Trouble::error(&told.code, subject, problem, &told.cure);
+        trouble.severity = told.severity;
+        trouble
+    });
+    named.collect()
 }
 
 #[cfg(test)]
@@ -146,9 +178,11 @@ mod tests {
         }
 
         fn trouble(&mut self, second: u64, holds: &[&str]) -> String {
-            let trouble =
-                self.0.trouble(holds.iter().copied(), self.1 + Duration::from_secs(second));
-            trouble.map(|(severity, why)| format!("{severity}: {why}")).unwrap_or_default()
+            let kinds = holds.iter().filter_map(|it| PartKind::of(it));
+            let troubles = self.0.troubles(kinds, self.1 + Duration::from_secs(second));
+            let lines: Vec<_> =
+                troubles.iter().map(|it| format!("{}: {it}", it.severity)).collect();
+            lines.join("\n")
         }
     }
 
@@ -171,6 +205,27 @@ mod tests {
         assert!(rig.trouble(20, &[KAFKA]).starts_with("warning: Kafka gateway 2 is silent"));
         rig.note(21, PartReport::new(KAFKA, "3"));
         assert_eq!(rig.trouble(21, &[KAFKA]), "");
+    }
+
+    #[test]
+    fn every_trouble_of_every_part_is_listed_beside_a_missing_gateway() {
+        let mut rig = Rig::new();
+        rig.trouble(0, &["streams/checkpoint"]);
+        let (mut new, mut old) = (PartReport::new(KAFKA, "1"), PartReport::new(KAFKA, "2"));
+        let lost = Trouble::warning("lost", "groups", "records are lost", "reset it");
+        new.set_troubles(vec![lost, Trouble::error("full", "gateway", "it is full", "")]);
+        old.trouble = Some("two\nlines".to_owned());
+        rig.note(20, new);
+        rig.note(20, old);
+        let said = rig.trouble(20, &["streams/checkpoint"]);
+        let (missing, told) = said.split_once('\n').unwrap();
+        assert!(
+            missing.starts_with("error: no HTTP gateway runs") && !said.contains("accept-loss")
+        );
+        let expected = "error: Kafka gateway 1: it is full\n\
+            warning: Kafka gateway 1: records are lost; reset it\n\
+            warning: Kafka gateway 2: two lines";
+        assert_eq!(told, expected);
     }
 
     #[test]

@@ -69,6 +69,8 @@ pub struct PeerLink {
     lines: Option<[Line; 2]>,
     /// The life of our storage that their hellos named.
     life: u64,
+    /// The digest of the access file that the peer was last told of.
+    told_access: Option<u64>,
     backoff: Duration,
     /// Why there is no link, as it was logged last.
     told: String,
@@ -144,6 +146,7 @@ impl PeerLink {
             faults,
             lines: None,
             life: 0,
+            told_access: None,
             backoff: BACKOFF.0,
             told: String::new(),
             attempt: 0,
@@ -163,6 +166,7 @@ impl PeerLink {
         let Some(peer) = self.peer.clone() else { return };
         let (identity, attempt) = (Arc::clone(&self.identity), self.attempt);
         let life = identity.life();
+        self.told_access = Some(identity.access.file_digest());
         let connecting = async move {
             if life == 0 {
                 return Err(io::Error::other("the log is being recovered"));
@@ -222,6 +226,20 @@ impl PeerLink {
         let identity = Arc::clone(&self.identity);
         let asking = async move { identity.ask_members(Index::new(u64::MAX)).await };
         ctx.spawn(wrap_future::<_, Self>(asking));
+    }
+
+    /// Says hello on a connection of its own, so that no message of the link is lost.
+    fn greet(&mut self, ctx: &mut Ctx<Self>) {
+        let Some(peer) = self.id() else { return };
+        let identity = Arc::clone(&self.identity);
+        let digest = Some(identity.access.file_digest());
+        let is_news = std::mem::replace(&mut self.told_access, digest) != digest;
+        let greeting = async move { socket::open(&identity, peer).await.is_ok() };
+        ctx.spawn(wrap_future::<_, Self>(greeting).map(move |is_heard, link, _| {
+            if is_news && !is_heard {
+                link.told_access = None;
+            }
+        }));
     }
 
     fn connect_later(&mut self, ctx: &mut Ctx<Self>) {
@@ -414,6 +432,10 @@ impl Handler<Outgoing> for PeerLink {
         }
         if let Some(standing) = standing {
             PeerMessage::Standing(standing).encode(&mut signals.queue);
+            // The access file is the one shared setting that changes without a restart.
+            if self.told_access != Some(self.identity.access.file_digest()) {
+                self.greet(ctx);
+            }
         }
         if is_lost {
             self.report_unreachable();
@@ -434,12 +456,8 @@ impl Handler<Retarget> for PeerLink {
 impl Handler<Greet> for PeerLink {
     type Result = ();
 
-    /// Says hello on a connection of its own, so that no message of the link is lost.
     fn handle(&mut self, _greet: Greet, ctx: &mut Self::Context) {
-        let Some(peer) = self.id() else { return };
-        let identity = Arc::clone(&self.identity);
-        let greeting = async move { drop(socket::open(&identity, peer).await) };
-        ctx.spawn(wrap_future::<_, Self>(greeting));
+        self.greet(ctx);
     }
 }
 

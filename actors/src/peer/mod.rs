@@ -29,6 +29,7 @@ mod pool;
 pub(crate) mod port;
 mod receipts;
 mod search;
+mod settings;
 pub mod slots;
 pub(crate) mod socket;
 pub mod traffic;
@@ -41,7 +42,7 @@ use std::time::{Duration, Instant};
 use loglog_core::cluster::peer_auth::{PeerAuth, Predecessor};
 use loglog_core::log::control::encode_membership;
 use loglog_proto::error::{Code, Refusal};
-use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt};
+use loglog_proto::peer::{Announcement, Confirm, Confirmed, PeerHello, Receipt, SettingDigest};
 use loglog_proto::versions::Versions;
 use loglog_proto::{ClusterId, Incarnation, Index, Length, NodeId, RaftId};
 use loglog_storage::{Member, Membership};
@@ -62,6 +63,10 @@ pub struct PeerIdentity {
     pub segment_bytes_max: Length,
     /// This node's `data.free_min`, by which a leader judges its space (S37).
     pub(crate) free_min: Option<u64>,
+    /// See [`NodeOptions::shared_settings`](crate::NodeOptions::shared_settings).
+    pub(crate) shared_settings: Vec<(String, String)>,
+    /// Those of other members, as these have told.
+    told_settings: Mutex<BTreeMap<RaftId, Vec<SettingDigest>>>,
     /// Where this node's peer port is reached.
     pub address: String,
     /// Where clients reach this node.
@@ -110,6 +115,8 @@ impl PeerIdentity {
             incarnation: id.incarnation(),
             segment_bytes_max,
             free_min: None,
+            shared_settings: Vec::new(),
+            told_settings: Mutex::default(),
             address,
             client_address: String::new(),
             admin_address: String::new(),
@@ -176,6 +183,7 @@ impl PeerIdentity {
             admin_address: self.admin_address.clone(),
             receipts,
             free_min: self.free_min,
+            settings: self.own_settings().into_iter().map(|(_, digest)| digest).collect(),
         }
     }
 
@@ -308,8 +316,12 @@ impl PeerIdentity {
         address.filter(|address| !address.is_empty())
     }
 
-    /// A member's hello was accepted: remembers where its admin endpoint is.
+    /// A member's hello was accepted: remembers its settings, and where its admin endpoint is.
     pub(crate) fn greeted_by(&self, hello: &PeerHello) {
+        let mut settings = self.told_settings.lock();
+        settings.retain(|id, _| self.member(*id).is_some());
+        settings.insert(hello.from, hello.settings.clone());
+        drop(settings);
         let mut addresses = self.told_addresses();
         addresses.retain(|id, _| self.member(*id).is_some());
         addresses.insert(hello.from, hello.admin_address.clone());

@@ -23,6 +23,7 @@ use loglog_core::recovery::witnesses::Witnesses;
 use loglog_core::replication::sources::Rounds;
 use loglog_core::replication::transfer::Transfer;
 use loglog_proto::error::Code;
+use loglog_proto::health::Trouble;
 use loglog_proto::{Index, LogId, Offset, RaftId};
 use loglog_runtime::workers;
 use loglog_storage::{
@@ -137,7 +138,8 @@ impl Repairer {
             return None;
         }
         warn!(log, "{}", REPAIRING; "damage" => %refused.damage(), "peers" => peers.len());
-        view.publish_wait(REPAIRING.to_owned());
+        let cure = "keep the other nodes running, and check this disk";
+        view.publish_wait(Trouble::warning("log_repairing", "log", REPAIRING, cure));
         let transfer = Transfer::new(Index::ZERO, Offset::ZERO);
         Some(Self {
             dir,
@@ -438,29 +440,31 @@ impl Repairer {
     }
 
     fn waits(&self, gap: &Gap, why: &str) {
+        const WAIT: &str = "the node keeps trying (docs/operations/troubleshooting.md#damage)";
         let advice = match self.alternative {
-            _ if self.alternative.accepts_loss || self.waits_for_disk() => "",
+            _ if self.alternative.accepts_loss || self.waits_for_disk() => WAIT,
             _ if gap.is_unreadable => {
-                "; the disk cannot read it now, and that may pass. Check the disk before you give \
+                "the disk cannot read it now, and that may pass. Check the disk before you give \
                  anything up (docs/operations/troubleshooting.md#damage)"
             }
             Alternative { has_other_voters: false, .. } => {
-                "; no other node votes. Start once with data.accept_loss = true to go on without \
+                "no other node votes. Start once with data.accept_loss = true to go on without \
                  what is damaged"
             }
-            _ if !self.may_be_given_up(gap) => "",
+            _ if !self.may_be_given_up(gap) => WAIT,
             _ => {
-                "; it may have been acknowledged, so start the other voters. If they wait for \
+                "it may have been acknowledged, so start the other voters. If they wait for \
                  other batches, repair by hand (docs/operations/troubleshooting.md). Accept the \
                  loss only if every other voter is lost or waits for the same batch: save the \
                  output of `loglog read DIR` on every remaining node, then start once with \
                  data.accept_loss = true"
             }
         };
-        self.view.publish_wait(format!(
-            "waiting to repair the log: batch {} at offset {}: {why}{advice}",
+        let problem = format!(
+            "waiting to repair the log: batch {} at offset {}: {why}",
             gap.first, gap.offset
-        ));
+        );
+        self.view.publish_wait(Trouble::warning("repair_waiting", "log", problem, advice));
     }
 }
 

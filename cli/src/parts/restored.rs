@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog_actors::settings::{ClusterNode, NodeSettings};
 use loglog_actors::{Host, Part};
-use loglog_client::{Client, Error, NewMember, PartKind, PartReport};
+use loglog_client::{Client, Error, NewMember, PartKind, PartReport, Trouble};
 use slog::{info, warn};
 use tokio::time::sleep;
 
@@ -28,9 +28,9 @@ impl Restored {
         file.exists().then(|| Self { node: node.clone(), file })
     }
 
-    /// Tries each node that is no voter yet. Returns what the restore waits for, if anything.
-    async fn take_in(&self, log: &Client) -> Result<Option<String>, Error> {
-        let (members, mut waits) = (log.members().await?.members, None);
+    /// Tries each node that is no voter yet. Returns what the restore waits for.
+    async fn take_in(&self, log: &Client) -> Result<Vec<Trouble>, Error> {
+        let (members, mut waits) = (log.members().await?.members, Vec::new());
         for ClusterNode { id, peer, client } in self.node.cluster.nodes.iter().cloned() {
             let done = match members.iter().find(|it| it.node == id.get()) {
                 Some(member) if member.role == "voter" => continue,
@@ -42,7 +42,9 @@ impl Restored {
             };
             let why =
                 done.map_or_else(|error| error.to_string(), |_| "it copies the log".to_owned());
-            waits = waits.or(Some(format!("the restored log is not yet on node {id}: {why}")));
+            let problem = format!("the restored log is not yet on node {id}: {why}");
+            let cure = "start that node with an empty directory and cluster.join = true, and wait";
+            waits.push(Trouble::warning("restore_incomplete", format!("node {id}"), problem, cure));
         }
         Ok(waits)
     }
@@ -93,12 +95,12 @@ impl Part for Restored {
             let log = super::client(super::builder(&self.node, &host)?, &host);
             let (own, waits) = (
                 PartReport::new("restore", format!("on node {}", host.node)),
-                std::cell::RefCell::new(None),
+                std::cell::RefCell::new(Vec::new()),
             );
             let taking_in = async {
                 loop {
                     match self.take_in(&log).await {
-                        Ok(None) => break,
+                        Ok(why) if why.is_empty() => break,
                         Ok(why) => *waits.borrow_mut() = why,
                         Err(_) => {}
                     }
@@ -107,7 +109,7 @@ impl Part for Restored {
             };
             let report = || {
                 let mut report = own.clone();
-                report.trouble.clone_from(&waits.borrow());
+                report.set_troubles(waits.borrow().clone());
                 std::future::ready(report)
             };
             tokio::select! {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use loglog::units::about_bytes;
 use loglog_cli_common::table::{counted, grouped};
+use loglog_proto::health::Trouble;
 use loglog_proto::response::Severity;
 
 use super::sample::{Actor, Cluster, Log, Member, Ready, Sample, Second};
@@ -116,7 +117,7 @@ pub(super) fn draw(view: &View, size: Option<Size>) -> Vec<Line> {
 fn verdict(view: &View) -> Vec<Line> {
     let answering = view.nodes().iter().filter(|node| node.error.is_none());
     let samples: Vec<&Sample> = answering.filter_map(|node| node.sample.as_ref()).collect();
-    let troubles = attention(samples.iter().copied().filter_map(said));
+    let troubles = attention(samples.iter().copied().flat_map(said));
     if troubles.is_empty() && samples.len() == view.nodes().len() {
         return vec![Line::of(Look::Strong, "All is well")];
     }
@@ -124,9 +125,11 @@ fn verdict(view: &View) -> Vec<Line> {
     troubles.into_iter().map(|(severity, words)| Line::of(look(severity), words)).collect()
 }
 
-fn said(sample: &Sample) -> Option<(Severity, &str, u32)> {
-    let Ready { why, severity } = &sample.ready;
-    Some(((*severity)?, why.as_deref()?, sample.actors.node))
+fn said(sample: &Sample) -> Vec<(u32, Trouble)> {
+    let (Ready { why, severity, troubles }, node) = (&sample.ready, sample.actors.node);
+    let only = severity.zip(why.as_ref()).filter(|_| troubles.is_empty());
+    let only = only.map(|(severity, why)| Trouble::unclassified(severity, "", why));
+    troubles.iter().cloned().chain(only).map(|trouble| (node, trouble)).collect()
 }
 
 fn title(view: &View, is_live: bool) -> Line {
@@ -478,6 +481,7 @@ mod tests {
             ready: Ready {
                 why: (node != 1).then(|| "no leader is known".to_owned()),
                 severity: (node != 1).then_some(Severity::Error),
+                troubles: Vec::new(),
             },
             ..Sample::default()
         }
@@ -499,7 +503,7 @@ mod tests {
     fn a_picture_has_cluster_log_and_actors() {
         let text = text(&draw(&view(), None));
         for part in [
-            "error on node 2: no leader is known\nLogLog  cluster 00000000000000ab\n",
+            "error on node 2: no leader is known [unclassified]\nLogLog  cluster 00000000000000ab\n",
             "›1    leader          7           5,000,000           5,000,000         0 B     \
              1 h 1 min  10.0.0.1:19194\n",
             " 2    follower        7",

@@ -3,6 +3,7 @@
 
 use loglog_cli_common::admin::get;
 use loglog_cli_common::exit::Stop;
+use loglog_proto::health::Trouble;
 use loglog_proto::response::Severity;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -127,6 +128,8 @@ pub(super) struct Second {
 pub(super) struct Ready {
     pub(super) why: Option<String>,
     pub(super) severity: Option<Severity>,
+    /// Nodes before 0.3.0 send none.
+    pub(super) troubles: Vec<Trouble>,
 }
 
 /// Asks the node whose admin endpoint is at `admin`.

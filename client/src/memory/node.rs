@@ -168,7 +168,7 @@ impl MemoryState {
                 let (start, term) = (inner.model.start(), Some(inner.raw.term()));
                 ResponseBody::End { start, end, term }
             }
-            RequestBody::Status => ResponseBody::Status(Box::new(self.status())),
+            RequestBody::Status => ResponseBody::Status(Box::new(self.status()), Vec::new()),
             RequestBody::Upload(_) => ResponseBody::Uploaded,
             RequestBody::Parts(_) => ResponseBody::Parts(Vec::new()),
             RequestBody::OpenCursor(open) => {

@@ -414,7 +414,8 @@ fn handle(
         RequestBody::End { .. } => ResponseBody::End { start, end, term: None },
         RequestBody::Status => {
             let role = if not_leader.is_some() { "follower" } else { "leader" };
-            ResponseBody::Status(Box::new(Status { role: role.into(), ..Status::default() }))
+            let status = Status { role: role.into(), ..Status::default() };
+            ResponseBody::Status(Box::new(status), Vec::new())
         }
         RequestBody::Upload(upload) => {
             let mut payloads = upload.payloads;

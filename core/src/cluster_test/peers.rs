@@ -379,7 +379,17 @@ fn a_follower_hears_who_lags_and_who_is_silent() {
     let matched = |id| consensus.peers().iter().find(|it| it.id == id).unwrap().matched;
     assert_eq!([matched(leader), matched(third)], [Some(committed), Some(before)]);
     let trouble = format!("node {} does not answer: one more failure stops appends", third.node());
-    assert_eq!(consensus.status().trouble(), Some(trouble));
+    let status = consensus.status();
+    let troubles = status.troubles(leader.node());
+    assert_eq!(troubles.iter().map(|it| &it.problem).collect::<Vec<_>>(), [&trouble]);
+    let worse = crate::ConsensusStatus {
+        disk_full: true,
+        is_full_alone: true,
+        is_log_ahead: true,
+        ..status
+    };
+    let codes: Vec<_> = worse.troubles(leader.node()).into_iter().map(|it| it.code).collect();
+    assert_eq!(codes, ["follower_disk_full", "voter_silent", "log_time_ahead"]);
 }
 
 /// Regression: ten copies of a probe each second took half of a thin link.

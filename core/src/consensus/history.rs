@@ -86,19 +86,25 @@ pub struct Fork {
     pub theirs: Term,
 }
 
-impl fmt::Display for Fork {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Fork {
+    pub(super) const CURE: &str =
+        "keep both directories. docs/operations/backups.md says how to go on";
+
+    pub(super) fn problem(&self) -> String {
         let Self { peer, ours, theirs } = self;
-        write!(
-            f,
+        format!(
             "the log has forked: node {} has committed another batch {} than this node (of term \
-             {theirs} there, {} here), \
-             so one of the two was put back from an older copy. Keep both directories; \
-             docs/operations/backups.md says how to go on",
+             {theirs} there, {} here), so one of the two was put back from an older copy",
             peer.node(),
             ours.index,
             ours.term
         )
+    }
+}
+
+impl fmt::Display for Fork {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}; {}", self.problem(), Self::CURE)
     }
 }
 

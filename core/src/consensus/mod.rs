@@ -63,6 +63,7 @@ pub use self::peers::PeerError;
 pub use self::recovery::Recovery;
 pub use self::settings::Settings;
 pub use self::status::{ConsensusStatus, MemberRole, PeerProgress};
+pub use self::trouble::silent_voter;
 use self::turn::Turn;
 use crate::cluster::membership::Reached;
 use crate::cluster::peer_auth::PeerAuth;

@@ -6,7 +6,6 @@ use loglog_proto::peer::{PeerAccepted, SilentVoter};
 use loglog_proto::{ClusterId, Index, NodeId, Offset, RaftId, Term};
 
 use super::clocks::LOG_AHEAD_FROM;
-use super::trouble::Trouble;
 use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
 use crate::log::names::{Cursor, HoldSet, NamedWriters};
@@ -87,43 +86,6 @@ pub struct ConsensusStatus {
 }
 
 impl ConsensusStatus {
-    /// What people have to look at, in a sentence, though the node may serve.
-    #[must_use]
-    pub fn trouble(&self) -> Option<String> {
-        self.worst_trouble().map(|it| it.to_string())
-    }
-
-    fn worst_trouble(&self) -> Option<Trouble> {
-        let reverted = self.forgotten.filter(|_| !self.is_in_doubt);
-        let awaited = if self.is_awaited_put_back {
-            Trouble::AwaitsLostBatches
-        } else {
-            Trouble::AwaitsBatches
-        };
-        let full = if self.is_full_alone { Trouble::FullAlone } else { Trouble::Full };
-        let troubles = [
-            self.fork.map(|fork| Trouble::Forked { fork, reverted }),
-            reverted.map(Trouble::Reverted),
-            self.incomparable.map(Trouble::Incomparable),
-            self.lacking.map(Trouble::NoSpaceForSnapshot),
-            self.learner_ahead.map(Trouble::LearnerAhead),
-            self.predecessor.map(|cluster| Trouble::Predecessor(cluster.to_string())),
-            (self.place == MemberRole::Gone).then_some(Trouble::Removed),
-            self.is_outdated.then_some(Trouble::Outdated),
-            // Waiting does not end the doubt of a copy that lacks what a member has lost.
-            (self.is_in_doubt && !self.is_awaited_put_back).then_some(Trouble::InDoubt),
-            self.disk_full.then_some(full),
-            self.awaited.map(awaited),
-            self.silent_voter.map(|SilentVoter { node, is_last_spare }| Trouble::SilentVoter {
-                node,
-                is_last_spare,
-            }),
-            self.wrong_clock.map(Trouble::WrongClock),
-            self.is_log_ahead.then_some(Trouble::LogAhead),
-        ];
-        troubles.into_iter().flatten().min()
-    }
-
     /// Whether what this node has committed may not be the cluster's log: another node contradicts
     /// it, and no leader that agrees with it is known.
     #[must_use]
@@ -183,6 +145,12 @@ impl<T> Consensus<T> {
     #[must_use]
     pub fn slowest_cursor(&self) -> Option<&Cursor> {
         self.writers.names.slowest_cursor()
+    }
+
+    /// No user's entry lies behind this offset, the uncommitted ones included.
+    #[must_use]
+    pub fn users_end(&self) -> Offset {
+        self.writers.users_end()
     }
 
     /// The storage epoch: a number that is drawn anew at each recovery (S23).

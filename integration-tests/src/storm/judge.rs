@@ -84,7 +84,7 @@ impl Storm {
         )
         .await;
         let told = answers.into_iter().filter_map(|answer| match answer {
-            Ok(ResponseBody::Status(status)) => Some(*status),
+            Ok(ResponseBody::Status(status, _)) => Some(*status),
             _ => None,
         });
         told.collect()

@@ -82,7 +82,7 @@ fn s22_an_incarnation_is_one_life_of_a_directory() {
     let dir = tempfile::tempdir().unwrap();
     let identity = || {
         let node = daemon(&dir).start();
-        let ResponseBody::Status(status) =
+        let ResponseBody::Status(status, _) =
             RawClient::connect(node.address()).ask(RequestBody::Status)
         else {
             panic!()

@@ -31,6 +31,7 @@ fn s22_a_stranger_at_the_peer_port_is_refused_and_told_why() {
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     };
     let wrong =
         Incarnation::new(friend.incarnation().get() ^ 1).unwrap_or(Incarnation::new(2).unwrap());

@@ -1,5 +1,6 @@
 //! What the source itself must keep to.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Adds the files under a directory whose names end in `.{extension}`.
@@ -112,4 +113,39 @@ fn all_programs_belong_to_one_package() {
         manifest.contains("[[bin]]") || (has_main && !manifest.contains("autobins = false"))
     });
     assert_eq!(packages, [crate::kit::root().join("cli")]);
+}
+
+#[test]
+fn the_table_of_troubles_has_exactly_the_codes_of_the_source() {
+    let root = crate::kit::root();
+    let (mut files, mut made) = (Vec::new(), BTreeSet::new());
+    for entry in std::fs::read_dir(root).unwrap() {
+        let source = entry.unwrap().path().join("src");
+        if source.is_dir() {
+            find("rs", &source, &mut files);
+        }
+    }
+    for path in
+        files.iter().filter(|it| !it.file_name().unwrap().to_str().unwrap().contains("test"))
+    {
+        let text = std::fs::read_to_string(path).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        for severity in ["error", "warning"] {
+            let calls = code.split(&format!("Trouble::{severity}(")).skip(1).collect::<Vec<_>>();
+            let codes =
+                calls.iter().filter_map(|it| it.trim_start().strip_prefix('"')?.split('"').next());
+            made.extend(codes.map(|code| (code.to_owned(), severity)));
+        }
+    }
+    let page = std::fs::read_to_string(root.join("docs/operations/troubleshooting.md")).unwrap();
+    let section = page.split("\n## ").find(|it| it.starts_with("Troubles\n")).unwrap();
+    let rows = section.lines().filter_map(|it| it.strip_prefix("| `")?.split_once("` | "));
+    let rows: Vec<_> = rows.map(|(code, rest)| (code, rest.split('|').next().unwrap())).collect();
+    assert!(rows.is_sorted_by(|a, b| a.0 < b.0), "the codes are not in order, or one repeats");
+    let is_row =
+        |code: &str, severity| rows.iter().any(|it| it.0 == code && it.1.contains(severity));
+    let lacking: Vec<_> = made.iter().filter(|(code, severity)| !is_row(code, *severity)).collect();
+    assert!(lacking.is_empty(), "the table lacks {lacking:?}");
+    let unused: Vec<_> = rows.iter().filter(|row| made.iter().all(|it| it.0 != row.0)).collect();
+    assert!(unused.is_empty(), "no source makes {unused:?}");
 }

@@ -174,7 +174,7 @@ fn s09_a_torn_tail_above_the_mark_is_cut_and_told() {
     std::fs::write(&path, bytes).unwrap();
     let node = daemon(&dir).start();
     let mut client = RawClient::connect(node.address());
-    let ResponseBody::Status(status) = client.ask(RequestBody::Status) else { panic!() };
+    let ResponseBody::Status(status, _) = client.ask(RequestBody::Status) else { panic!() };
     assert!(status.torn_bytes > 0, "{status:?}");
     assert!(
         node.records()

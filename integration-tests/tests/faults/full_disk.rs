@@ -68,7 +68,7 @@ fn s37_a_full_disk_refuses_appends_and_nothing_else() {
     assert!(places.len() > 100, "{}", places.len());
 
     let mut reader = RawClient::connect(node.address());
-    let ResponseBody::Status(status) = reader.ask(RequestBody::Status) else { panic!() };
+    let ResponseBody::Status(status, _) = reader.ask(RequestBody::Status) else { panic!() };
     assert!(status.disk_full, "{status:?}");
     let read = |client: &mut RawClient, offset: Offset| {
         let read = Read { offset, limit: 64, wait_ms: 0, min_end: None };

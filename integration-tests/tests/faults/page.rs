@@ -212,7 +212,9 @@ fn the_page_shows_a_cluster_at_work_a_restart_and_that_it_lost_its_node() {
     browser.open(&format!("http://{}/", cluster.admin(other)));
     let words = format!("Node {gone} does not answer");
     until("the verdict names it", DEADLINE, || browser.text("#verdict").unwrap() == words);
-    assert_eq!(browser.text("#advice").unwrap(), "One more failure stops appends");
+    let advice = "One more failure stops appends; start it, or repair the network to its peer port";
+    assert_eq!(browser.text("#advice").unwrap(), advice);
+    assert_eq!(browser.text("#troubles code").unwrap(), "voter_silent");
     until("and its row says so", DEADLINE, || {
         browser.text("#members").is_some_and(|text| text.contains("no connection"))
     });

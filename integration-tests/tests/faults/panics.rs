@@ -78,7 +78,7 @@ impl Load {
 
 fn status(client: &mut RawClient) -> Status {
     match client.ask(RequestBody::Status) {
-        ResponseBody::Status(status) => *status,
+        ResponseBody::Status(status, _) => *status,
         other => panic!("{other:?}"),
     }
 }

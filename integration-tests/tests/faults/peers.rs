@@ -55,6 +55,7 @@ pub(crate) fn take_the_place_of_node_2(cluster: &mut Cluster) -> (StandIn, PeerH
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     };
     cluster.kill(2);
     (StandIn::confirming(cluster.peer(2), hello.secret), hello)

@@ -28,6 +28,7 @@ fn hellos_in_the_name_of_a_member_that_hangs_take_no_place_from_other_members() 
             admin_address: String::new(),
             receipts: Vec::new(),
             free_min: None,
+            settings: Vec::new(),
         }));
         stranger
     };

@@ -52,7 +52,7 @@ fn a_stuck_leader_names_no_leader_and_closes_the_connections_that_wait() {
         client.send(request).unwrap();
     }
     assert_eq!(waiting.map(|mut client| client.receive()), [None, None, None, None]);
-    let ResponseBody::Status(status) = idle.ask(RequestBody::Status) else { panic!() };
+    let ResponseBody::Status(status, _) = idle.ask(RequestBody::Status) else { panic!() };
     assert_eq!((status.role.as_str(), status.leader), ("follower", None));
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn fill(node: Daemon) -> Vec<Offset> {
     let places = places.collect();
     // Repeats are answered before the entry that opens this term is committed; this is not.
     still_serves(&mut client);
-    let settled = |status: &ResponseBody| matches!(status, ResponseBody::Status(it) if it.durable == it.committed);
+    let settled = |status: &ResponseBody| matches!(status, ResponseBody::Status(it, _) if it.durable == it.committed);
     within("all is durable", Duration::from_secs(30), || {
         Some(client.ask(RequestBody::Status)).filter(|status| settled(status))
     });

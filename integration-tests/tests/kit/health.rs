@@ -30,13 +30,17 @@ pub(crate) fn says(cluster: &Cluster, id: u32, severity: &str, begin: &str) {
     loop {
         let ready = get(&admin, "/health/ready").json();
         let why = ready["why"].as_str().unwrap_or_default();
-        let labels = [("severity", severity), ("why", why)];
+        let mut listed = ready["troubles"].as_array().unwrap().iter();
+        let listed = listed.find(|it| why.starts_with(it["problem"].as_str().unwrap()));
+        let [code, subject] =
+            ["code", "subject"].map(|key| listed.and_then(|it| it[key].as_str()).unwrap_or("-"));
+        let labels = [("severity", severity), ("why", why), ("code", code), ("subject", subject)];
         let metrics = Exposition::parse(&get(&admin, "/metrics").body).unwrap();
         let records = cluster.records(id);
-        let sentence = format!("{severity} on node {id}: {why}");
-        let (code, status) = loglog(&["status", "--node", "--endpoints", client]);
+        let sentence = format!("{severity} on node {id}: {why} [{code}]");
+        let (exit, status) = loglog(&["status", "--node", "--endpoints", client]);
         // A node whose log is closed has no status, and refuses clients with the reason.
-        let refusal = (code == Some(5)).then_some(why);
+        let refusal = (exit == Some(5)).then_some(why);
         let places = [
             ("health check", ready["severity"] == severity && why.starts_with(begin)),
             ("metrics", metrics.value("loglog_trouble", &labels) == Some(1.0)),

@@ -41,7 +41,7 @@ pub(crate) fn upload(writer: u64, sequence: u64, payload: Bytes) -> RequestBody 
 
 pub(crate) fn status(client: &mut RawClient) -> Status {
     match client.ask(RequestBody::Status) {
-        ResponseBody::Status(status) => *status,
+        ResponseBody::Status(status, _) => *status,
         other => panic!("{other:?}"),
     }
 }

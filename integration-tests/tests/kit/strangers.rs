@@ -43,6 +43,7 @@ pub(crate) fn stranger(cluster: &Cluster, to: u32, address: &str) -> PeerHello {
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     }
 }
 

@@ -5,7 +5,7 @@ use bytes::{Bytes, BytesMut};
 use super::{
     Announcement, Confirm, Confirmed, Copied, Copy, Locate, Located, PeerAccepted, PeerHello,
     PeerHistory, PeerMessage, PeerStanding, RAFT_ENTRIES_MAX, RaftEntry, RaftKind, RaftMessage,
-    Receipt, Seek, SilentVoter,
+    Receipt, Seek, SettingDigest, SilentVoter,
 };
 use crate::frame::{FrameError, Reader, Writer};
 use crate::header::{HEADER, SegmentHeader};
@@ -44,7 +44,8 @@ impl PeerMessage {
             Self::Announce(announcement) => write_announcement(out, kind::ANNOUNCE, announcement),
             Self::Announced(announcement) => write_announcement(out, kind::ANNOUNCED, announcement),
             Self::Hello(hello) => {
-                let fields = 11 + u32::from(hello.free_min.is_some());
+                let has_settings = hello.free_min.is_some() && !hello.settings.is_empty();
+                let fields = 11 + u32::from(hello.free_min.is_some()) + u32::from(has_settings);
                 let mut to = Writer::begin(out, kind::HELLO, NO_ID, fields);
                 to.versions(hello.levels);
                 to.uint(hello.cluster.get());
@@ -57,6 +58,10 @@ impl PeerMessage {
                 to.text(&hello.admin_address);
                 to.payload(&Receipt::encode_all(&hello.receipts));
                 hello.free_min.into_iter().for_each(|bytes| to.uint(bytes));
+                if has_settings {
+                    let numbers = hello.settings.iter().flat_map(|it| [it.key, it.value]);
+                    to.payload(&numbers.flat_map(u32::to_le_bytes).collect::<Vec<_>>());
+                }
                 to.finish();
             }
             Self::Confirm(confirm) => {
@@ -331,11 +336,19 @@ fn read_hello(from: &mut Reader<'_>) -> Result<PeerHello, FrameError> {
         admin_address: from.text("admin address")?.to_owned(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     };
     // Older programs have nothing here, or numbers.
     if let Ok(receipts) = from.bin("receipts") {
         hello.receipts = Receipt::decode_all(receipts);
         hello.free_min = from.uint("reserve").ok();
+        let digest = |numbers: &[[u8; 4]; 2]| {
+            let [key, value] = numbers.map(u32::from_le_bytes);
+            SettingDigest { key, value }
+        };
+        if let Some(bytes) = hello.free_min.and_then(|_| from.bin("settings").ok()) {
+            hello.settings = bytes.as_chunks().0.as_chunks().0.iter().map(digest).collect();
+        }
     }
     Ok(hello)
 }

@@ -59,6 +59,7 @@ fn messages() -> Vec<(PeerMessage, &'static str)> {
         admin_address: "a:2".to_owned(),
         receipts: vec![Receipt { issuer: id(1), members: last, tag: 8 }],
         free_min: None,
+        settings: Vec::new(),
     };
     let confirm = Confirm {
         levels: Versions { oldest: 1, newest: 1 },
@@ -261,4 +262,16 @@ fn what_nodes_of_different_versions_say_may_grow() {
         panic!("{:?}", PeerMessage::decode(&later));
     };
     assert_eq!(announcement.levels.newest, 3);
+}
+
+#[test]
+fn a_hello_carries_the_digests_of_its_settings() {
+    let hello = messages().into_iter().find_map(|(message, _)| match message {
+        PeerMessage::Hello(hello) => Some(hello),
+        _ => None,
+    });
+    let settings = vec![super::SettingDigest::of("a", "1"), super::SettingDigest::of("b", "")];
+    let hello = PeerMessage::Hello(PeerHello { free_min: Some(9), settings, ..hello.unwrap() });
+    let frame = split(&mut frame(&hello), PEER_FRAME_BYTES_MAX).unwrap().unwrap();
+    assert_eq!(PeerMessage::decode(&frame), Ok(hello));
 }

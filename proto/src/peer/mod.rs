@@ -105,6 +105,23 @@ pub struct PeerHello {
     pub receipts: Vec<Receipt>,
     /// The speaker's `data.free_min`, in bytes. Older programs leave it out.
     pub free_min: Option<u64>,
+    /// The speaker's settings that must be the same on all nodes. They are sent only behind
+    /// `free_min`, and programs before 0.3.0 leave them out.
+    pub settings: Vec<SettingDigest>,
+}
+
+/// The CRC-32C of a setting's key, and that of its value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SettingDigest {
+    pub key: u32,
+    pub value: u32,
+}
+
+impl SettingDigest {
+    #[must_use]
+    pub fn of(key: &str, value: &str) -> Self {
+        Self { key: crate::crc32c(key.as_bytes()), value: crate::crc32c(value.as_bytes()) }
+    }
 }
 
 /// Proves to its issuer that the issuer once saved these members, and that one of them has trusted

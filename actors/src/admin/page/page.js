@@ -7,7 +7,7 @@
 import { actors, onChoose } from "./actors.js";
 import { cluster } from "./cluster.js";
 import { data } from "./data.js";
-import { mark, say, tell } from "./dom.js";
+import { list, make, mark, say, tell } from "./dom.js";
 import * as drawer from "./drawer.js";
 import { entries } from "./entries.js";
 import { figures } from "./figures.js";
@@ -21,6 +21,7 @@ import { roster } from "./roster.js";
 const LONG = 60;
 /** A colon, unless it is part of a cursor's name. */
 const COLON = /: (?<!^cursor '(?:\\.|[^'\\])*)/;
+const KINDS = { error: "bad", warning: "fair" };
 
 const byId = (id) => document.getElementById(id);
 let restarts = new Map();
@@ -71,6 +72,7 @@ function head({ actors: { node }, cluster, ready }) {
   name = `Node ${node}`;
   say(byId("title"), name);
   verdict(ready.why ?? "all is well", ready.severity);
+  list(byId("troubles"), ready.troubles ?? [], JSON.stringify, troubleLine, () => {});
   if (cluster.error) {
     say(byId("subtitle"), "");
     return;
@@ -83,11 +85,15 @@ function head({ actors: { node }, cluster, ready }) {
 /** In the node's own words: what is wrong, and behind the colon what follows or what to do. */
 function verdict(words, severity) {
   const [what, ...rest] = words.split(COLON);
-  const kinds = { error: "bad", warning: "fair" };
-  tell(byId("verdict"), { words: upper(what), kind: kinds[severity] ?? "good" });
+  tell(byId("verdict"), { words: upper(what), kind: KINDS[severity] ?? "good" });
   mark(byId("verdict"), "data-long", what.length > LONG ? "" : null);
   say(byId("advice"), upper(rest.join(": ")));
   document.title = `${severity ? "⚠ " : ""}${upper(what)} – ${name}`;
+}
+
+function troubleLine({ code, severity, subject, problem, cure }) {
+  const label = make("code", { class: `state ${KINDS[severity]}`, title: subject }, code);
+  return make("li", {}, label, " ", make("bdi", {}, upper(problem)), cure && `. To do: ${cure}`);
 }
 
 const upper = (text) => text.charAt(0).toUpperCase() + text.slice(1);

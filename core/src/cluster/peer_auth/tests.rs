@@ -38,6 +38,7 @@ fn hello(from: u32, membership: u64, secret: u64) -> PeerHello {
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     }
 }
 

@@ -139,6 +139,7 @@ pub(crate) fn unidentified(membership: u64) -> PeerHello {
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     }
 }
 

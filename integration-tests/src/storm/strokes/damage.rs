@@ -45,7 +45,7 @@ impl Storm {
     pub(in crate::storm) async fn are_all_whole(&mut self) -> bool {
         let Some(Harmed { node, end, damage }) = self.harmed else { return true };
         let id = id_of(node);
-        let Ok(ResponseBody::Status(status)) = ask(id, RequestBody::Status).await else {
+        let Ok(ResponseBody::Status(status, _)) = ask(id, RequestBody::Status).await else {
             return false;
         };
         let follows = ["leader", "follower", "learner"].contains(&status.role.as_str());

@@ -114,7 +114,7 @@ fn every_request_takes_its_word_and_no_other_also_as_a_dry_run() {
                 matches!(&answer, ResponseBody::Refused(it) if it.code == Code::Forbidden);
             let lacks_word = word.is_some_and(|word| !may.contains(&word));
             assert_eq!(is_forbidden, lacks_word, "{may:?} {request:?}: {answer:?}");
-            if let ResponseBody::Status(status) = answer {
+            if let ResponseBody::Status(status, _) = answer {
                 let is_told = [!status.data_dir.is_empty(), !status.actors.is_empty()];
                 assert_eq!(is_told, [may.contains(&"manage"); 2]);
             }

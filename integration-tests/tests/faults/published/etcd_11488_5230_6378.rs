@@ -117,7 +117,7 @@ fn etcd_11488_5230_6378_a_torn_zeroed_or_reordered_tail_keeps_no_node_from_start
             node = options.start();
             assert!(began.elapsed() < Duration::from_secs(10), "{what}: {:?}", began.elapsed());
             let mut client = RawClient::connect(node.address());
-            let ResponseBody::Status(status) = client.ask(RequestBody::Status) else { panic!() };
+            let ResponseBody::Status(status, _) = client.ask(RequestBody::Status) else { panic!() };
             assert!(status.torn_bytes > 0, "{what}: {status:?}");
             assert!(kept_aside(&data) > before, "{what}: what was cut is kept aside");
             let now = final_log(1, node.address(), end_of(&mut client)).log;

@@ -58,7 +58,7 @@ fn nats_4410_a_full_disk_refuses_appends_and_deletes_nothing() {
         let node = full.start();
         let mut client = RawClient::connect(node.address());
         until("appends are refused", DEADLINE, || append(&mut client, 51) == Err(Code::DiskFull));
-        let ResponseBody::Status(status) = client.ask(RequestBody::Status) else { panic!() };
+        let ResponseBody::Status(status, _) = client.ask(RequestBody::Status) else { panic!() };
         assert!(status.disk_full, "{status:?}");
         assert!(final_log(1, node.address(), end).log == log, "start {start}: all of it is served");
         if start == 2 {

@@ -189,7 +189,7 @@ impl Secured {
 
     pub(crate) fn status(&self, id: u32) -> Status {
         match known(self.cluster.client(id), &self.folder(id)).0.ask(RequestBody::Status) {
-            ResponseBody::Status(status) => *status,
+            ResponseBody::Status(status, _) => *status,
             other => panic!("{other:?}"),
         }
     }

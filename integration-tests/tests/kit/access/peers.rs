@@ -36,6 +36,7 @@ fn attack(secured: &Secured, from: u32, to: u32, dir: Option<&Path>) -> Refusal 
         admin_address: String::new(),
         receipts: Vec::new(),
         free_min: None,
+        settings: Vec::new(),
     };
     let port = match dir {
         Some(dir) => Stranger(silent(secured.cluster.peer(to), dir, PEER_PROTOCOL)),

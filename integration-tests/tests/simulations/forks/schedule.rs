@@ -61,7 +61,7 @@ pub(super) async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T
 
 pub(super) async fn status(id: u32) -> Option<Status> {
     match ask(id, RequestBody::Status).await {
-        Ok(ResponseBody::Status(status)) => Some(*status),
+        Ok(ResponseBody::Status(status, _)) => Some(*status),
         _ => None,
     }
 }
