@@ -261,8 +261,8 @@ impl Api {
     }
 
     async fn entries(&self, from: SocketAddr, caller: &Caller, head: &Parts) -> Answer {
-        let (reader, committed) = self.log_to_show(from, head)?;
-        let newest = self.turn.look(reader, committed).await?;
+        let (reader, _) = self.log_to_show(from, head)?;
+        let newest = self.turn.look(reader, self.state.view.users_end()).await?;
         self.audit_look(caller);
         Ok(ok(&newest))
     }
@@ -270,7 +270,8 @@ impl Api {
     async fn entry_page(&self, from: SocketAddr, caller: &Caller, head: &Parts) -> Answer {
         let (reader, committed) = self.log_to_show(from, head)?;
         let position = Position::of(&self.question(from, caller, head, head.uri.path()))?;
-        let read = move || entry_page::read(&reader, committed, position);
+        let users_end = self.state.view.users_end();
+        let read = move || entry_page::read(&reader, committed, users_end, position);
         let page = self.page_turn.run(entry_page::TIMEOUT, read).await??;
         // The wait for a turn may have been long.
         self.log_to_show(from, head)?;

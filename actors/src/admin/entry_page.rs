@@ -64,10 +64,12 @@ struct Entry {
     value: Shown,
 }
 
-/// Blocks while it reads. An offset outside the log counts as the log's start or end.
+/// Blocks while it reads. An offset outside the log counts as the log's start or end. No user's
+/// entry lies behind `users_end`.
 pub(super) fn read(
     reader: &LogReader,
     committed: Offset,
+    users_end: Offset,
     position: Position,
 ) -> Result<EntryPage, Refused> {
     let end = committed.min(reader.end());
@@ -79,6 +81,9 @@ pub(super) fn read(
     };
     let offset = offset.clamp(start, end);
     let (from, next, is_at_edge) = match position {
+        Position::Before(_) if offset == end => {
+            (walk.backwards(users_end.clamp(start, end)), end, end == start)
+        }
         Position::Before(_) => (walk.backwards(offset), offset, offset == start),
         _ => (offset, walk.forwards(offset), offset == end),
     };

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_proto::entry::{PREFIX, Prefix};
+use loglog_proto::entry::{Kind, PREFIX, Prefix};
 use loglog_proto::{Length, Offset, service};
 use loglog_runtime::workers;
 use loglog_storage::LogReader;
@@ -19,8 +19,8 @@ use super::reply::Refused;
 const ENTRIES_MAX: usize = 8;
 /// Payload bytes that are shown of each entry.
 const SHOWN_BYTES: usize = 160;
-/// The most entries that a look reads. Those of Raft and of operators are not shown.
-const STEPS_MAX: usize = 32;
+/// The most entries that a look passes, most of which may be a gateway's or the cluster's own.
+const STEPS_MAX: usize = 1024;
 /// How long a look may take.
 const LOOK_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -47,13 +47,13 @@ impl NewestLock {
         Self(Arc::new(Semaphore::new(1)))
     }
 
-    /// The newest of the entries that are committed up to `committed`.
+    /// The newest of the users' entries, which are committed up to `users_end`.
     pub(super) async fn look(
         &self,
         reader: LogReader,
-        committed: Offset,
+        users_end: Offset,
     ) -> Result<Newest, Refused> {
-        self.run(LOOK_TIMEOUT, move || Newest { entries: newest(&reader, committed) }).await
+        self.run(LOOK_TIMEOUT, move || Newest { entries: newest(&reader, users_end) }).await
     }
 
     /// Does `work` on a thread that may block. It keeps its turn also after `patience` is over.
@@ -71,8 +71,8 @@ impl NewestLock {
 }
 
 /// From the end backwards, as far as entries can be read.
-fn newest(reader: &LogReader, committed: Offset) -> Vec<Entry> {
-    let (mut end, mut entries) = (committed.min(reader.end()), Vec::new());
+fn newest(reader: &LogReader, users_end: Offset) -> Vec<Entry> {
+    let (mut end, mut entries) = (users_end.min(reader.end()), Vec::new());
     for _ in 0..STEPS_MAX {
         if entries.len() == ENTRIES_MAX {
             break;
@@ -89,9 +89,12 @@ fn newest(reader: &LogReader, committed: Offset) -> Vec<Entry> {
     entries
 }
 
-/// The entry that ends at `end`, with the beginning of its payload.
+/// The entry that ends at `end`, with the beginning of its payload unless it is a service entry.
 fn before(reader: &LogReader, end: Offset) -> Option<(Offset, Prefix, Vec<u8>)> {
     let (at, prefix) = reader.entry_before(end)?;
+    if prefix.kind == Kind::Data && !service::is_users(&prefix) {
+        return Some((at, prefix, Vec::new()));
+    }
     let shown = SHOWN_BYTES.min(prefix.payload_len as usize);
     let payload = reader.read(at + Length::of(PREFIX), shown, end).ok()?;
     Some((at, prefix, payload.to_vec()))

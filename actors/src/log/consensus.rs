@@ -272,6 +272,7 @@ impl Actor for Consensus {
             self.core.slowest_cursor(),
             self.core.hold_set(),
         );
+        self.parts.view.publish_users_end(self.core.users_end());
         self.turn(ctx);
         self.parts.view.publish_cursors(self.core.cursors());
         self.tick_later(ctx);
@@ -377,6 +378,7 @@ impl Consensus {
                     self.core.slowest_cursor(),
                     self.core.hold_set(),
                 );
+                parts.view.publish_users_end(self.core.users_end());
                 parts.view.publish_committed(committed);
                 parts.waiters.iter().for_each(WaitersHandle::grown);
             }

@@ -3,7 +3,9 @@
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use loglog::{AppendError, AppendOptions, Client, Code, Error, HeldCursor, Offset, block_on};
+use loglog_integration_tests::http::get;
 use loglog_integration_tests::{Daemon, DaemonOptions, until};
 use tempfile::TempDir;
 
@@ -151,4 +153,22 @@ fn s44_a_trim_of_service_entries_leaves_an_archivers_cursor_at_its_base() {
     block_on(log.set_cursor("archiver", base)).unwrap();
     assert_eq!(block_on(log.trim(base)).unwrap().start, base.get());
     assert_eq!(block_on(log.cursor("archiver")).unwrap().at(), base);
+}
+
+#[test]
+fn the_page_shows_the_newest_users_entry_behind_any_number_of_service_entries() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let log = connect(&node);
+    block_on(log.append("hello")).unwrap();
+    let service = log.as_service();
+    block_on(try_join_all((0..3000).map(|_| service.append("mine")))).unwrap();
+    let shows_it = |node: &Daemon| {
+        for path in ["/api/entries", "/api/entries/page"] {
+            until(path, DEADLINE, || get(node.admin(), path).body.contains("hello"));
+        }
+    };
+    shows_it(&node);
+    node.kill();
+    shows_it(&daemon(&dir).start());
 }
