@@ -28,6 +28,7 @@ mod older;
 mod partitions;
 mod pattern;
 mod produce;
+mod re2;
 pub(crate) mod topic_ids;
 mod topics;
 mod transactions;
