@@ -1,5 +1,6 @@
 //! Tells the other gateways that this one lives, and begins a new tenure when one is over.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -22,13 +23,16 @@ const TRIAL_ROUNDS: u8 = 4;
 const FOREIGN_ROUNDS_MAX: u8 = 2;
 /// A standstill is noticed as the lateness of this timer.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
+/// A gateway that is away for so long leaves the roster, and partitions are spread evenly again.
+const ABSENCE_MAX: Duration = Duration::from_secs(600);
 
 pub(crate) struct Announcer<'a> {
     gateway: &'a Gateway,
     /// Closes all connections, since they may hold requests that their clients have given up.
     end_connections: &'a (dyn Fn() + Sync),
-    /// What follows each `Alive`.
-    data: Bytes,
+    further: &'a [Address],
+    /// When each gateway was last seen to live.
+    seen: BTreeMap<i32, Instant>,
     /// The offset of its last `Alive`, unless an append has failed since.
     alive_at: Option<u64>,
     trial: Option<Trial>,
@@ -44,17 +48,30 @@ struct Trial {
 
 impl<'a> Announcer<'a> {
     pub(crate) const fn new(gateway: &'a Gateway, end_connections: &'a (dyn Fn() + Sync)) -> Self {
-        let data = Bytes::from_static(&[VERSION_NEWEST]);
-        Self { gateway, end_connections, data, alive_at: None, trial: None }
+        Self {
+            gateway,
+            end_connections,
+            further: &[],
+            seen: BTreeMap::new(),
+            alive_at: None,
+            trial: None,
+        }
     }
 
     /// Also announces the addresses of the listeners behind the first.
-    pub(crate) fn with_further(mut self, addresses: &[Address]) -> Self {
-        if !addresses.is_empty() {
-            let encoded = rmp_serde::to_vec(addresses).expect("a vector takes all");
-            self.data = [&self.data, &encoded[..]].concat().into();
-        }
-        self
+    pub(crate) fn with_further(self, further: &'a [Address]) -> Self {
+        Self { further, ..self }
+    }
+
+    /// What follows an `Alive`.
+    fn data(&mut self) -> Bytes {
+        let now = Instant::now();
+        self.seen.extend(self.gateway.replica().state.brokers.all().keys().map(|id| (*id, now)));
+        self.seen.retain(|_, at| now - *at < ABSENCE_MAX);
+        let (mut data, seen) = (vec![VERSION_NEWEST], Vec::from_iter(self.seen.keys()));
+        rmp_serde::encode::write(&mut data, self.further).expect("a vector takes all");
+        rmp_serde::encode::write(&mut data, &seen).expect("a vector takes all");
+        data.into()
     }
 
     /// Announces until an error comes that waiting does not cure.
@@ -105,10 +122,8 @@ impl<'a> Announcer<'a> {
         loop {
             let alive =
                 Command::Alive { id, address: presence.address.clone(), time: presence.time() };
-            let before = self.alive_at.take();
-            if let Ok(outcome) =
-                gateway.submit_apart(alive, std::slice::from_ref(&self.data)).await?
-            {
+            let (before, data) = (self.alive_at.take(), [self.data()]);
+            if let Ok(outcome) = gateway.submit_apart(alive, &data).await? {
                 self.alive_at = Some(outcome.at);
                 self.check_twin(before, outcome.alive_before)?;
                 let Some(tenure) = gateway.replica().state.brokers.tenure(id) else { continue };

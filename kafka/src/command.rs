@@ -29,7 +29,7 @@ pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
 pub(crate) enum Command {
     /// `time` is the newest time mark that the sender has read. The data is a byte with the newest
     /// version that the sender knows, or nothing if that is 1. The addresses of its further
-    /// listeners may follow, in MessagePack.
+    /// listeners may follow, and then the ids of the gateways that it has seen, in MessagePack.
     Alive {
         id: i32,
         address: Address,

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::options::Address;
-use crate::state::brokers::choose;
+use crate::state::brokers::{choose, leader};
 
 pub(crate) struct Directory {
     all: BTreeMap<i32, Address>,
     serving: Vec<i32>,
+    roster: Vec<i32>,
 }
 
 impl Directory {
@@ -16,8 +17,10 @@ impl Directory {
     pub(crate) fn new(
         serving: BTreeMap<i32, Address>,
         resting: impl Iterator<Item = (i32, Address)>,
+        roster: &[i32],
     ) -> Self {
-        Self { serving: serving.keys().copied().collect(), all: resting.chain(serving).collect() }
+        let (ids, roster) = (serving.keys().copied().collect(), roster.to_vec());
+        Self { serving: ids, all: resting.chain(serving).collect(), roster }
     }
 
     /// Gives gateways another address, where `other` knows one for their id.
@@ -35,7 +38,8 @@ impl Directory {
     }
 
     pub(crate) fn leader(&self, topic: &str, partition: i32) -> i32 {
-        choose(self.serving.iter().copied(), topic, partition).expect("there is a gateway")
+        leader(&self.roster, self.serving.iter().copied(), topic, partition)
+            .expect("there is a gateway")
     }
 
     /// So many ids, the leader's first. If too few gateways serve, ids of absent ones follow, as in
@@ -55,7 +59,7 @@ impl Directory {
     }
 
     pub(crate) fn coordinator(&self, name: &str) -> i32 {
-        self.leader(name, 0)
+        choose(self.serving.iter().copied(), name, 0).expect("there is a gateway")
     }
 
     pub(crate) fn controller(&self) -> i32 {

@@ -169,6 +169,6 @@ impl Presence {
         draining.retain(|_, (_, since)| since.elapsed() < DRAIN);
         let own = self.is_cut_off(brokers).then(|| serving.remove_entry(&self.id)).flatten();
         let resting = draining.iter().map(|(id, (address, _))| (*id, address.clone())).chain(own);
-        Directory::new(serving, resting)
+        Directory::new(serving, resting, brokers.roster())
     }
 }

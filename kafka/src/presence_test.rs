@@ -10,8 +10,10 @@ use crate::command::Command;
 use crate::error::Code::{BrokerNotAvailable, NotEnoughReplicas};
 use crate::gateway::Gateway;
 use crate::presence::GONE_AFTER;
+use crate::state::brokers::choose;
 use crate::testing::Rig;
 use crate::testing::commands::*;
+use crate::testing::served::{Served, until};
 
 async fn announce(gateway: &Gateway) -> Result<(), crate::GatewayError> {
     Announcer::new(gateway, &|| {}).announce().await
@@ -96,4 +98,41 @@ async fn a_cut_off_gateway_stays_listed_and_leads_nothing() {
     assert_eq!(listed_and_chosen(), (vec![1, 2], vec![2]));
     announce(&rig.gateway).await.unwrap();
     assert_eq!(listed_and_chosen(), (vec![1, 2], vec![1, 2]));
+}
+
+/// The leaders of a topic's first partitions, once the gateways with these `ids` live.
+fn leaders(served: &Served, ids: &[i32], topic: &str, count: i32) -> Vec<i32> {
+    let gateway = served.gateway();
+    until("these gateways", || gateway.replica().state.brokers.all().keys().eq(ids));
+    let directory = gateway.presence.directory(&gateway.replica().state.brokers);
+    (0..count).map(|index| directory.leader(topic, index)).collect()
+}
+
+#[test]
+fn partitions_are_spread_evenly_and_only_those_of_a_stopped_gateway_move() {
+    let (first, ids) = (Served::start(), [1, 2, 7]);
+    let (second, third) = (first.beside(2), first.beside(7));
+    for topic in ('a'..='z').map(String::from) {
+        for count in [2, 3, 6, 10] {
+            let all = leaders(&first, &ids, &topic, count);
+            let shares = ids.map(|id| all.iter().filter(|it| **it == id).count());
+            assert!(shares.iter().max().unwrap() - shares.iter().min().unwrap() <= 1, "{all:?}");
+            assert_eq!(leaders(&third, &ids, &topic, count), all);
+        }
+    }
+    let before = leaders(&first, &ids, "t", 30);
+    drop(second);
+    let after = leaders(&first, &[1, 7], "t", 30);
+    assert!(before.iter().zip(&after).all(|(old, new)| (old == new) == (*old != 2)), "{after:?}");
+    assert_eq!(leaders(&first.beside(2), &ids, "t", 30), before);
+}
+
+#[tokio::test]
+async fn beside_a_released_gateway_the_leaders_are_those_that_it_names() {
+    let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
+    announce(&rig.gateway).await.unwrap();
+    rig.try_submit(alive(2, None), &[vec![2].into()]).await.unwrap();
+    announce(&rig.gateway).await.unwrap();
+    let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
+    assert!((0..50).all(|it| Some(directory.leader("t", it)) == choose(1..=2, "t", it)));
 }

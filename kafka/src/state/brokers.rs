@@ -1,6 +1,6 @@
 //! The living gateways, and which of them clients should ask for what.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use loglog_proto::crc32c;
@@ -19,6 +19,11 @@ pub(crate) struct Brokers {
     /// The addresses of each one's listeners behind the first. They stay for a gateway that drains,
     /// and are not stored either.
     further: BTreeMap<i32, Vec<Address>>,
+    /// The gateways that each has seen lately, or `None` if its release announces none. They are
+    /// not stored either.
+    seen: BTreeMap<i32, Option<Vec<i32>>>,
+    /// See [`Self::roster`].
+    roster: Vec<i32>,
     /// When this process last saw one go. It is not stored either.
     departed_at: Option<Instant>,
 }
@@ -36,16 +41,32 @@ impl Default for Brokers {
             living: Table::new(b'B'),
             versions: BTreeMap::new(),
             further: BTreeMap::new(),
+            seen: BTreeMap::new(),
+            roster: Vec::new(),
             departed_at: None,
         }
     }
 }
 
 /// Rendezvous hashing: a gateway that comes or goes moves only its own share. The key is a topic
-/// and a partition, or another name and 0.
+/// and a partition, or another name and 0. Apply uses it for coordinators, so it is a format.
 pub(crate) fn choose(ids: impl Iterator<Item = i32>, name: &str, number: i32) -> Option<i32> {
     let key = mix(u64::from(crc32c(name.as_bytes())) << 32 | u64::from(number.cast_unsigned()));
     ids.max_by_key(|id| mix(key ^ u64::from(id.cast_unsigned())))
+}
+
+/// A topic's partitions go to the gateways of the `roster` in turn. Those of a gateway that is not
+/// `serving` go to the others, and no further one moves.
+pub(crate) fn leader(
+    roster: &[i32],
+    serving: impl Iterator<Item = i32> + Clone,
+    topic: &str,
+    index: i32,
+) -> Option<i32> {
+    let first = choose(roster.iter().copied(), topic, 0);
+    let first = roster.iter().position(|it| Some(*it) == first);
+    let home = first.map(|at| roster[(at + index.unsigned_abs() as usize) % roster.len()]);
+    home.filter(|id| serving.clone().any(|it| it == *id)).or_else(|| choose(serving, topic, index))
 }
 
 /// The output function of SplitMix64. Unlike Rust's own hashers, it is the same in every release.
@@ -83,7 +104,21 @@ impl Brokers {
     pub(crate) fn has_moved(&self, id: i32, since: u64, topic: &str, index: i32) -> bool {
         let mut new =
             self.living.iter().filter(|(it, of)| **it != id && of.first_alive_at >= since);
-        new.any(|(it, _)| choose(self.living.keys().copied(), topic, index) == Some(*it))
+        new.any(|(it, _)| {
+            leader(&self.roster, self.living.keys().copied(), topic, index) == Some(*it)
+        })
+    }
+
+    /// The gateways that live or were seen lately, so that a restart does not change it. It is empty
+    /// while one lives that knows no roster, since all must name the same leaders.
+    pub(crate) fn roster(&self) -> &[i32] {
+        &self.roster
+    }
+
+    fn update_roster(&mut self) {
+        let seen: Option<Vec<_>> = self.seen.values().map(Option::as_ref).collect();
+        let all = seen.map(|seen| seen.into_iter().flatten().chain(self.living.keys()).copied());
+        self.roster = BTreeSet::from_iter(all.into_iter().flatten()).into_iter().collect();
     }
 
     /// The address of a gateway's listener with this number, unless that is the first or missing.
@@ -112,9 +147,11 @@ impl Brokers {
         let (first_alive_at, before) =
             (before.map_or(at, |it| it.first_alive_at), before.map(|it| it.alive_at));
         self.living.insert(id, Broker { address, alive_at: at, first_alive_at });
-        let (version, further) = data.split_first().unwrap_or((&1, &[]));
+        let (version, mut rest) = data.split_first().unwrap_or((&1, &[]));
         self.versions.insert(id, *version);
-        self.further.insert(id, rmp_serde::from_slice(further).unwrap_or_default());
+        self.further.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
+        self.seen.insert(id, rmp_serde::from_slice(rest).ok());
+        self.update_roster();
         Ok(before)
     }
 
@@ -122,7 +159,10 @@ impl Brokers {
     pub(super) fn gone(&mut self, id: i32, alive_at: Option<u64>) -> Option<Address> {
         self.living.get(&id).filter(|it| alive_at.is_none_or(|at| at == it.alive_at))?;
         self.versions.remove(&id);
+        self.seen.remove(&id);
         self.departed_at = Some(Instant::now());
-        self.living.remove(&id).map(|it| it.address)
+        let gone = self.living.remove(&id);
+        self.update_roster();
+        gone.map(|it| it.address)
     }
 }
