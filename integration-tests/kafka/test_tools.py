@@ -28,6 +28,30 @@ class QuickProtocols(Case):
                 group = report(self.gateway, "groups")["billing"]
                 self.assertEqual((group["members"], group["lag"]), (1, {"orders": 0}))
 
+    def test_a_rolling_change_of_the_protocol_and_back_skips_nothing(self):
+        def start(protocol):
+            consumer = self.enterContext(self.user.consumer("billing", group_protocol=protocol))
+            consumer.subscribe(["orders"])
+            return consumer
+
+        def is_named():
+            self.assertIsNone(new.poll(0.1))
+            return "group_protocols_differ" in self.cluster.loglog("status", "--json").stdout
+
+        self.start(Daemons(1, ["kafka.group_delay=0s"]))
+        self.user.write("orders", ["first"])
+        old = start("classic")
+        self.assertEqual(value_of(old.poll(SECONDS)), "first")
+        for protocol in "consumer", "classic":
+            old.commit(asynchronous=False)
+            new = start(protocol)
+            until("the warning", is_named)
+            self.user.write("orders", [protocol])
+            old.close()
+            self.assertEqual(value_of(new.poll(SECONDS)), protocol)
+            until("the warning's end", lambda: not is_named())
+            old = new
+
     def test_members_that_start_together_need_one_rebalance(self):
         self.start(Daemons(1))
         self.user.create("orders", 3)

@@ -263,7 +263,7 @@ async fn write_answers(
     };
     loop {
         let Some(Queued { mut begun, permit }) = next() else {
-            send(&writer, &mut ready).await?;
+            send(session, &writer, &mut ready).await?;
             let idle = async {
                 period.as_mut().await;
                 period.as_mut().reset(Instant::now() + BUSY_PERIOD);
@@ -282,7 +282,7 @@ async fn write_answers(
         };
         let answer = poll_immediate(&mut begun.answer).await;
         if !matches!(answer, Some(Ok(_))) {
-            send(&writer, &mut ready).await?;
+            send(session, &writer, &mut ready).await?;
         }
         let answer = match answer {
             Some(answer) => answer?,
@@ -291,7 +291,7 @@ async fn write_answers(
         let is_last = answer.is_last;
         ready.push((answer, permit));
         if is_last || begun.runs_alone || ready.len() >= ANSWERS_MAX {
-            send(&writer, &mut ready).await?;
+            send(session, &writer, &mut ready).await?;
         }
         if is_last {
             return Ok(());
@@ -304,7 +304,11 @@ async fn write_answers(
 }
 
 /// Sends the answers that are `ready`, and forgets them.
-async fn send(writer: &SendHalf, ready: &mut Vec<(Answer, Option<Permit>)>) -> Result<(), Close> {
+async fn send(
+    session: &Session,
+    writer: &SendHalf,
+    ready: &mut Vec<(Answer, Option<Permit>)>,
+) -> Result<(), Close> {
     let pieces = ready.iter().flat_map(|(answer, _)| &answer.pieces);
     let mut pieces: SmallVec<[_; 4]> = pieces.map(|piece| IoSlice::new(piece)).collect();
     let mut rest = &mut pieces[..];
@@ -315,7 +319,9 @@ async fn send(writer: &SendHalf, ready: &mut Vec<(Answer, Option<Permit>)>) -> R
         };
         let sent = match send() {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                Box::pin(timeout(IDLE_MAX, poll_fn(|task| writer.poll_send(task, send)))).await??
+                let sending = poll_fn(|task| writer.poll_send(task, send));
+                let has_fetch = ready.iter().any(|(answer, _)| answer.is_fetch);
+                Box::pin(unless_stalled(session, has_fetch, sending)).await?
             }
             sent => sent?,
         };
@@ -324,4 +330,21 @@ async fn send(writer: &SendHalf, ready: &mut Vec<(Answer, Option<Permit>)>) -> R
     drop(pieces);
     ready.clear();
     Ok(())
+}
+
+/// Waits for a socket that is full, unless other requests need the memory of its answers.
+async fn unless_stalled(
+    session: &Session,
+    has_fetch: bool,
+    sending: impl Future<Output = io::Result<usize>>,
+) -> Result<usize, Close> {
+    let Service { stalled_fetches, stalled_answers, .. } = &*session.service;
+    let stalls = if has_fetch { stalled_fetches } else { stalled_answers };
+    tokio::select! {
+        biased;
+        sent = timeout(IDLE_MAX, sending) => Ok(sent??),
+        () = stalls.until_needed(session.owner()) => Err(Close::because(
+            "the client does not read its answer, and other requests need that memory",
+        )),
+    }
 }

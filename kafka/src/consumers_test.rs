@@ -134,15 +134,27 @@ fn a_member_commits_with_an_earlier_epoch_only_what_it_has_had_since() {
 fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
     let machine = &mut machine();
     machine.all([join("a"), sync("a", 1), commit(who("a", 1), 7)]);
-    assert_eq!(hear(machine, "b", JOINS, &[]), Err(GroupIdNotFound));
+    assert_eq!(hear(machine, "b", JOINS, &[]), Err(CoordinatorLoadInProgress));
     machine.all([leave("a", None)]);
     hear(machine, "b", JOINS, &[]).unwrap();
-    assert_eq!(machine.apply(join("a")), Err(InconsistentGroupProtocol));
+    assert_eq!(machine.apply(join("a")), Err(CoordinatorLoadInProgress));
     assert_eq!(machine.apply(Command::DeleteGroup { group: "g".into() }), Err(NonEmptyGroup));
     let delete = Command::DeleteOffsets { group: "g".into(), partitions: partitions(&[0]) };
     assert_eq!(machine.apply(delete), Err(GroupSubscribedToTopic));
     machine.all([leave("b", None), join("a"), sync("a", 1)]);
     assert_eq!(machine.state.offsets.of("g").next().unwrap().1.offset, 7);
+}
+
+#[test]
+fn a_consumer_does_not_wait_for_a_group_of_other_programs_nor_these_for_consumers() {
+    let (machine, mut worker) = (&mut machine(), join("a"));
+    let Command::Join { protocol_type, .. } = &mut worker else { panic!() };
+    *protocol_type = "connect".into();
+    machine.all([worker.clone()]);
+    assert_eq!(hear(machine, "b", JOINS, &[]), Err(GroupIdNotFound));
+    machine.all([leave("a", None)]);
+    hear(machine, "b", JOINS, &[]).unwrap();
+    assert_eq!(machine.apply(worker), Err(InconsistentGroupProtocol));
 }
 
 #[test]

@@ -38,6 +38,7 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     let lags = groups.iter().map(|it| it.lag.values().sum::<u64>());
     let lag = lags.max().map(|lag| format!(", largest lag {lag}")).unwrap_or_default();
     troubles.extend(loss(&groups, may_know));
+    troubles.extend(service.rollouts.troubles(&replica.state.groups, may_know));
     Ok(Health {
         applied: gateway.progress.applied(),
         summary: format!(

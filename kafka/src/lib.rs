@@ -43,6 +43,7 @@ mod replica;
 mod reports;
 mod requests;
 mod retention;
+mod rollouts;
 mod rounds;
 mod rows;
 mod sasl;
@@ -50,6 +51,7 @@ mod server;
 mod service;
 mod session;
 mod settings;
+mod stalls;
 mod state;
 mod store;
 mod timers;
@@ -73,6 +75,8 @@ mod console_test;
 mod consumers_test;
 #[cfg(test)]
 mod declared_test;
+#[cfg(test)]
+mod fetch_test;
 #[cfg(test)]
 mod forgetting_test;
 #[cfg(test)]

@@ -10,39 +10,24 @@ use crate::replays;
 use crate::session::Session;
 
 /// After two misses in a row, so many Fetches read nothing ahead. That bounds the waste for a
-/// client that shuffles its partitions, and for more consumers than the cache can serve.
+/// client that seeks, and for more consumers than the cache can serve.
 const RESTS: u8 = 8;
 
-/// What a connection's earlier Fetches of blocks tell about its next.
+/// What a connection's earlier Fetches tell about its next.
 #[derive(Default)]
 pub(crate) struct Foresight {
-    /// The first partition of the last one.
-    first: Option<(String, i32)>,
-    /// How many in a row have not found their first block prepared.
-    misses: u8,
+    /// The topic and index of the partition that is served first, while partitions take turns.
+    pub(crate) turn: Option<(String, i32)>,
+    /// How many in a row have not found their first block prepared. The very first could not.
+    misses: Option<u8>,
 }
 
 impl Foresight {
-    /// With which of these `partitions` the next Fetch will begin, unless it is not worth a guess.
-    /// This one's answer has the first `served`, and `is_hit` if its first block was prepared.
-    pub(crate) fn next_first(
-        &mut self,
-        partitions: &[(&str, i32)],
-        served: usize,
-        is_hit: bool,
-    ) -> Option<usize> {
-        let (topic, index) = *partitions.first()?;
-        let former = self.first.replace((topic.to_owned(), index));
-        let former = former.as_ref().map(|(topic, index)| (topic.as_str(), *index));
-        self.misses = if is_hit || former.is_none() { 0 } else { self.misses % (RESTS + 1) + 1 };
-        // Some clients keep their order. librdkafka moves one partition to the end, and Java all
-        // that were served.
-        let next = match &former {
-            Some(former) if partitions.first() == Some(former) => 0,
-            Some(former) if partitions.last() == Some(former) => 1,
-            _ => served,
-        };
-        (self.misses <= 1).then_some(next)
+    /// Notes a Fetch of blocks, which `is_hit` if its first block was prepared.
+    pub(crate) fn should_read_ahead(&mut self, is_hit: bool) -> bool {
+        let misses = self.misses.filter(|_| !is_hit).map_or(0, |it| it % (RESTS + 1) + 1);
+        self.misses = Some(misses);
+        misses <= 1
     }
 }
 
@@ -71,20 +56,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_fetch_is_foreseen_from_how_the_client_has_moved_its_partitions() {
-        for moved in [0, 1, 4] {
-            let mut partitions: Vec<_> = (0..12).map(|it| ("t", it)).collect();
-            let mut foresight = Foresight::default();
-            assert_eq!(foresight.next_first(&partitions, 4, false), Some(4));
-            partitions.rotate_left(moved);
-            assert_eq!(foresight.next_first(&partitions, 4, false), Some(moved));
-        }
-    }
-
-    #[test]
     fn reads_in_vain_become_rare_until_one_is_of_use() {
         let mut foresight = Foresight::default();
-        let mut reads = |is_hit| foresight.next_first(&[("t", 0)], 1, is_hit).is_some();
+        let mut reads = |is_hit| foresight.should_read_ahead(is_hit);
         assert_eq!((0..25).filter(|_| reads(false)).collect::<Vec<_>>(), [0, 1, 10, 19]);
         assert!(reads(true) && reads(false));
     }

@@ -16,7 +16,9 @@ use crate::gateway::Gateway;
 use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::reader::WideBuffers;
+use crate::rollouts::Rollouts;
 use crate::settings::Settings;
+use crate::stalls::Stalls;
 
 /// Clients repeat a refused request at once, which must not fill a disk.
 const REFUSALS_LOGGED_PER_SECOND: u32 = 20;
@@ -27,6 +29,9 @@ pub(crate) type Current = watch::Receiver<Option<Arc<Gateway>>>;
 pub(crate) struct Service {
     pub(crate) port: Port,
     pub(crate) quotas: Quotas,
+    pub(crate) stalled_fetches: Stalls,
+    pub(crate) stalled_answers: Stalls,
+    pub(crate) rollouts: Rollouts,
     pub(crate) wide_buffers: Arc<WideBuffers>,
     pub(crate) metrics: Metrics,
     pub(crate) logger: Logger,
@@ -72,14 +77,19 @@ impl Service {
     pub(crate) fn new(port: Port, options: &Options, logger: Logger) -> Result<Self, GatewayError> {
         let warnings = logger.clone();
         port.limits.warn_with(move |warning| slog::warn!(warnings, "{}", warning));
+        let records = port.quota(counted::RECORDS, limits::RECORDS_QUOTA);
+        let answers = port.quota(counted::ANSWERS, limits::ANSWERS_QUOTA);
         Ok(Self {
+            stalled_fetches: Stalls::new(&records, limits::RECORDS_QUOTA),
+            stalled_answers: Stalls::new(&answers, limits::ANSWERS_QUOTA),
+            rollouts: Rollouts::default(),
             quotas: Quotas {
                 frames: port.quota(counted::FRAMES, limits::FRAMES_QUOTA),
                 fields: port.quota(counted::FIELDS, limits::FIELDS_QUOTA),
-                records: port.quota(counted::RECORDS, limits::RECORDS_QUOTA),
+                records,
                 reads: port.quota(counted::READS, limits::READS_QUOTA),
                 unpacking: port.quota(counted::UNPACKING, limits::UNPACKING_QUOTA),
-                answers: port.quota(counted::ANSWERS, limits::ANSWERS_QUOTA),
+                answers,
             },
             port,
             wide_buffers: Arc::default(),

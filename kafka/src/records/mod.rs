@@ -41,6 +41,18 @@ pub(crate) const KEYLESS_NAMED_MAX: usize = 100;
 #[derive(Clone, Copy)]
 pub(crate) struct Batch<'a>(&'a [u8]);
 
+/// What the first bytes of a batch say, which nothing has checked.
+#[derive(Clone, Copy)]
+pub(crate) struct Header {
+    /// Only a batch that is ready to be sent has its offset here.
+    pub(crate) base: i64,
+    /// Of the whole batch.
+    pub(crate) length: usize,
+    pub(crate) last_delta: i32,
+    /// After compaction it has fewer records than offsets.
+    pub(crate) count: i32,
+}
+
 pub(crate) struct Record<'a> {
     /// Its offset, counted from the batch's first.
     pub(crate) delta: i64,
@@ -118,6 +130,18 @@ fn finish(mut batch: Vec<u8>, attributes: i16, count: i32) -> Bytes {
     let crc = crc32c(&batch[ATTRIBUTES..]);
     (&mut batch[CRC..]).put_u32(crc);
     batch.into()
+}
+
+impl Header {
+    pub(crate) fn of(bytes: &[u8]) -> Option<Self> {
+        let batch = Batch(bytes.get(..RECORDS)?);
+        Some(Self {
+            base: i64::from_be_bytes(batch.field(0)),
+            length: LEADER_EPOCH + u32::from_be_bytes(batch.field(LENGTH)) as usize,
+            last_delta: i32::from_be_bytes(batch.field(LAST_DELTA)),
+            count: batch.count(),
+        })
+    }
 }
 
 impl<'a> Batch<'a> {

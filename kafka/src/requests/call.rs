@@ -45,6 +45,8 @@ pub(crate) struct Answer {
     pub(crate) pieces: MostlyOne<Bytes>,
     /// Whether the connection is closed behind it.
     pub(crate) is_last: bool,
+    /// Whether its permit is of the quota for records.
+    pub(crate) is_fetch: bool,
     pub(super) _permit: Option<Permit>,
 }
 
@@ -74,6 +76,26 @@ impl Call<'_> {
             "it has {} bytes, and only a Produce may have more than {COMMAND_BYTES_MAX}",
             self.bytes
         );
+        Ok(())
+    }
+
+    /// Checks the permission by the files as they are now, for a request that waits.
+    pub(super) fn may_still<'a>(
+        &self,
+        right: Right,
+        kind: Kind,
+        mut names: impl Iterator<Item = &'a str>,
+    ) -> Verdict {
+        let code = codes::not_allowed(kind);
+        let (caller, permissions) = self.session.caller().ok_or(code)?;
+        let checked = names.try_for_each(|name| permissions.check(&caller, right, kind, name));
+        checked.map_err(|why| Refusal::new(code, why))
+    }
+
+    /// Takes the caller's permissions anew, since they may have changed while the request waited.
+    pub(super) fn renew_permissions(&mut self) -> Result<(), Close> {
+        let unknown = || self.close("its client's access has ended while it waited");
+        (self.name, self.permissions) = self.session.caller().ok_or_else(unknown)?;
         Ok(())
     }
 
@@ -160,7 +182,11 @@ impl Call<'_> {
         let length = response.compute_size(self.version).map_err(failed)?;
         let quota = &self.session.service.quotas.answers;
         let permit = quota.try_take(self.session.owner(), length.saturating_sub(OWN_BYTES));
-        let permit = permit.ok_or_else(|| self.close("too many large answers are not read yet"))?;
+        let Some(permit) = permit else {
+            // The client connects anew, and then finds room.
+            self.session.service.stalled_answers.close_oldest(self.session.owner());
+            return Err(self.close("too many large answers are not read yet"));
+        };
         let mut bytes = self.header(length);
         bytes.reserve(length);
         response.encode(&mut bytes, self.version).map_err(failed)?;
@@ -174,6 +200,11 @@ impl Call<'_> {
         let gateway = &self.session.gateway;
         let is_last = self.repeats_here.load(Relaxed)
             && gateway.presence.is_cut_off(&gateway.replica().state.brokers);
-        Ok(Answer { pieces: [bytes.freeze()].into(), is_last, _permit: Some(permit) })
+        Ok(Answer {
+            pieces: [bytes.freeze()].into(),
+            is_last,
+            is_fetch: false,
+            _permit: Some(permit),
+        })
     }
 }

@@ -16,9 +16,11 @@ use super::topic_ids::{id_of, uuid};
 use super::{Call, acls, distinct, pattern, text, why};
 use crate::command::{Beat, Command, Pattern};
 use crate::error::{Code, Refusal, Verdict, require};
+use crate::rollouts::Protocol;
 use crate::state::State;
 use crate::state::assignors::Assignor;
 use crate::state::consumers::{Consumer, Holding, JOINS, PAUSES};
+use crate::state::group::Group;
 use crate::state::topics::PartitionId;
 
 /// The `member_type` of a member with this protocol.
@@ -140,6 +142,12 @@ async fn hear(
         gateway.catch_up().await?;
     }
     enter(call, name).await?;
+    if beat.epoch == JOINS {
+        // Apply would refuse it as well, but each attempt would then take an entry of the log.
+        let check =
+            gateway.look(|it| it.state.groups.get(name).map_or(Ok(()), Group::check_consumer));
+        call.session.service.rollouts.note(name, Protocol::Consumer, check.await).await?;
+    }
     let (id, epoch, stamp) =
         (beat.member.clone(), beat.epoch, gateway.replica().state.topics.stamp());
     if epoch >= JOINS {

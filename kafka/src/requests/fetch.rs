@@ -1,12 +1,16 @@
 //! Fetch: waits for records, and chooses the batches of the answer.
+//!
+//! An answer is far smaller than clients allow, and their ways of ordering partitions rely on
+//! getting all that they allow. So once an answer is full, a connection's partitions take turns: each
+//! gets its whole share or nothing, and the next answer begins with the first that got nothing.
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{join_all, select_all};
-use kafka_protocol::messages::FetchRequest;
-use kafka_protocol::messages::fetch_request::FetchPartition;
+use kafka_protocol::messages::{FetchRequest, TopicName};
 use loglog_gateway::blocks::{Block, Sequence};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{FETCH_BYTES_MAX, FETCH_WAIT_MAX};
@@ -17,7 +21,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::fetch_answer::{self, Fetched};
 use super::topic_ids::{self, resolve};
-use super::{Answer, Call, check_not_moved};
+use super::{Answer, Call, check_not_moved, fetch_gaps};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
 use crate::records::Batch;
@@ -31,7 +35,36 @@ use crate::{log_reads, read_ahead, replays};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 
-/// The batches for each partition of a request, in its order.
+/// How often a Fetch that waits looks whether its caller may still read.
+const RIGHTS_INTERVAL: Duration = Duration::from_secs(1);
+/// A consumer that must do with smaller answers is slowed down as if it waited for memory.
+const SCANT_BYTES: usize = 1 << 20;
+
+/// What a request asks for, as far as its caller may read it.
+#[derive(Clone)]
+struct Query {
+    /// In the order in which they are served.
+    wanted: Vec<Wanted>,
+    /// Whether that order is by turns, and not the request's.
+    takes_turns: bool,
+    bytes_min: usize,
+    /// The client's own limit, which may be above ours.
+    bytes_max: usize,
+    reads_committed: bool,
+    until: Instant,
+}
+
+#[derive(Clone)]
+struct Wanted {
+    /// Its place among all partitions of the request.
+    number: usize,
+    topic: TopicName,
+    index: i32,
+    offset: i64,
+    bytes_max: usize,
+}
+
+/// The batches for each partition of a query, in its order.
 #[derive(Default)]
 struct Plan {
     partitions: Vec<Verdict<Fetched>>,
@@ -39,6 +72,8 @@ struct Plan {
     bytes: usize,
     /// Whether a partition has more than the plan, so that waiting would gain nothing.
     has_more: bool,
+    /// The number of the partition from which on all wait for the next answer.
+    cut_at: Option<usize>,
 }
 
 /// What a partition wants of the rows of version 1.
@@ -63,71 +98,136 @@ struct Unread {
     is_first: bool,
 }
 
-fn wanted(request: &FetchRequest) -> impl Iterator<Item = (&str, &FetchPartition)> {
-    request
-        .topics
-        .iter()
-        .flat_map(|it| it.partitions.iter().map(|partition| (it.topic.as_str(), partition)))
-}
-
 fn size(bytes: i32) -> usize {
-    usize::try_from(bytes).unwrap_or_default().min(FETCH_BYTES_MAX)
+    usize::try_from(bytes).unwrap_or_default()
 }
 
-fn find(replica: &Replica, topic: &str, wanted: &FetchPartition) -> Verdict<(PartitionId, Bounds)> {
-    let (id, bounds) = replica.find(topic, wanted.partition)?;
-    require!((bounds.start..=bounds.end).contains(&wanted.fetch_offset), OffsetOutOfRange);
-    Ok((id, bounds))
+impl Wanted {
+    fn key(&self) -> (&str, i32) {
+        (self.topic.as_str(), self.index)
+    }
+
+    fn find(&self, replica: &Replica) -> Verdict<(PartitionId, Bounds)> {
+        let (id, bounds) = replica.find(&self.topic, self.index)?;
+        require!((bounds.start..=bounds.end).contains(&self.offset), OffsetOutOfRange);
+        Ok((id, bounds))
+    }
 }
 
-pub(super) async fn fetch(call: Call<'_>, body: Bytes) -> Result<Answer, Close> {
+impl Query {
+    fn of(call: &Call<'_>, request: &FetchRequest) -> Self {
+        let (mut wanted, mut number) = (Vec::new(), 0);
+        for topic in &request.topics {
+            if call.may(Right::Read, Kind::Topic, &topic.topic).is_ok() {
+                wanted.extend(topic.partitions.iter().zip(number..).map(|(it, number)| Wanted {
+                    number,
+                    topic: topic.topic.clone(),
+                    index: it.partition,
+                    offset: it.fetch_offset,
+                    bytes_max: size(it.partition_max_bytes).min(FETCH_BYTES_MAX),
+                }));
+            }
+            number += topic.partitions.len();
+        }
+        let turn = call.session.foresight.lock().turn.clone();
+        if let Some((topic, index)) = &turn {
+            wanted.sort_by(|a, b| a.key().cmp(&b.key()));
+            let before = wanted.partition_point(|it| it.key() < (topic.as_str(), *index));
+            wanted.rotate_left(before);
+        }
+        Self {
+            wanted,
+            takes_turns: turn.is_some(),
+            bytes_min: size(request.min_bytes).min(FETCH_BYTES_MAX),
+            bytes_max: size(request.max_bytes),
+            reads_committed: request.isolation_level == READ_COMMITTED,
+            until: Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX),
+        }
+    }
+
+    /// The first partition that has records, and has got none because others came before it.
+    fn first_left_out(&self, found: &[Verdict<Fetched>]) -> Option<(String, i32)> {
+        let all = self.wanted.iter().zip(found).filter_map(|it| Some((it.0, it.1.as_ref().ok()?)));
+        let (wanted, _) = all.skip_while(|(_, it)| it.bytes() == 0).find(|(wanted, it)| {
+            it.bytes() == 0 && wanted.offset < it.bounds.end_for(self.reads_committed)
+        })?;
+        Some((wanted.topic.to_string(), wanted.index))
+    }
+}
+
+pub(super) async fn fetch(mut call: Call<'_>, body: Bytes) -> Result<Answer, Close> {
     let (mut request, _permit) = call.decode::<FetchRequest>(&body).await?;
     resolve(&call, &mut request.topics, |it| (it.topic_id, &mut it.topic)).await;
-    let request = Arc::new(request);
-    let may_read = |topic: &str| call.may(Right::Read, Kind::Topic, topic);
-    let mut allowed = Arc::clone(&request);
-    if request.topics.iter().any(|it| may_read(&it.topic).is_err()) {
-        Arc::make_mut(&mut allowed).topics.retain(|it| may_read(&it.topic).is_ok());
-    }
-    let (found, permit) = match wait(&call, &allowed).await {
-        Ok((plan, permit)) => {
-            read_ahead::begin(call.session, next_blocks(call.session, &allowed, &plan));
-            (load(&call, plan).await, Some(permit))
-        }
-        Err(refusal) => (wanted(&allowed).map(|_| Err(refusal.clone())).collect(), None),
+    let mut query = Arc::new(Query::of(&call, &request));
+    let (found, permit) = match collect(&call, &mut query).await {
+        Ok((found, permit)) => (found, Some(permit)),
+        Err(refusal) => (query.wanted.iter().map(|_| Err(refusal.clone())).collect(), None),
     };
-    let mut found = found.into_iter();
+    call.renew_permissions()?;
+    let mut found: Vec<_> = query.wanted.iter().map(|it| it.number).zip(found).collect();
+    found.sort_unstable_by_key(|(number, _)| *number);
+    let mut found = found.into_iter().peekable();
     let each = request.topics.iter().flat_map(|it| std::iter::repeat_n(it, it.partitions.len()));
-    let partitions = each.map(|topic| {
-        may_read(&topic.topic)?;
-        let fetched = found.next().expect("each allowed partition has a verdict");
+    let partitions = each.enumerate().map(|(number, topic)| {
+        let fetched = found.next_if(|it| it.0 == number);
+        call.may(Right::Read, Kind::Topic, &topic.topic)?;
         // The topic may have been deleted meanwhile, and another may have its name.
         let by_id = topic_ids::are_used(call.key, call.version);
         require!(!by_id || topic_ids::name_of(&call, topic.topic_id).is_some(), UnknownTopicId);
-        fetched
+        // A caller that has got its permission meanwhile asks again after this code.
+        let fetched = fetched.ok_or(Code::NotLeaderOrFollower)?.1?;
+        call.session.service.metrics.fetched_bytes.inc_by(fetched.bytes() as u64);
+        Ok(fetched)
     });
     let pieces = fetch_answer::encode(&call, &request, partitions.collect());
-    Ok(Answer { pieces: pieces.into(), is_last: false, _permit: permit })
+    Ok(Answer { pieces: pieces.into(), is_last: false, is_fetch: true, _permit: permit })
+}
+
+/// The batches for each partition of the query, and the permit that pays for them.
+async fn collect(
+    call: &Call<'_>,
+    query: &mut Arc<Query>,
+) -> Verdict<(Vec<Verdict<Fetched>>, Permit)> {
+    loop {
+        let (plan, permit) = wait(call, query).await?;
+        let takes_turns = query.takes_turns || plan.cut_at.is_some() || !plan.unread.is_empty();
+        read_ahead::begin(call.session, next_blocks(call.session, query, &plan));
+        let (found, mut has_gap) = (load(call, plan).await, false);
+        for (at, fetched) in found.iter().enumerate() {
+            let Ok(fetched) = fetched else { continue };
+            let offsets = (query.wanted[at].offset, fetched.bounds.end_for(query.reads_committed));
+            if let Some(end) = fetch_gaps::end_of_gap(call.session.asker(), fetched, offsets).await
+            {
+                (Arc::make_mut(query).wanted[at].offset, has_gap) = (end, true);
+            }
+        }
+        if !has_gap {
+            let turn = takes_turns.then(|| query.first_left_out(&found)).flatten();
+            call.session.foresight.lock().turn = turn;
+            return Ok((found, permit));
+        }
+    }
 }
 
 /// Waits until there is enough to answer with. The permit pays for the plan's batches.
-async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Permit)> {
-    let (gateway, quota) = (&call.session.gateway, &call.session.service.quotas.records);
-    let until = Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX);
-    let (mut needed, mut is_fresh) = (0, false);
+async fn wait(call: &Call<'_>, query: &Arc<Query>) -> Verdict<(Plan, Permit)> {
+    let (gateway, stalls) = (&call.session.gateway, &call.session.service.stalled_fetches);
+    let (owner, size) = (call.session.owner(), query.bytes_max.min(FETCH_BYTES_MAX));
+    let (mut needed, mut is_fresh, mut until) = (0, false, query.until);
+    let mut look_at = Instant::now() + RIGHTS_INTERVAL;
     gateway.recent.note_reader(gateway.progress.applied());
     loop {
         require!(!gateway.presence.is_leaving(), NotLeaderOrFollower);
         let mut changes = Vec::new();
-        for (topic, wanted) in wanted(request) {
-            if let Ok((id, _)) = gateway.replica().state.topics.find(topic, wanted.partition) {
+        for wanted in &query.wanted {
+            if let Ok((id, _)) = gateway.replica().state.topics.find(&wanted.topic, wanted.index) {
                 changes.push(Box::pin(gateway.watchers.of(Watched::Partition(id)).notified()));
             }
         }
-        let mut permit = quota.take(call.session.owner(), needed).await;
+        let mut permit = stalls.take(owner, needed).await;
         // Answers get smaller while many are unread, so that slow consumers do not stop the others.
-        let bytes_max = permit.grow_modestly(size(request.max_bytes)).min(size(request.max_bytes));
-        let plan = plan(call.session, request, bytes_max).await?;
+        let bytes_max = permit.grow_modestly(size).min(size);
+        let plan = plan(call.session, query, bytes_max).await?;
         // The first batch may be larger than that.
         if !permit.resize(plan.bytes) {
             needed = plan.bytes;
@@ -139,33 +239,43 @@ async fn wait(call: &Call<'_>, request: &Arc<FetchRequest>) -> Verdict<(Plan, Pe
             gateway.catch_up().await?;
             continue;
         }
-        let is_enough = plan.has_more || plan.bytes >= size(request.min_bytes);
+        let is_enough = plan.has_more || plan.bytes >= query.bytes_min;
         if refuses || is_enough || changes.is_empty() || Instant::now() >= until {
             // Without an error the consumer would stay here, and wait for records in vain.
             let is_cut_off = gateway.presence.is_cut_off(&gateway.replica().state.brokers);
             require!(plan.bytes > 0 || !is_cut_off, NotLeaderOrFollower);
+            if plan.has_more && bytes_max < size.min(SCANT_BYTES) {
+                stalls.close_oldest(owner);
+            }
             return Ok((plan, permit));
         }
         drop((plan, permit));
         tokio::select! {
-            _ = timeout_at(until, select_all(changes)) => {}
+            _ = timeout_at(until.min(look_at), select_all(changes)) => {}
             () = gateway.presence.leaving() => {}
+        }
+        if Instant::now() >= look_at {
+            look_at = Instant::now() + RIGHTS_INTERVAL;
+            let topics = query.wanted.iter().map(|it| it.topic.as_str());
+            if call.may_still(Right::Read, Kind::Topic, topics).is_err() {
+                until = Instant::now();
+            }
         }
     }
 }
 
 async fn plan(
     Session { gateway, began_at, .. }: &Session,
-    request: &Arc<FetchRequest>,
+    query: &Arc<Query>,
     bytes_max: usize,
 ) -> Verdict<Plan> {
     let began_at = *began_at;
-    if let Ok(Some(plan)) = Plan::make(gateway, began_at, request, bytes_max, false) {
+    if let Ok(Some(plan)) = Plan::make(gateway, began_at, query, bytes_max, false) {
         return Ok(plan);
     }
-    let request = Arc::clone(request);
+    let query = Arc::clone(query);
     let plan = gateway
-        .with_store(move |gateway| Plan::make(gateway, began_at, &request, bytes_max, true))
+        .with_store(move |gateway| Plan::make(gateway, began_at, &query, bytes_max, true))
         .await?;
     Ok(plan.expect("it may use the store"))
 }
@@ -175,32 +285,38 @@ impl Plan {
     fn make(
         gateway: &Gateway,
         began_at: u64,
-        request: &FetchRequest,
+        query: &Query,
         bytes_max: usize,
         may_use_store: bool,
     ) -> StoreResult<Option<Self>> {
-        let (mut plan, reads_committed) =
-            (Self::default(), request.isolation_level == READ_COMMITTED);
-        for (topic, wanted) in wanted(request) {
+        let (mut plan, reads_committed) = (Self::default(), query.reads_committed);
+        for wanted in &query.wanted {
             let replica = gateway.replica();
-            let stays = check_not_moved(gateway, &replica, began_at, topic, wanted.partition);
-            let (id, bounds) = match stays.and_then(|()| find(&replica, topic, wanted)) {
+            let stays = check_not_moved(gateway, &replica, began_at, &wanted.topic, wanted.index);
+            let (id, bounds) = match stays.and_then(|()| wanted.find(&replica)) {
                 Ok(found) => found,
                 Err(refusal) => {
                     plan.partitions.push(Err(refusal));
                     continue;
                 }
             };
-            let (mut from, end) = (wanted.fetch_offset, bounds.end_for(reads_committed));
-            let limit = bytes_max.min(plan.bytes + size(wanted.partition_max_bytes));
+            let (mut from, end) = (wanted.offset, bounds.end_for(reads_committed));
+            let (before, limit) = (plan.bytes, bytes_max.min(plan.bytes + wanted.bytes_max));
             let aborts_in = |offsets: Range<i64>| match reads_committed {
                 true => replica.state.cleaning.aborts(id, offsets),
                 false => Vec::new(),
             };
             let stored_end = replica.stored_end(id).filter(|stored_end| from < *stored_end);
-            let mut runs = Vec::new();
+            let is_full = plan.cut_at.is_some() || (before > 0 && before >= limit);
+            let (mut runs, mut blocks_end) = (Vec::new(), None);
             let (rows, mut aborts) = match (stored_end, replica.state.sequences.get(id)) {
-                _ if from >= end || (plan.bytes > 0 && plan.bytes >= limit) => Default::default(),
+                _ if from >= end => Default::default(),
+                (None, Some(sequence)) if is_full => {
+                    // This takes no block, and notes the next one for reading ahead.
+                    blocks_end = plan.take_blocks(sequence, from..end, 0, 0);
+                    Default::default()
+                }
+                _ if is_full => Default::default(),
                 (Some(stored_end), _) => {
                     let offsets = from..end.min(stored_end);
                     let mut aborts = aborts_in(offsets.clone());
@@ -212,7 +328,8 @@ impl Plan {
                     (rows, aborts)
                 }
                 (None, Some(sequence)) => {
-                    match plan.take_blocks(sequence, from..end, limit, bytes_max) {
+                    blocks_end = plan.take_blocks(sequence, from..end, limit, bytes_max);
+                    match blocks_end {
                         Some(blocks_end) => (Vec::new(), aborts_in(from..blocks_end)),
                         None => {
                             let mut aborts = aborts_in(from..end);
@@ -232,10 +349,35 @@ impl Plan {
             aborts.sort_by_key(|abort| abort.first);
             aborts.dedup();
             plan.bytes += size_of_val(&aborts[..]);
-            plan.has_more |= rows.last().map_or(from, |row| row.last + 1) < end;
+            let rows_end = rows.last().map_or(from, |row| row.last + 1);
+            plan.has_more |= rows_end < end;
             plan.partitions.push(Ok(Fetched { bounds, runs, rows, aborts }));
+
+            // Where only the client's own limits are met, its order counts, as in Kafka.
+            let is_ours = query.takes_turns || !plan.unread.is_empty();
+            let (reached, room) =
+                (blocks_end.unwrap_or(rows_end), bytes_max.saturating_sub(before));
+            let is_short = match reached > wanted.offset {
+                true => room < wanted.bytes_max.min(bytes_max) / 8 * 7,
+                false => is_ours || room < wanted.bytes_max,
+            };
+            if before > 0 && reached < end && is_short && (is_ours || bytes_max < query.bytes_max) {
+                plan.cut(before);
+            }
         }
         Ok(Some(plan))
+    }
+
+    /// Leaves out the last partition and all that follow. The plan had so many `bytes` before it.
+    fn cut(&mut self, bytes: usize) {
+        let last = self.partitions.len() - 1;
+        (self.bytes, self.cut_at) = (bytes, self.cut_at.or(Some(last)));
+        if let Ok(fetched) = &mut self.partitions[last] {
+            *fetched = Fetched::nothing(fetched.bounds);
+        }
+        if let Some(unread) = self.unread.last_mut().filter(|it| it.partition == last) {
+            unread.next = unread.blocks.drain(..).next().or(unread.next.take());
+        }
     }
 
     /// Takes rows of version 1, and adds their aborts. `None` if it needs the store and may not.
@@ -370,25 +512,23 @@ impl Unread {
 }
 
 /// The blocks that the answer behind this one will probably have.
-fn next_blocks(session: &Session, request: &FetchRequest, plan: &Plan) -> Vec<Block> {
-    let Plan { partitions, unread, .. } = plan;
+fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
+    let Plan { partitions, unread, cut_at, .. } = plan;
     let Some(first) = unread.iter().flat_map(|it| &it.blocks).find(|it| replays::is_suited(it))
     else {
         return Vec::new();
     };
     let is_hit = replays::is_cached(&session.gateway, first);
-    let left_out = unread.iter().find(|it| it.blocks.is_empty() && it.next.is_some());
-    let served = left_out.map_or(partitions.len(), |it| it.partition);
-    let names: Vec<_> = wanted(request).map(|(topic, it)| (topic, it.partition)).collect();
-    let Some(first) = session.foresight.lock().next_first(&names, served, is_hit) else {
+    if !session.foresight.lock().should_read_ahead(is_hit) {
         return Vec::new();
-    };
+    }
+    let first = cut_at.unwrap_or(0);
     let (later, sooner) = unread.split_at(unread.partition_point(|it| it.partition < first));
     let (mut blocks, mut bytes) = (Vec::new(), 0);
     for Unread { partition, next, .. } in sooner.iter().chain(later) {
         let (Some(block), Ok(fetched)) = (next, &partitions[*partition]) else { continue };
         bytes += block.weight();
-        if bytes > size(request.max_bytes) {
+        if bytes > query.bytes_max.min(FETCH_BYTES_MAX) {
             break;
         }
         blocks.extend(fetched.aborts.is_empty().then(|| block.clone()));
@@ -409,10 +549,9 @@ async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec
     }
     let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows);
     let rows = rows.filter(|row| matches!(row.body, Body::InLog { .. })).collect();
-    let (loaded, mut bytes) = (log_reads::load(call.session.asker(), rows).await, 0);
+    let loaded = log_reads::load(call.session.asker(), rows).await;
     for partition in &mut partitions {
         let Ok(Fetched { runs, rows, aborts, .. }) = partition else { continue };
-        bytes += runs.iter().map(|run| run.len() as u64).sum::<u64>();
         match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {
             Some(0) if runs.is_empty() => {
                 *partition = loaded.clone().and(Err(Code::KafkaStorageError.into()))
@@ -420,11 +559,9 @@ async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec
             missing => {
                 rows.truncate(missing.unwrap_or(usize::MAX));
                 aborts.retain(|abort| has_batch_of(abort, rows));
-                bytes += rows.iter().map(|row| row.body.len() as u64).sum::<u64>();
             }
         }
     }
-    call.session.service.metrics.fetched_bytes.inc_by(bytes);
     partitions
 }
 

@@ -27,6 +27,17 @@ pub(super) struct Fetched {
     pub(super) aborts: Vec<Abort>,
 }
 
+impl Fetched {
+    pub(super) const fn nothing(bounds: Bounds) -> Self {
+        Self { bounds, runs: Vec::new(), rows: Vec::new(), aborts: Vec::new() }
+    }
+
+    /// Of its batches.
+    pub(super) fn bytes(&self) -> usize {
+        self.runs.iter().map(Bytes::len).chain(self.rows.iter().map(|row| row.body.len())).sum()
+    }
+}
+
 struct Encoder {
     version: i16,
     pieces: Vec<Bytes>,
@@ -58,12 +69,7 @@ pub(super) fn encode(
             out.rest.put_i32(wanted.partition);
             out.rest.put_i16(call.code(&fetched));
             let bounds = Bounds { start: -1, stable_end: -1, end: -1 };
-            out.partition(&fetched.unwrap_or(Fetched {
-                bounds,
-                runs: Vec::new(),
-                rows: Vec::new(),
-                aborts: Vec::new(),
-            }));
+            out.partition(&fetched.unwrap_or(Fetched::nothing(bounds)));
         }
         out.end_struct();
     }

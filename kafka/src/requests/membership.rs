@@ -18,6 +18,7 @@ use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
 use crate::limits::SESSION_MS;
 use crate::replica::{Replica, Watched};
+use crate::rollouts::Protocol;
 use crate::state::group::{Group, Phase};
 use crate::state::groups::check_name;
 
@@ -56,10 +57,11 @@ pub(super) async fn enter(call: &Call<'_>, group: &str) -> Verdict {
 
 /// Waits until `look` finds an answer.
 async fn wait<T>(
-    gateway: &Gateway,
+    call: &Call<'_>,
     group: &str,
     look: impl Fn(&Replica) -> Verdict<Option<T>>,
 ) -> Verdict<T> {
+    let gateway = &call.session.gateway;
     loop {
         let changed = gateway.watchers.of(Watched::Group(group)).notified();
         if let Some(found) = look(&gateway.replica())? {
@@ -67,6 +69,7 @@ async fn wait<T>(
         }
         check_coordinator(gateway, &gateway.replica(), group)?;
         let _ = timeout(LOOK_INTERVAL, changed).await;
+        call.may_still(Right::Read, Kind::Group, std::iter::once(group))?;
     }
 }
 
@@ -76,6 +79,8 @@ pub(super) async fn join(call: &Call<'_>, request: JoinGroupRequest) -> JoinGrou
         id => id.to_owned(),
     };
     let joined = join_as(call, &request, &id).await;
+    let joined =
+        call.session.service.rollouts.note(&request.group_id, Protocol::Classic, joined).await;
     let code = call.code(&joined);
     let id = if code == Code::MemberIdRequired.code() { id.into() } else { request.member_id };
     joined.unwrap_or_else(|_| message!(JoinGroupResponse { error_code: code, member_id: id }))
@@ -112,7 +117,7 @@ async fn join_as(
             waits,
         };
         session.submit(join).await?;
-        let closed = wait(&session.gateway, name, |replica| {
+        let closed = wait(call, name, |replica| {
             let group = replica.state.groups.get(name).ok_or(Code::UnknownMemberId)?;
             let is_open = group.member(id, offer.instance.as_ref())?.is_joining;
             Ok((!is_open).then(|| describe_generation(call, group, id)))
@@ -190,7 +195,7 @@ pub(super) async fn sync(call: &Call<'_>, request: SyncGroupRequest) -> SyncGrou
                 .collect();
             call.session.submit(Command::Sync { who: who.clone(), assignments }).await?;
         }
-        wait(gateway, &who.group, |replica| assignment(replica.state.groups.of(&who)?, &who)).await
+        wait(call, &who.group, |replica| assignment(replica.state.groups.of(&who)?, &who)).await
     };
     let synced = syncing.await;
     let code = call.code(&synced);

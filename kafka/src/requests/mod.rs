@@ -18,6 +18,7 @@ mod consumers;
 mod decode;
 mod fetch;
 mod fetch_answer;
+mod fetch_gaps;
 mod group_care;
 mod inspection;
 pub(crate) mod list_offsets;
@@ -211,12 +212,14 @@ fn read_header<'a>(session: &'a Session, frame: &mut Bytes) -> Result<Call<'a>, 
     })
 }
 
-fn route(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
+fn route(mut call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
     macro_rules! by {
         ($handler:path) => {
             Begun::alone(async move {
                 let (request, _permit) = call.decode(&body).await?;
-                call.answer(&$handler(&call, request).await)
+                let response = $handler(&call, request).await;
+                call.renew_permissions()?;
+                call.answer(&response)
             })
         };
     }

@@ -28,6 +28,8 @@ use crate::timers::duration;
 const CHECKED_AT_ONCE_BYTES: usize = 256 << 10;
 /// Kafka ignores the timeout unless `acks` is `all`, so some clients send 0.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// A request that was held back for so long has its permissions checked again.
+const PERMISSIONS_LIFE: Duration = Duration::from_millis(100);
 /// From this version on, a transactional batch adds its partition to the transaction.
 const ADDS_PARTITIONS: i16 = 12;
 /// A request is cut into entries of this size, unless a single batch is larger. Other clients'
@@ -58,7 +60,7 @@ type Parts = MostlyOne<(TopicName, Uuid, Vec<(i32, Part)>)>;
 /// A draft in its round, and the number of its batches.
 type Sent = (Verdict<Joined>, usize);
 
-pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
+pub(super) async fn begin(mut call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Close> {
     let began = Instant::now();
     let (mut request, permit) = call.decode::<ProduceRequest>(&body).await?;
     resolve(&call, &mut request.topic_data, |it| (it.topic_id, &mut it.name)).await;
@@ -79,6 +81,14 @@ pub(super) async fn begin(call: Call<'_>, body: Bytes) -> Result<Begun<'_>, Clos
         parts.push((topic.name, topic.topic_id, partitions));
     }
     let room = wait_for_room(&call.session.gateway, until).await;
+    if began.elapsed() >= PERMISSIONS_LIFE {
+        call.renew_permissions()?;
+        for (topic, _, partitions) in &mut parts {
+            if let Err(refusal) = call.may(Right::Append, Kind::Topic, topic) {
+                partitions.iter_mut().for_each(|(_, part)| part.inspected = Err(refusal.clone()));
+            }
+        }
+    }
     // The next batch might find room, and get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka would then
     // change its epoch, in which it repeats batches that are stored but not answered yet.
     let has_waited_in_vain = room.is_err() && Instant::now() >= until;

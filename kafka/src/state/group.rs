@@ -153,11 +153,7 @@ impl Group {
         &mut self,
         change: impl FnOnce(&mut Consumers) -> Verdict,
     ) -> Verdict {
-        require!(
-            self.members.is_empty(),
-            GroupIdNotFound,
-            "the group has members with group.protocol=classic: stop all of them first"
-        );
+        self.check_consumer()?;
         if let Some(consumers) = &mut self.consumers {
             change(consumers)?;
         } else {
@@ -223,7 +219,7 @@ impl Group {
         Joiner { id, is_new, waits, protocol_type, offer }: Joiner,
         room: usize,
     ) -> Verdict {
-        self.check_classic()?;
+        self.check_classic(&protocol_type)?;
         if !is_new || self.members.contains_key(&id) {
             self.member(&id, offer.instance.as_ref())?;
         }
@@ -258,18 +254,41 @@ impl Group {
         Ok(())
     }
 
-    fn check_classic(&self) -> Verdict {
+    /// Checks that a member with the new protocol may join. Consumers try again after
+    /// `CoordinatorLoadInProgress`, and so take over when the last of the others has left.
+    pub(crate) fn check_consumer(&self) -> Verdict {
         require!(
-            self.consumers.is_none() || self.phase == Phase::Empty,
+            self.members.is_empty() || self.protocol_type == "consumer",
+            GroupIdNotFound,
+            "the group's members are no consumers: choose another group.id"
+        );
+        require!(
+            self.members.is_empty(),
+            CoordinatorLoadInProgress,
+            "this consumer waits until the group's members with group.protocol=classic have left"
+        );
+        Ok(())
+    }
+
+    /// The same for a member with the classic protocol.
+    fn check_classic(&self, protocol_type: &str) -> Verdict {
+        let is_free = self.consumers.is_none() || self.phase == Phase::Empty;
+        require!(
+            is_free || protocol_type == "consumer",
             InconsistentGroupProtocol,
-            "the group has members with group.protocol=consumer: stop all of them first"
+            "the group's members are consumers: choose another group.id"
+        );
+        require!(
+            is_free,
+            CoordinatorLoadInProgress,
+            "this consumer waits until the group's members with group.protocol=consumer have left"
         );
         Ok(())
     }
 
     /// Checks whether a new member with this offer would be taken.
     pub(crate) fn check_newcomer(&self, protocol_type: &str, offer: &Offer) -> Verdict {
-        self.check_classic()?;
+        self.check_classic(protocol_type)?;
         self.check_offer("", protocol_type, offer, GROUP_BYTES_MAX)
     }
 
