@@ -27,7 +27,8 @@ pub trait Topics: Send + Sync {
         count: usize,
     ) -> Reading<'_, i64>;
 
-    fn read(&self, owner: Owner, id: SequenceId, from: i64) -> Reading<'_, Messages>;
+    /// The first page of `offsets`, which may reach beyond the partition's end.
+    fn read(&self, owner: Owner, id: SequenceId, offsets: Range<i64>) -> Reading<'_, Messages>;
 
     /// Waits until the offset `at` can be read.
     fn wait(&self, id: SequenceId, at: i64) -> Reading<'_, ()>;

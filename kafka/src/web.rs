@@ -115,11 +115,12 @@ impl Topics for Served {
         })
     }
 
-    fn read(&self, owner: Owner, id: PartitionId, from: i64) -> Reading<'_, Messages> {
+    fn read(&self, owner: Owner, id: PartitionId, offsets: Range<i64>) -> Reading<'_, Messages> {
         Box::pin(async move {
             self.gateway.recent.note_reader(self.gateway.progress.applied());
-            let end = self.end(id, from)?;
-            let (Array(json), next) = self.walk(owner, id, from..end, Array::default()).await?;
+            let end = self.end(id, offsets.start)?;
+            let offsets = offsets.start..offsets.end.min(end);
+            let (Array(json), next) = self.walk(owner, id, offsets, Array::default()).await?;
             let json = (!json.is_empty()).then(|| json + "]");
             Ok(Messages { json, next, is_up_to_date: next >= end })
         })

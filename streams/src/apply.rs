@@ -3,21 +3,22 @@
 //! Keeps:  outcomes depend on the log alone. No entry makes it fail, whoever has written it.
 
 use loglog_gateway::blocks::Sequences;
-use loglog_gateway::rows::{Rows, Schema, Writable};
-use redb::WriteTransaction;
+use loglog_gateway::rows::{Checked, Rows, Schema, Writable};
+use redb::{ReadableTable, WriteTransaction};
 
 use crate::chunks::{Chunk, Head, Switched, piece_id, stream_id};
-use crate::command::{Action, Append, Command, Create, Progress, RequestKey};
+use crate::command::{Action, Append, Command, Create, RequestKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
-use crate::rules::{Outcome, Rejection, Stream};
+use crate::producers::{PRODUCERS, ProducerRows, Producers};
+use crate::rules::{Authorship, Outcome, Rejection, Stream};
 
 /// A request, and the offset of one of its pieces.
 type PieceKey = (RequestKey, u64);
 
-/// Epoch and sequence, by stream and producer.
-pub(crate) const PRODUCERS: Schema<(u64, String), (u64, u64)> = Schema::new("producers");
+/// How many forks of a stream a subject has made and not deleted, by the stream's id.
+pub(crate) const FORKERS: Schema<(u64, String), u64> = Schema::new("forkers");
 /// The lengths of the pieces of unfinished requests.
 pub(crate) const PIECES: Schema<PieceKey, u64> = Schema::new("pieces");
 /// When to look at a stream that may have expired, and its id.
@@ -25,14 +26,15 @@ pub(crate) const DEADLINES: Schema<(u64, u64), ()> = Schema::new("deadlines");
 /// Removed streams that still have rows.
 pub(crate) const GARBAGE: Schema<u64, ()> = Schema::new("garbage");
 
-/// The pieces of a request are dropped after this time, since its gateway may have died.
+/// The pieces of a request are dropped after this time, if no gateway has [done it](crate::uploads).
 const PIECES_KEPT_MS: u64 = 24 * 3_600_000;
 /// Rows that one step of cleaning up takes, so that appends wait little for it.
 const STEP_ROWS: usize = 256;
 
 pub(crate) struct Machine<'a> {
     pages: Pages<Writable<'a>>,
-    producers: Rows<Writable<'a>, (u64, String), (u64, u64)>,
+    producers: Producers<Writable<'a>>,
+    forkers: Rows<Writable<'a>, (u64, String), u64>,
     pieces: Rows<Writable<'a>, PieceKey, u64>,
     deadlines: Rows<Writable<'a>, (u64, u64), ()>,
     garbage: Rows<Writable<'a>, u64, ()>,
@@ -76,6 +78,16 @@ enum NotDone {
     Store(#[from] StoreError),
 }
 
+/// Whether `command` is refused the path of a `deleted` stream that stays for its forks. The
+/// protocol wants that, but from version 4 on a caller with a name is held up only by its own forks.
+pub(crate) fn is_path_reserved<T: ReadableTable<&'static [u8], Checked>>(
+    forkers: &Rows<T, (u64, String), u64>,
+    deleted: &Stream,
+    command: &Command,
+) -> Result<bool, StoreError> {
+    command.subject().map_or(Ok(true), |it| Ok(forkers.get(&(deleted.id, it.key()))?.is_some()))
+}
+
 impl<'a> Machine<'a> {
     pub(crate) fn open(transaction: &'a WriteTransaction) -> Result<Self, StoreError> {
         Ok(Self {
@@ -86,6 +98,7 @@ impl<'a> Machine<'a> {
                 chunks: CHUNKS.write(transaction)?,
             },
             producers: PRODUCERS.write(transaction)?,
+            forkers: FORKERS.write(transaction)?,
             pieces: PIECES.write(transaction)?,
             deadlines: DEADLINES.write(transaction)?,
             garbage: GARBAGE.write(transaction)?,
@@ -98,7 +111,7 @@ impl<'a> Machine<'a> {
     pub(crate) const fn growth(&self) -> i64 {
         let Pages { paths, streams, data, chunks } = &self.pages;
         let of_pages = paths.growth() + streams.growth() + data.growth() + chunks.growth();
-        let of_requests = self.producers.growth() + self.pieces.growth();
+        let of_requests = self.producers.growth() + self.forkers.growth() + self.pieces.growth();
         of_pages + of_requests + self.deadlines.growth() + self.garbage.growth()
     }
 
@@ -205,10 +218,13 @@ impl<'a> Machine<'a> {
                 Outcome::Done
             }
             (Action::Create(create), None) => Outcome::Created(self.create(located, create, body)?),
-            (Action::Create(_), Some(stream)) if stream.is_deleted => {
-                Outcome::Refused(Rejection::HasForks)
+            (Action::Create(create), Some(stream)) if stream.is_deleted => {
+                match is_path_reserved(&self.forkers, &stream, command)? {
+                    true => Outcome::Refused(Rejection::HasForks),
+                    false => Outcome::Created(self.create(located, create, body)?),
+                }
             }
-            (Action::Create(create), Some(stream)) if stream.matches(create) => {
+            (Action::Create(create), Some(stream)) if stream.matches((create, command)) => {
                 Outcome::Exists(stream)
             }
             (Action::Create(_), Some(_)) => Outcome::Refused(Rejection::OtherConfig),
@@ -258,10 +274,11 @@ impl<'a> Machine<'a> {
             is_deleted: false,
             expires_ms: None,
             last_order: None,
+            authorship: Authorship { has_senders: command.names_sender(), forker: None },
         };
         if let Some(fork) = &mut stream.config.fork {
             let mut source = self.find(&fork.source, command.now_ms)?.ok_or(Rejection::Missing)?;
-            source.admits_fork(create)?;
+            source.admits_fork((create, command))?;
             let offset = *fork.position.get_or_insert((source.family, source.tail));
             let position = source.position(offset).ok_or(Rejection::Position)?;
             let base = match self.steps {
@@ -276,6 +293,8 @@ impl<'a> Machine<'a> {
             stream.config.lifetime = create.lifetime.or(source.config.lifetime);
             source.forks += 1;
             self.save(&source)?;
+            stream.authorship.forker = command.subject().cloned();
+            self.count_fork(&stream, 1)?;
         }
         self.extend(&mut stream, command.now_ms, body)?;
         self.pages.paths.insert(&stream.path, &id)?;
@@ -292,15 +311,16 @@ impl<'a> Machine<'a> {
         command: &Command,
         body: &mut Vec<Piece>,
     ) -> Result<Outcome, NotDone> {
-        let key = append.producer.as_ref().map(|producer| (stream.id, producer.id.clone()));
-        let known = key.as_ref().map(|key| self.producers.get(key)).transpose()?.flatten();
-        let known = known.map(|(epoch, sequence)| Progress { epoch, sequence });
-        if !stream.admits((append, command.expected.as_deref()), !body.is_empty(), known)? {
-            return Ok(Outcome::Repeated(stream, known));
+        let find = |it| ProducerRows::find(&self.producers, stream.id, it, command.subject());
+        let rows = append.producer.as_ref().map(find).transpose()?;
+        let known = rows.as_ref().and_then(|it| it.known);
+        let is_new = stream.admits((append, command), !body.is_empty(), known)?;
+        let progress = if is_new { append.producer.as_ref().map(|it| it.progress) } else { known };
+        if let Some((rows, progress)) = rows.zip(progress) {
+            rows.save(&mut self.producers, progress)?;
         }
-        let progress = append.producer.as_ref().map(|producer| producer.progress);
-        if let Some((key, progress)) = key.zip(progress) {
-            self.producers.insert(&key, &(progress.epoch, progress.sequence))?;
+        if !is_new {
+            return Ok(Outcome::Repeated(stream, progress));
         }
         stream.last_order = append.order.clone().or(stream.last_order);
         stream.config.is_closed = append.closes;
@@ -341,12 +361,27 @@ impl<'a> Machine<'a> {
         self.pages.streams.insert(&stream.id, stream)
     }
 
-    /// A stream with forks stays until the last of them is gone.
+    /// Adds `change` to the forks that the maker of `fork` has of its source.
+    fn count_fork(&mut self, fork: &Stream, change: i64) -> Result<(), StoreError> {
+        let Some((source, forker)) = fork.parent.zip(fork.authorship.forker.as_ref()) else {
+            return Ok(());
+        };
+        let key = (source, forker.key());
+        match self.forkers.get(&key)?.unwrap_or_default().saturating_add_signed(change) {
+            0 => self.forkers.remove(&key),
+            count => self.forkers.insert(&key, &count),
+        }
+    }
+
+    /// A stream with forks stays until the last of them is gone. Another may take its path before.
     fn delete(&mut self, mut stream: Stream) -> Result<(), StoreError> {
         stream.is_deleted = true;
         self.changed.push(stream.id);
+        self.count_fork(&stream, -1)?;
         while stream.is_deleted && stream.forks == 0 {
-            self.pages.paths.remove(&stream.path)?;
+            if self.pages.paths.get(&stream.path)? == Some(stream.id) {
+                self.pages.paths.remove(&stream.path)?;
+            }
             self.pages.streams.remove(&stream.id)?;
             self.garbage.insert(&stream.id, &())?;
             self.steps.iter_mut().for_each(|it| it.push(Step::Delete { stream: stream.id }));

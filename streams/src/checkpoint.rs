@@ -11,7 +11,7 @@ use loglog_gateway::cleaner::{STREAMS, Setback};
 use crate::error::{GatewayError, StoreError};
 use crate::gateway::{Gateway, blocking};
 use crate::store::{Draft, Store};
-use crate::tables::{TABLES, has_data};
+use crate::tables::{Layout, TABLES, has_data};
 
 pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback> {
     let position = gateway.position.lock().await;
@@ -21,7 +21,8 @@ pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback>
     checkpoint::write(&gateway.log, STREAMS, at, async |mut cutter| {
         let cut = move |store: &Store| {
             store.watched(|| {
-                for (kind, table) in (0..).zip(TABLES).filter(|(_, it)| !has_data(it.name)) {
+                let tables = Layout::of(&snapshot)?.tables();
+                for (kind, table) in (0..).zip(tables).filter(|(_, it)| !has_data(it.name)) {
                     let table = table.read(&snapshot)?;
                     for row in table.starting_at(&Vec::new())? {
                         let (key, value) = row?;

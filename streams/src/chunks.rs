@@ -27,11 +27,14 @@ pub(crate) struct Head {
     pub(crate) takes_unmarked: bool,
     /// The entries of forks, each with the oldest offset that it or a later one has read.
     reads: Vec<(u64, u64)>,
+    /// Whether the log has switched to version 4. With this field, 0.2.0 refuses a checkpoint.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_subjects: bool,
 }
 
 impl Head {
     pub(crate) const fn new(takes_unmarked: bool) -> Self {
-        Self { takes_unmarked, reads: Vec::new() }
+        Self { takes_unmarked, reads: Vec::new(), has_subjects: false }
     }
 
     /// The fork at `at` has read the log from offset `oldest` on.

@@ -8,6 +8,10 @@ use serde::{Deserialize, Serialize};
 const MAGIC: &[u8] = b"LLs1";
 /// Version 2 is written only for a command with a condition, since released gateways skip it.
 const MAGIC_2: &[u8] = b"LLs2";
+/// Version 3 is written only for a command with an author, and only from the store's version 4 on.
+const MAGIC_3: &[u8] = b"LLs3";
+/// The longest subject, which is that of the longest token.
+pub(crate) const SUBJECT_BYTES_MAX: usize = 8 << 10;
 /// The most versions in a condition.
 pub(crate) const EXPECTED_MAX: usize = 16;
 /// The most data in one entry, since a reader holds that much.
@@ -30,6 +34,32 @@ pub(crate) struct Command {
     /// An append or a deletion needs the stream to have one of these versions.
     #[serde(skip)]
     pub(crate) expected: Option<Vec<Expected>>,
+    #[serde(skip)]
+    pub(crate) author: Option<Author>,
+}
+
+/// Who has sent a command whose outcome depends on that.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Author {
+    pub(crate) subject: Subject,
+    /// Whether the command is for a stream with senders, so that its messages name theirs.
+    pub(crate) names_sender: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Subject {
+    /// The name of a listed client, or the issuer of a signed token.
+    pub(crate) client: String,
+    /// The `sub` of a signed token.
+    pub(crate) user: Option<String>,
+}
+
+impl Subject {
+    /// How it stands in the key of a row.
+    pub(crate) fn key(&self) -> String {
+        let Self { client, user } = self;
+        user.as_ref().map_or_else(|| client.clone(), |user| format!("{client}\n{user}"))
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -45,7 +75,7 @@ pub(crate) enum Action {
     Tick,
 }
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Expected {
     Tag {
         id: u64,
@@ -103,6 +133,14 @@ pub(crate) struct Progress {
 }
 
 impl Command {
+    pub(crate) fn subject(&self) -> Option<&Subject> {
+        self.author.as_ref().map(|it| &it.subject)
+    }
+
+    pub(crate) fn names_sender(&self) -> bool {
+        self.author.as_ref().is_some_and(|it| it.names_sender)
+    }
+
     /// The store's work for this command, counted in bytes of data that take as long.
     pub(crate) const fn work_bytes(&self) -> u64 {
         let action = match self.action {
@@ -120,14 +158,12 @@ impl Command {
     }
 
     pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
-        let mut payload = if self.expected.is_some() { MAGIC_2 } else { MAGIC }.to_vec();
-        let written = match &self.expected {
-            Some(expected) => rmp_serde::encode::write(&mut payload, &(self, expected)),
-            None => rmp_serde::encode::write(&mut payload, self),
+        let (magic, encoded) = match (&self.expected, &self.author) {
+            (None, None) => (MAGIC, rmp_serde::to_vec(self)),
+            (Some(expected), None) => (MAGIC_2, rmp_serde::to_vec(&(self, expected))),
+            (expected, Some(author)) => (MAGIC_3, rmp_serde::to_vec(&(self, (expected, author)))),
         };
-        written.expect("a vector takes every command");
-        payload.extend_from_slice(data);
-        payload.into()
+        [magic, &encoded.expect("a vector takes every command"), data].concat().into()
     }
 
     /// The command and its data. `None` for the entries of other programs, and for larger ones than
@@ -141,12 +177,18 @@ impl Command {
             MAGIC => Self::deserialize(&mut decoder).ok()?,
             MAGIC_2 => {
                 let (command, expected) = <(Self, Vec<_>)>::deserialize(&mut decoder).ok()?;
-                (expected.len() <= EXPECTED_MAX)
-                    .then_some(Self { expected: Some(expected), ..command })?
+                Self { expected: Some(expected), ..command }
+            }
+            MAGIC_3 => {
+                let (command, (expected, author)) =
+                    <(Self, (_, Author))>::deserialize(&mut decoder).ok()?;
+                Self { expected, author: Some(author), ..command }
             }
             _ => return None,
         };
-        let fits = command.texts().all(|text| text.len() <= TEXT_BYTES_MAX);
+        let fits = command.texts().all(|text| text.len() <= TEXT_BYTES_MAX)
+            && command.expected.as_ref().is_none_or(|it| it.len() <= EXPECTED_MAX)
+            && command.subject().is_none_or(|it| it.key().len() <= SUBJECT_BYTES_MAX);
         (fits && rest.len() <= DATA_BYTES_MAX).then_some((command, rest))
     }
 
@@ -192,17 +234,14 @@ pub(crate) fn media_type(content_type: &str) -> String {
 mod tests {
     use super::*;
 
+    fn command(path: &str, action: Action) -> Command {
+        Command { request: (1, 2), now_ms: 3, ..crate::gateway::command(path, action) }
+    }
+
     #[test]
     fn golden_bytes() {
         let action = Action::Append(Append { content_type: "a/b".into(), ..Append::default() });
-        let command = Command {
-            request: (1, 2),
-            now_ms: 3,
-            path: "/s".into(),
-            pieces: 0,
-            action,
-            expected: None,
-        };
+        let command = command("/s", action);
         let bytes = b"LLs1\x95\x92\x01\x02\x03\xa2/s\x00\x81\xa6Append\x94\xa3a/b\xc0\xc0\xc2hi";
         assert_eq!(command.encode(b"hi"), bytes[..]);
         assert_eq!(Command::decode(bytes).unwrap().1, b"hi");
@@ -213,10 +252,21 @@ mod tests {
     fn a_condition_makes_version_2() {
         let tag = Expected::Tag { id: 4, tail: 5, is_closed: true };
         let (action, expected) = (Action::Delete, Some(vec![tag, Expected::Tail((6, 7))]));
-        let command =
-            Command { request: (1, 2), now_ms: 3, path: "/s".into(), pieces: 0, action, expected };
+        let command = Command { expected, ..command("/s", action) };
         let bytes = b"LLs2\x92\x95\x92\x01\x02\x03\xa2/s\x00\xa6Delete\
             \x92\x81\xa3Tag\x93\x04\x05\xc3\x81\xa4Tail\x92\x06\x07";
+        assert_eq!(command.encode(b""), bytes[..]);
+        assert_eq!(Command::decode(bytes).unwrap().0.encode(b""), bytes[..]);
+        assert!((0..bytes.len()).all(|length| Command::decode(&bytes[..length]).is_none()));
+    }
+
+    #[test]
+    fn an_author_makes_version_3() {
+        let subject = Subject { client: "app".into(), user: Some("u".into()) };
+        let author = Some(Author { subject, names_sender: true });
+        let command = Command { author, ..command("/s", Action::Delete) };
+        let bytes = b"LLs3\x92\x95\x92\x01\x02\x03\xa2/s\x00\xa6Delete\
+            \x92\xc0\x92\x92\xa3app\xa1u\xc3";
         assert_eq!(command.encode(b""), bytes[..]);
         assert_eq!(Command::decode(bytes).unwrap().0.encode(b""), bytes[..]);
         assert!((0..bytes.len()).all(|length| Command::decode(&bytes[..length]).is_none()));
@@ -226,10 +276,7 @@ mod tests {
     #[test]
     fn only_what_a_gateway_may_write_is_a_command() {
         let is_command = |path: &str, action, data_bytes| {
-            let path = path.to_owned();
-            let command =
-                Command { request: (1, 2), now_ms: 3, path, pieces: 0, action, expected: None };
-            Command::decode(&command.encode(&vec![0; data_bytes])).is_some()
+            Command::decode(&command(path, action).encode(&vec![0; data_bytes])).is_some()
         };
         for (extra, expected) in [(0, true), (1, false)] {
             let text = "x".repeat(TEXT_BYTES_MAX + extra);

@@ -41,7 +41,14 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
     let gateway = prepare(gateway, question).await?;
     let found = match question.path.as_str() {
         "/streams" => list::page(&gateway, question).await?.0,
-        "/stream" => describe(&find(&gateway, question)?),
+        "/stream" => {
+            let (stream, lost) = (find(&gateway, question)?, gateway.lost_stream());
+            let permissions = &question.caller.permissions;
+            gateway
+                .store
+                .read(|it| describe(it, &stream, permissions, lost))
+                .map_err(Failure::from)?
+        }
         "/messages" => messages(&gateway, question).await?,
         _ => return Err(Refused::not_found("there are /streams, /stream and /messages")),
     };

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hyper::StatusCode;
-use loglog_client::{Client, Entry, Error, Offset, Trouble};
+use loglog_client::{AppendError, Client, Entry, Error, Offset, Trouble};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
@@ -28,9 +28,11 @@ use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, Fetcher, ForkBase};
 use crate::notices::{tell, tell_deletion};
 use crate::old_gateways::{OldGateways, Unmarked};
+use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
+use crate::uploads::Uploads;
 use crate::{upgrade, upkeep};
 
 /// A gateway that was killed applies the entries of this time again.
@@ -43,6 +45,8 @@ const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct Gateway {
     /// A service's client.
     pub(crate) log: Client,
+    /// Whether its callers need not say who they are.
+    pub(crate) admits_all: bool,
     appender: Appender,
     pub(crate) store: Arc<Store>,
     pub(crate) cleaner: Cleaner,
@@ -57,11 +61,14 @@ pub(crate) struct Gateway {
     outcomes: Outcomes<RequestKey, Outcome>,
     /// By the id of their stream.
     pub(crate) readers: WaitLists,
+    pub(crate) uploads: Arc<Uploads>,
     /// Streams whose time to live is being renewed.
     touched: Mutex<HashSet<u64>>,
     is_stopping: AtomicBool,
     has_history: AtomicBool,
     old_gateways: Mutex<OldGateways>,
+    /// One for each gateway of 0.2.0 that runs at level 5.
+    pub(crate) outdated: Mutex<Vec<Trouble>>,
     /// Whether the log has switched, or is known not to for now. No write is taken before.
     pub(crate) is_settled: watch::Sender<bool>,
     pub(crate) switch_trouble: Mutex<Option<String>>,
@@ -89,6 +96,7 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
         pieces: 0,
         action,
         expected: None,
+        author: None,
     }
 }
 
@@ -106,7 +114,7 @@ impl Gateway {
         log: &Client,
         store: Arc<Store>,
         applied: Offset,
-        cleaner_unit: Option<u64>,
+        options: &Options,
     ) -> Result<Arc<Self>, StoreError> {
         let (state, service) = (store.state()?, log.as_service());
         let progress = Progress::new(service.clone(), applied);
@@ -116,11 +124,12 @@ impl Gateway {
                 service.clone(),
                 Arc::clone(&progress),
                 is_sound,
-                cleaner_unit,
+                options.cleaner_unit,
             ),
             appender: Appender::new(log.clone(), Arc::clone(&progress.own)),
             progress,
             log: service,
+            admits_all: options.access.is_none() && options.serve_tls.is_none(),
             store,
             fetcher: Fetcher::default(),
             position: state.end().into(),
@@ -128,10 +137,12 @@ impl Gateway {
             saved: watch::Sender::new(applied),
             outcomes: Outcomes::default(),
             readers: WaitLists::default(),
+            uploads: Arc::default(),
             touched: Mutex::default(),
             is_stopping: AtomicBool::new(false),
             has_history: AtomicBool::new(state.last.is_some()),
             old_gateways: Mutex::default(),
+            outdated: Mutex::default(),
             is_settled: watch::Sender::new(false),
             switch_trouble: Mutex::default(),
             cursor_trouble: Mutex::default(),
@@ -167,13 +178,22 @@ impl Gateway {
             switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
             old.map(|why| Trouble::warning("old_gateway_writes", "streams", why, "")),
         ];
-        own.into_iter().flatten().chain(self.cleaner.troubles()).collect()
+        let outdated = self.outdated.lock().clone();
+        own.into_iter().flatten().chain(outdated).chain(self.cleaner.troubles()).collect()
     }
 
+    /// The id of a stream that needs bytes before the log's start.
+    pub(crate) fn lost_stream(&self) -> Option<u64> {
+        self.cleaner.report().lost.filter(|_| !self.log.has_archive()).map(|it| it.topic)
+    }
+
+    /// Everybody may read health, so it names the stream only if everybody may read that, too.
     fn loss(&self) -> Option<Trouble> {
-        let id = self.cleaner.report().lost.filter(|_| !self.log.has_archive())?;
-        let path = self.store.read(|view| view.stream(id.topic)).ok()??.path;
-        let problem = format!("{path} has lost data to a trim while its hold was released");
+        let id = self.lost_stream()?;
+        let path = self.store.read(|view| view.stream(id)).ok()??.path;
+        let which =
+            if self.admits_all { &path } else { "a stream, which `loglog streams list` marks," };
+        let problem = format!("{which} has lost data to a trim while its hold was released");
         let cure = "delete it, or name the log's archive in --endpoints";
         Some(Trouble::error("stream_data_lost", "streams", problem, cure))
     }
@@ -234,8 +254,11 @@ impl Gateway {
             self.cleaner.note(&entry);
             if let Some((command, data)) = Command::decode(&entry.payload) {
                 self.has_history.store(true, SeqCst);
-                if !entry.is_service() && command.expected.is_none() {
+                if !entry.is_service() && command.expected.is_none() && command.author.is_none() {
                     self.note_unmarked(entry.offset, command.now_ms);
+                }
+                if matches!(command.action, Action::Piece) {
+                    self.uploads.note_piece(command.request);
                 }
                 if data.len() > INLINE_BYTES_MAX {
                     let within = PREFIX + entry.payload.len() - data.len();
@@ -364,6 +387,11 @@ impl Gateway {
         Ok((outcome.ok_or_else(|| Failure::new(StatusCode::GATEWAY_TIMEOUT, late))?, at))
     }
 
+    /// Appends a command whose outcome is not needed.
+    pub(crate) async fn append_unawaited(&self, command: &Command) -> Result<(), AppendError> {
+        self.appender.append(command.encode(&[]), self.store.is_switched()).await.map(drop)
+    }
+
     /// Submits a client's command, which counts for the client's address until it is carried out.
     pub(crate) async fn submit_for(
         self: &Arc<Self>,
@@ -387,8 +415,11 @@ impl Gateway {
         }
         let (gateway, command) =
             (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
+        // The command goes on if its client hangs up, and its pieces are freed only after it.
+        let is_long = command.pieces > 0 || matches!(command.action, Action::Piece);
+        let upload = is_long.then(|| self.uploads.open(command.request));
         let submitted = tokio::spawn(async move {
-            let _credit = credit;
+            let _held = (credit, upload);
             let submitted = gateway.submit(&command, &data).await;
             if let Some(caller) = deleter {
                 note_deletion(&command.path, &caller, &submitted);

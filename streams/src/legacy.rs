@@ -3,9 +3,10 @@
 use loglog_gateway::rows::{Field, Schema};
 use redb::{Key, ReadTransaction, ReadableTable as _, TableDefinition, Value, WriteTransaction};
 
-use crate::apply::{DEADLINES, GARBAGE, PIECES, PRODUCERS};
+use crate::apply::{DEADLINES, GARBAGE, PIECES};
 use crate::error::StoreError;
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
+use crate::producers::PRODUCERS;
 use crate::store::State;
 
 const LAST_ENTRY: TableDefinition<(), (u64, u64, u32)> = TableDefinition::new("last entry");

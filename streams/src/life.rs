@@ -16,7 +16,7 @@ use crate::gateway::{Gateway, blocking};
 use crate::notices::tell;
 use crate::options::Options;
 use crate::store::{Draft, Store};
-use crate::{checkpoint, upgrade, upkeep};
+use crate::{checkpoint, subjects, upgrade, upkeep, uploads};
 
 const KEPT: &str = "streams-before-switch.redb";
 
@@ -195,7 +195,7 @@ impl Runner<'_> {
         if *self.is_stopping.borrow() {
             return std::future::pending().await;
         }
-        let gateway = Gateway::new(&self.log, store, applied, self.options.cleaner_unit)?;
+        let gateway = Gateway::new(&self.log, store, applied, &self.options)?;
         self.current.send_replace(Some(Arc::clone(&gateway)));
         // In tasks of their own, so that no flood of connections delays them.
         let (follower, keeper) = (Arc::clone(&gateway), Arc::clone(&gateway));
@@ -209,8 +209,13 @@ impl Runner<'_> {
         let cleaning = Arc::clone(&gateway);
         tasks.spawn(async move {
             upgrade::run(&cleaning, tell).await;
-            match cleaner::run(cleaning, tell).await {}
+            tokio::select! {
+                never = cleaner::run(Arc::clone(&cleaning), tell) => match never {},
+                never = Box::pin(subjects::run(&cleaning)) => match never {},
+            }
         });
+        let freeing = uploads::run(Arc::clone(&gateway));
+        tasks.spawn(async { match freeing.await {} });
         tokio::select! {
             Some(ended) = tasks.join_next() => {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))

@@ -1,4 +1,4 @@
-//! Lists the streams that a caller may read. A page looks at no other stream's row.
+//! Lists the streams that a caller may read. A page looks only at their rows and their sources'.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -18,13 +18,33 @@ use crate::rules::Stream;
 /// The most streams on a page.
 const LISTED_MAX: usize = 1000;
 
-/// Its name is escaped as in its URL.
-pub(crate) fn describe(stream: &Stream) -> Value {
-    json!({
+/// Names are escaped as in URLs. `lost` is the id of a stream that has lost data.
+pub(crate) fn describe(
+    view: &View,
+    stream: &Stream,
+    permissions: &Permissions,
+    lost: Option<u64>,
+) -> Result<Value, StoreError> {
+    let may_read = |path: &&String| permissions.has(Right::Read, Kind::Stream, &paths::name(path));
+    let source = stream.config.fork.as_ref().map(|it| &it.source).filter(may_read);
+    Ok(json!({
         "name": stream.path.strip_prefix(ROOT), "content_type": stream.config.content_type,
         "bytes": stream.tail, "is_closed": stream.config.is_closed, "forks": stream.forks,
-        "expires_unix_ms": stream.expires_ms,
-    })
+        "expires_unix_ms": stream.expires_ms, "has_senders": stream.authorship.has_senders,
+        "forked_from": source.and_then(|it| it.strip_prefix(ROOT)), "inherited_bytes": stream.base,
+        "held_bytes": held_bytes(view, stream)?, "has_lost_data": lost == Some(stream.id),
+    }))
+}
+
+/// The bytes of deleted streams that stay for this fork, and perhaps for others.
+fn held_bytes(view: &View, fork: &Stream) -> Result<u64, StoreError> {
+    let (mut parent, mut bytes) = (fork.parent, 0);
+    while let Some(id) = parent
+        && let Some(deleted) = view.stream(id)?.filter(|it| it.is_deleted)
+    {
+        (parent, bytes) = (deleted.parent, bytes + deleted.tail - deleted.base);
+    }
+    Ok(bytes)
 }
 
 /// A page, and the query for the next one if there is more.
@@ -40,19 +60,21 @@ pub(crate) async fn page(
     let permissions = question.caller.permissions.clone();
     // The work holds the permit, also if its client hangs up.
     let permit = gateway.fetcher.reads.take(question.caller.owner, 1).await;
-    let listing = move |view: &View| {
+    let lost = gateway.lost_stream();
+    let listing = move |view: &View| -> Result<Vec<_>, StoreError> {
         let _permit = permit;
-        first(view, &permissions, wanted, limit + 1)
+        let found = first(view, &permissions, wanted, limit + 1)?;
+        found.iter().map(|it| describe(view, it, &permissions, lost)).collect()
     };
     let mut found = gateway.with_store(|it| it.read(listing)).await.map_err(Failure::from)?;
     let has_more = found.len() > limit;
     found.truncate(limit);
-    let last = found.last().filter(|_| has_more).and_then(|it| it.path.strip_prefix(ROOT));
+    let last = found.last().filter(|_| has_more).and_then(|it| it["name"].as_str());
     let next = last.map(|name| {
         let pairs = [("prefix", &*prefix), ("limit", &limit.to_string()), ("after", name)];
         form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
     });
-    Ok((found.iter().map(describe).collect(), next))
+    Ok((found.into(), next))
 }
 
 /// The paths that equal `path`, or begin with it.

@@ -5,11 +5,15 @@ use hyper::http::request::Parts;
 use crate::headers;
 use crate::reply::Failure;
 
+/// Where a read with `last` begins, unless no message lies before that.
+pub(crate) const PREVIOUS_HEADER: &str = "stream-previous-offset";
 /// The most messages that `last` counts back.
 const LAST_MAX: usize = 10_000;
 
 pub(crate) struct Query<'a> {
     pub(crate) start: Start,
+    /// Both halves of the offset from which [`Start::Last`] counts back, and at which the read ends.
+    pub(crate) before: Option<(u64, u64)>,
     pub(crate) live: Option<Live>,
     pub(crate) cursor: Option<u64>,
     /// The tags of the answers that the client has. `None` if no cache may keep this answer.
@@ -63,12 +67,19 @@ impl<'a> Query<'a> {
             (Some("now"), _) => Start::Now,
             (Some(offset), _) => Start::At(headers::parse_offset(offset)?),
         };
+        let before = parameter("before")?.as_deref().map(headers::parse_offset).transpose()?;
+        if before.is_some() && (live.is_some() || !matches!(start, Start::Last(_))) {
+            return Err(Failure::bad(
+                "send before with last=1 or more, and without offset and live",
+            ));
+        }
         let cached = match start {
             Start::Now => None,
             _ => Some(headers::text(&head.headers, "if-none-match")?.unwrap_or_default()),
         };
         Ok(Self {
             start,
+            before,
             live,
             cursor: parameter("cursor")?.and_then(|it| it.parse().ok()),
             cached,

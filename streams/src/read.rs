@@ -16,10 +16,10 @@ use crate::connections::Direction;
 use crate::gateway::{Gateway, command, now_ms};
 use crate::live::{self, Control, next_cursor};
 use crate::pages::PAGE_BYTES;
-use crate::query::{Live, Query, Start};
+use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Rejection, Stream};
-use crate::{paths, version};
+use crate::{paths, senders, version};
 
 /// About the most that one response has, since clients hold it in memory.
 const RESPONSE_BYTES: u64 = 16 << 20;
@@ -37,6 +37,7 @@ pub(crate) async fn head(
     let reply = Reply::new(StatusCode::OK)
         .ending_at(stream.offset(stream.tail), config.is_closed)
         .with("etag", version::tag(&stream, 0, stream.tail))
+        .with_some(senders::HEADER, stream.authorship.has_senders.then_some(true))
         .with("content-type", &config.content_type);
     Ok(match config.lifetime {
         Some(Lifetime::Idle(seconds)) => reply.with("stream-ttl", seconds),
@@ -56,35 +57,47 @@ pub(crate) async fn get(
     head: &Parts,
     permit: Permit,
 ) -> Result<Reply, Failure> {
-    let Query { start, live, cursor, cached } = Query::of(head)?;
+    let Query { start, before, live, cursor, cached } = Query::of(head)?;
     gateway.catch_up().await?;
     let stream = find(gateway, head.uri.path(), &permit).await?;
-    let at = match start {
-        Start::Beginning => 0,
-        Start::At(offset) => stream.position(offset).ok_or(Rejection::Recreated)?,
-        Start::Last(_) | Start::Now => stream.tail,
+    let at = match (start, before) {
+        (Start::Beginning, _) => 0,
+        (Start::At(offset), _) | (_, Some(offset)) => {
+            stream.position(offset).ok_or(Rejection::Recreated)?
+        }
+        (Start::Last(_) | Start::Now, None) => stream.tail,
     };
     if !gateway.is_boundary(permit.connection.owner(), &stream, at).await? {
         return Err(Rejection::Position.into());
     }
     let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, held: 0, permit };
     reader.touch().await;
+    let mut previous = None;
     if let Start::Last(count) = start {
         reader.go_back(count).await?;
+        if before.is_some() && reader.at == at {
+            // A line that is longer than a response comes in parts, or no page would get past it.
+            reader.at = at.saturating_sub(RESPONSE_BYTES);
+        }
+        previous = (reader.at > 0).then(|| reader.stream.offset(reader.at));
     }
-    match live {
-        None => reader.respond(cached).await,
-        Some(Live::Events) => reader.events(cursor).await,
+    let has_senders = reader.stream.authorship.has_senders;
+    let reply = match live {
+        None => reader.respond(cached, before.and(Some(at))).await?,
+        Some(Live::Events) => reader.events(cursor).await?,
         Some(Live::LongPoll) => {
             reader.wait().await?;
             reader.permit.check()?;
             let reply = match reader.at < reader.stream.tail {
-                true => reader.respond(cached).await?,
+                true => reader.respond(cached, None).await?,
                 false => reader.reply(StatusCode::NO_CONTENT, at),
             };
-            Ok(reply.with("stream-cursor", next_cursor(cursor)))
+            reply.with("stream-cursor", next_cursor(cursor))
         }
-    }
+    };
+    Ok(reply
+        .with_some(PREVIOUS_HEADER, previous)
+        .with_some(senders::HEADER, has_senders.then_some(true)))
 }
 
 /// The stream at `path`. Whether it has expired is decided in the log, for all gateways.
@@ -128,16 +141,17 @@ impl Reader {
         }
     }
 
-    /// Moves from the tail to the first of the last `count` lines, as far as one response reaches.
+    /// Moves back by `count` lines, as far as one response reaches.
     async fn go_back(&mut self, mut count: usize) -> Result<(), Failure> {
         if self.stream.format() == Format::Binary {
             return Err(Failure::bad("last counts JSON messages or lines of text: send an offset"));
         }
         // The last byte belongs to the last line, whether it ends that or not.
         let (mut end, mut step) = (self.at.saturating_sub(1), PAGE_BYTES / 32);
+        let began_at = self.at;
         while end > 0 {
             let from = end.saturating_sub(step);
-            if self.stream.tail - from > RESPONSE_BYTES {
+            if began_at - from > RESPONSE_BYTES {
                 return Ok(());
             }
             let page = self.page(from, end).await?;
@@ -218,9 +232,14 @@ impl Reader {
         reply.with_some("stream-up-to-date", is_at_tail.then_some(true))
     }
 
-    /// Sends what there is. `cached` has the client's ETags, unless the response may not be cached.
-    async fn respond(mut self, cached: Option<&str>) -> Result<Reply, Failure> {
-        let (from, mut end) = (self.at, self.stream.tail);
+    /// Sends what there is, or what lies `before` a position. `cached` has the client's ETags,
+    /// unless the response may not be cached.
+    async fn respond(
+        mut self,
+        cached: Option<&str>,
+        before: Option<u64>,
+    ) -> Result<Reply, Failure> {
+        let (from, mut end) = (self.at, before.unwrap_or(self.stream.tail));
         if end - from > RESPONSE_BYTES {
             end = from + RESPONSE_BYTES + self.page(from + RESPONSE_BYTES, end).await?.len() as u64;
         }

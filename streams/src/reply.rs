@@ -18,6 +18,7 @@ use crate::access::Permit;
 use crate::error::StoreError;
 use crate::fetch::FetchError;
 use crate::rules::Rejection;
+use crate::version;
 
 #[must_use]
 pub(crate) struct Reply(pub(crate) Response<UnsyncBoxBody<Bytes, io::Error>>);
@@ -48,11 +49,17 @@ impl Reply {
     }
 
     /// Lets a cache keep it. It becomes a 304 if `tag` is among those that the client has.
-    pub(crate) fn tagged(mut self, tag: &str, known: &str, permit: &Permit) -> Self {
-        if known.contains(tag) {
-            *self.0.status_mut() = StatusCode::NOT_MODIFIED;
-        }
-        self.with("etag", tag).with("cache-control", permit.cache_control())
+    pub(crate) fn tagged(self, tag: &str, known: &str, permit: &Permit) -> Self {
+        let reply = self.with("etag", tag).with("cache-control", permit.cache_control());
+        if version::names_tag(known, tag) { reply.unmodified() } else { reply }
+    }
+
+    pub(crate) fn unmodified(mut self) -> Self {
+        *self.0.status_mut() = StatusCode::NOT_MODIFIED;
+        *self.0.body_mut() = UnsyncBoxBody::default();
+        self.0.headers_mut().remove("content-length");
+        self.0.headers_mut().remove("content-type");
+        self
     }
 
     pub(crate) fn is_unmodified(&self) -> bool {
@@ -152,6 +159,7 @@ impl From<Rejection> for Failure {
             Rejection::PiecesLost => StatusCode::REQUEST_TIMEOUT,
             Rejection::HasForks
             | Rejection::OtherConfig
+            | Rejection::OtherSenders
             | Rejection::OtherType(_)
             | Rejection::Closed { .. }
             | Rejection::OutOfOrder(_)

@@ -26,7 +26,7 @@ use crate::connections::{Connection, Connections};
 use crate::gateway::Gateway;
 use crate::metrics::Metrics;
 use crate::reply::{Failure, Reply};
-use crate::{console, headers, list, paths, read, topics, write};
+use crate::{console, headers, list, paths, read, topics, version, write};
 
 /// How long a health check waits for the log.
 const READY_WAIT: Duration = Duration::from_secs(2);
@@ -137,6 +137,7 @@ impl Routes {
                 Ok(()) => self.route(head, body, certificate, connection).await,
                 Err(failure) => Err(failure),
             }
+            .and_then(|reply| version::judge_read(head, reply))
             .unwrap_or_else(Failure::reply)
             .with_some("access-control-allow-origin", origin)
             .with_some("access-control-expose-headers", origin.and(Some("*"))),

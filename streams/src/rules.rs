@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Append, Create, Expected, Format, Lifetime, Progress, media_type};
+use crate::command::{
+    Append, Command, Create, Expected, Format, Lifetime, Progress, Subject, media_type,
+};
 use crate::version;
 
 /// A read adds this fraction of the time to live, so that not every read needs an entry.
@@ -31,6 +33,23 @@ pub(crate) struct Stream {
     pub(crate) is_deleted: bool,
     pub(crate) expires_ms: Option<u64>,
     pub(crate) last_order: Option<String>,
+    /// It is left out where it is empty, so a store before version 4 has the rows of 0.2.0.
+    #[serde(default, skip_serializing_if = "Authorship::is_empty")]
+    pub(crate) authorship: Authorship,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Authorship {
+    /// Whether each message names its sender.
+    pub(crate) has_senders: bool,
+    /// Who has made this fork.
+    pub(crate) forker: Option<Subject>,
+}
+
+impl Authorship {
+    const fn is_empty(&self) -> bool {
+        !self.has_senders && self.forker.is_none()
+    }
 }
 
 /// What a command has done.
@@ -51,12 +70,17 @@ pub(crate) enum Rejection {
     Missing,
     #[error("the stream is deleted")]
     Deleted,
-    #[error("the stream is deleted, and its path is free once its forks are deleted, too")]
+    #[error(
+        "the stream is deleted, and its path is free once its forks are deleted, too: the list of \
+         streams shows them"
+    )]
     HasForks,
     #[error("the stream exists with other settings: HEAD shows them")]
     OtherConfig,
     #[error("the stream's content type is {0}: send that")]
     OtherType(String),
+    #[error("the stream, or the fork's source, differs in Stream-Senders: HEAD shows it")]
+    OtherSenders,
     #[error("the stream is closed")]
     Closed { tail: String },
     #[error("the stream has another version than the request expects: read it, and decide again")]
@@ -149,8 +173,14 @@ impl Stream {
             .ok_or_else(|| Rejection::OtherType(own.clone()))
     }
 
+    /// No message without its sender gets into a stream that promises them.
+    fn check_senders(&self, command: &Command) -> Result<(), Rejection> {
+        let is_alike = self.authorship.has_senders == command.names_sender();
+        is_alike.then_some(()).ok_or(Rejection::OtherSenders)
+    }
+
     /// Whether `asked` may be a repeat of the request that made it.
-    pub(crate) fn matches(&self, asked: &Create) -> bool {
+    pub(crate) fn matches(&self, (asked, command): (&Create, &Command)) -> bool {
         let own = &self.config;
         let mut fork = asked.fork.clone();
         if let Some((fork, own)) = fork.as_mut().zip(own.fork.as_ref()) {
@@ -158,24 +188,29 @@ impl Stream {
         }
         let lifetime = asked.lifetime.or(own.lifetime.filter(|_| fork.is_some()));
         self.check_type(&asked.content_type).is_ok()
+            && self.check_senders(command).is_ok()
             && (lifetime, asked.is_closed, &fork) == (own.lifetime, own.is_closed, &own.fork)
     }
 
     /// Whether it may be the source of the fork that `create` asks for.
-    pub(crate) fn admits_fork(&self, create: &Create) -> Result<(), Rejection> {
+    pub(crate) fn admits_fork(
+        &self,
+        (create, command): (&Create, &Command),
+    ) -> Result<(), Rejection> {
         if self.is_deleted {
             return Err(Rejection::HasForks);
         }
         if self.depth >= FORK_DEPTH_MAX {
             return Err(Rejection::TooDeep);
         }
-        self.check_type(&create.content_type)
+        self.check_type(&create.content_type)?;
+        self.check_senders(command)
     }
 
     /// Whether an append is new, and not a repeat. `known` is how far its producer has got.
     pub(crate) fn admits(
         &self,
-        (append, expected): (&Append, Option<&[Expected]>),
+        (append, command): (&Append, &Command),
         has_data: bool,
         known: Option<Progress>,
     ) -> Result<bool, Rejection> {
@@ -185,7 +220,7 @@ impl Stream {
         };
         // A producer's repeat has met its condition before. One that is out of turn is told that.
         if append.producer.is_none() || is_new == Ok(true) {
-            self.check_version(expected)?;
+            self.check_version(command.expected.as_deref())?;
         }
         if is_new == Ok(false) {
             return is_new;
@@ -195,6 +230,7 @@ impl Stream {
         }
         if has_data {
             self.check_type(&append.content_type)?;
+            self.check_senders(command)?;
         }
         is_new?;
         match append.order.as_ref().zip(self.last_order.as_ref()) {

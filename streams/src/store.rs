@@ -13,25 +13,28 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use loglog_client::{Entry, Offset, TermTag};
 use loglog_gateway::blocks::{Rewrites, Sequences};
 use loglog_gateway::cleaner::STREAMS;
-use loglog_gateway::rows::{Field, Schema};
+use loglog_gateway::rows::{Checked, Field, Rows, Schema};
 use loglog_gateway::{DraftFile, Folder, LastEntry, contained};
 use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
 use redb::{
-    Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _,
+    Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _, ReadableTable,
     WriteTransaction,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::apply::{DEADLINES, Located, Machine, PRODUCERS};
+use crate::apply::{DEADLINES, FORKERS, Located, Machine, PIECES, is_path_reserved};
 use crate::chunks::{Head, Switched, stream_id};
-use crate::command::{Action, Command, Expected, Progress, RequestKey};
+use crate::command::{Action, Command, RequestKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::pages::{DATA, View};
+use crate::producers::{PRODUCERS, ProducerRows};
 use crate::rules::{Outcome, Rejection};
+use crate::subjects::SwitchStep;
 use crate::tables::{
-    Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA, has_data,
+    Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA,
+    VERSION_WITH_SUBJECTS, has_data,
 };
 use crate::{legacy, upgrade};
 
@@ -173,7 +176,7 @@ impl Store {
                     Draft::new(&folder, |to| legacy::migrate(&old.begin_read()?, to))?.into_store()
                 }
                 Layout::WithData => Ok(store),
-                Layout::Switched => store.load_switched().map(|()| store),
+                Layout::Switched | Layout::WithSubjects => store.load_switched().map(|()| store),
             }
         })
     }
@@ -218,7 +221,8 @@ impl Store {
                 rows.iter().try_for_each(|(_, key, value)| table.insert(key, value))?;
                 state.grow(table.growth());
             }
-            VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_SWITCHED)?;
+            let head = head(&SEQUENCES.write(&transaction)?)?.unwrap_or_default();
+            VERSION_ROW.write(&transaction)?.insert(&(), &version(&head))?;
             STATE.write(&transaction)?.insert(&(), &state)?;
             Ok(transaction.commit()?)
         })
@@ -229,7 +233,7 @@ impl Store {
         self.with(|database| {
             let (transaction, mut sequences) = (database.begin_read()?, Sequences::default());
             let table = SEQUENCES.read(&transaction)?;
-            let head = table.get(&Vec::new())?.and_then(|it| rmp_serde::from_slice(&it).ok());
+            let head = head(&table)?;
             for row in table.starting_at(&vec![0])? {
                 let (key, value) = row?;
                 sequences.load(&key, &value).ok_or(Damage::Index)?;
@@ -242,6 +246,11 @@ impl Store {
 
     pub(crate) fn is_switched(&self) -> bool {
         self.switched.lock().is_some()
+    }
+
+    /// Whether the log has switched to version 4.
+    pub(crate) fn has_subjects(&self) -> bool {
+        self.switched.lock().as_ref().is_some_and(|it| it.head.has_subjects)
     }
 
     /// Apply waits while `look` runs. `None` before the switch.
@@ -326,39 +335,68 @@ impl Store {
         })
     }
 
-    /// Why `action` with data would be refused at this time. It says nothing where an append that
+    pub(crate) fn has_pieces(&self, request: RequestKey) -> Result<bool, StoreError> {
+        self.with(|database| {
+            let pieces = PIECES.read(&database.begin_read()?)?;
+            let first = pieces.starting_at(&(request, 0))?.next().transpose()?;
+            Ok(first.is_some_and(|((found, _), _)| found == request))
+        })
+    }
+
+    /// The requests that have pieces.
+    pub(crate) fn unfinished(&self) -> Result<Vec<RequestKey>, StoreError> {
+        self.with(|database| {
+            let (pieces, mut found) = (PIECES.read(&database.begin_read()?)?, Vec::new());
+            loop {
+                let behind = found.last().map_or(((0, 0), 0), |last| (*last, u64::MAX));
+                let next = pieces.starting_at(&behind)?.next().transpose()?;
+                let Some(((request, _), _)) = next else { return Ok(found) };
+                found.push(request);
+            }
+        })
+    }
+
+    /// Why `command` with data would be refused at this time. It says nothing where an append that
     /// is still in flight, or an expiry, could change the answer.
     pub(crate) fn foresee(
         &self,
-        path: &str,
-        (action, expected): (&Action, Option<&[Expected]>),
+        command: &Command,
         now_ms: u64,
     ) -> Result<Option<Rejection>, StoreError> {
         self.with(|database| {
             let transaction = database.begin_read()?;
             let view = View::open(&transaction)?;
-            Ok(match (action, view.at_path(path)?) {
+            let mut found = view.at_path(&command.path)?;
+            if let Some(deleted) = found.as_ref().filter(|it| it.is_deleted)
+                && matches!(command.action, Action::Create(_))
+                && command.author.is_some()
+                && !is_path_reserved(&FORKERS.read(&transaction)?, deleted, command)?
+            {
+                found = None;
+            }
+            Ok(match (&command.action, found) {
                 (_, Some(stream)) if stream.is_expired(now_ms) => None,
                 (Action::Create(_), Some(stream)) if stream.is_deleted => Some(Rejection::HasForks),
                 (Action::Create(create), Some(stream)) => {
-                    (!stream.matches(create)).then_some(Rejection::OtherConfig)
+                    (!stream.matches((create, command))).then_some(Rejection::OtherConfig)
                 }
                 (Action::Create(create), None) => {
                     let Some(fork) = &create.fork else { return Ok(None) };
                     match view.at_path(&fork.source)? {
                         None => Some(Rejection::Missing),
                         Some(source) if source.is_expired(now_ms) => None,
-                        Some(source) => source.admits_fork(create).err(),
+                        Some(source) => source.admits_fork((create, command)).err(),
                     }
                 }
                 (_, None) => Some(Rejection::Missing),
                 (_, Some(stream)) if stream.is_deleted => Some(Rejection::Deleted),
                 (Action::Append(append), Some(stream)) => {
-                    let key = append.producer.as_ref().map(|it| (stream.id, it.id.clone()));
-                    let known = key.map(|key| PRODUCERS.read(&transaction)?.get(&key));
-                    let known = known.transpose()?.flatten();
-                    let known = known.map(|(epoch, sequence)| Progress { epoch, sequence });
-                    let refusal = stream.admits((append, expected), true, known).err();
+                    let rows = append.producer.as_ref().map(|it| {
+                        let all = PRODUCERS.read(&transaction)?;
+                        ProducerRows::find(&all, stream.id, it, command.subject())
+                    });
+                    let known = rows.transpose()?.and_then(|it| it.known);
+                    let refusal = stream.admits((append, command), true, known).err();
                     refusal
                         .filter(|it| !matches!(it, Rejection::Gap { .. } | Rejection::EpochStart))
                 }
@@ -398,12 +436,24 @@ impl Store {
                 if needs_mark && !entry.is_service() {
                     continue;
                 }
+                if command.author.is_some() && !(entry.is_service() && self.has_subjects()) {
+                    continue;
+                }
+                if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
+                    if let (SwitchStep::Switch, Some(it)) = (step, &mut *self.switched.lock()) {
+                        it.head.has_subjects = true;
+                    }
+                    continue;
+                }
                 let at = entry.offset.get();
                 let data_offset = at + (PREFIX + entry.payload.len() - data.len()) as u64;
                 let located = Located { at, data_offset, command, data, fork_base };
                 let outcome = machine.apply(&located, takes_unmarked.is_some())?;
                 self.switched.lock().iter_mut().for_each(|it| machine.finish(&located, it));
-                outcomes.push((located.command.request, outcome));
+                // An empty piece keeps its request alive, and does not answer that.
+                if !(matches!(located.command.action, Action::Piece) && data.is_empty()) {
+                    outcomes.push((located.command.request, outcome));
+                }
             } else if let Some(rewrites) = Rewrites::of(entry, STREAMS) {
                 if let Some(switched) = &mut *self.switched.lock() {
                     switched.sequences.rewrite(rewrites);
@@ -443,13 +493,11 @@ impl Store {
             sequences.take_changes(&mut changes);
             if head_before != Some(head) {
                 changes.push((Vec::new(), rmp_serde::to_vec(head).ok()));
+                VERSION_ROW.write(transaction)?.insert(&(), &version(head))?;
             }
         }
         if changes.is_empty() {
             return Ok(0);
-        }
-        if head_before.is_none() {
-            VERSION_ROW.write(transaction)?.insert(&(), &VERSION_SWITCHED)?;
         }
         let mut table = SEQUENCES.write(transaction)?;
         for (key, value) in changes {
@@ -493,7 +541,7 @@ impl Store {
         self.with(|database| {
             let from = database.begin_read()?;
             let layout = Layout::of(&from)?;
-            let is_switched = layout == Layout::Switched;
+            let is_switched = layout != Layout::WithData;
             if !is_switched {
                 let space = rustix::fs::statvfs(self.folder.file()).map_err(io::Error::from)?;
                 state(&from)?.check_room_for_copy(space.f_bavail.saturating_mul(space.f_frsize))?;
@@ -501,7 +549,8 @@ impl Store {
             let draft = Draft::new(&self.folder, |to| {
                 let mut copied = State { last: state(&from)?.last, ..State::default() };
                 if is_switched {
-                    VERSION_ROW.write(to)?.insert(&(), &VERSION_SWITCHED)?;
+                    let head = head(&SEQUENCES.read(&from)?)?.ok_or(Damage::Index)?;
+                    VERSION_ROW.write(to)?.insert(&(), &version(&head))?;
                 }
                 for table in layout.tables().filter(|it| !(is_switched && has_data(it.name))) {
                     let mut new = Schema::<Vec<u8>, Vec<u8>>::new(table.name).write(to)?;
@@ -538,6 +587,16 @@ fn state(transaction: &ReadTransaction) -> Result<State, StoreError> {
     Ok(STATE.read(transaction)?.get(&())?.ok_or(Damage::Index)?)
 }
 
+fn head<T: ReadableTable<&'static [u8], Checked>>(
+    sequences: &Rows<T, Vec<u8>, Vec<u8>>,
+) -> Result<Option<Head>, StoreError> {
+    Ok(sequences.get(&Vec::new())?.and_then(|it| rmp_serde::from_slice(&it).ok()))
+}
+
+const fn version(head: &Head) -> u64 {
+    if head.has_subjects { VERSION_WITH_SUBJECTS } else { VERSION_SWITCHED }
+}
+
 /// Opens `file` after all its pages were compared with the database's own checksums.
 pub(crate) fn open_verified(file: &Path) -> Result<ReadOnlyDatabase, StoreError> {
     let mut builder = Database::builder();
@@ -555,7 +614,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::command::{Append, Create, Fork, Producer};
+    use crate::command::{Append, Create, Fork, Producer, Progress};
+    use crate::gateway::command;
     use crate::rules::Stream;
 
     fn open(dir: &Path) -> Result<Store, StoreError> {
@@ -568,14 +628,8 @@ mod tests {
 
     fn run(store: &Store, path: usize, pieces: usize, action: Action, data: &[u8]) -> Outcome {
         let offset = store.state().unwrap().end();
-        let command = Command {
-            request: (0, 0),
-            now_ms: 0,
-            path: path.to_string(),
-            pieces,
-            action,
-            expected: None,
-        };
+        let command =
+            Command { request: (0, 0), now_ms: 0, pieces, ..command(&path.to_string(), action) };
         let entry = Entry {
             offset,
             end: Offset::new(offset.get() + 1),
@@ -662,7 +716,7 @@ mod tests {
                     let stream = view.at_path(&path.to_string())?;
                     stream.map(|it| Ok((it.encode(), read(view, &it, 0)?))).transpose()
                 });
-                Ok((read?, store.foresee(&path.to_string(), (&append(0), None), 0)?))
+                Ok((read?, store.foresee(&command(&path.to_string(), append(0)), 0)?))
             };
             (99..104).map(of).collect()
         };
@@ -710,11 +764,11 @@ mod tests {
         let store = open(dir.path()).unwrap();
         assert!(!left.exists());
         let transaction = store.database().begin_write().unwrap();
-        VERSION_ROW.write(&transaction).unwrap().insert(&(), &4).unwrap();
+        VERSION_ROW.write(&transaction).unwrap().insert(&(), &5).unwrap();
         transaction.commit().unwrap();
         assert!(matches!(open(dir.path()), Err(StoreError::InUse)));
         drop(store);
-        assert!(matches!(open(dir.path()), Err(StoreError::Later(4))));
+        assert!(matches!(open(dir.path()), Err(StoreError::Later(5))));
     }
 
     /// The CRC is that of `paths`, the key and the id.

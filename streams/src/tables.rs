@@ -3,13 +3,15 @@
 use loglog_gateway::rows::Schema;
 use redb::{ReadTransaction, TableHandle as _};
 
-use crate::apply::{DEADLINES, GARBAGE, PIECES, PRODUCERS};
+use crate::apply::{DEADLINES, FORKERS, GARBAGE, PIECES};
 use crate::error::{Damage, StoreError};
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
+use crate::producers::PRODUCERS;
 
 /// A store has this version until the log's switch, so that an earlier release still opens it.
 pub(crate) const VERSION_WITH_DATA: u64 = 2;
 pub(crate) const VERSION_SWITCHED: u64 = 3;
+pub(crate) const VERSION_WITH_SUBJECTS: u64 = 4;
 /// Version 1 lacks this table. Later ones must keep it as it is.
 pub(crate) const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 
@@ -20,7 +22,7 @@ pub(crate) const SEQUENCES: Bytes = Schema::new("sequences");
 type Bytes = Schema<Vec<u8>, Vec<u8>>;
 
 /// The tables of the state machine. Checkpoints depend on their order.
-pub(crate) const TABLES: [Bytes; 9] = [
+pub(crate) const TABLES: [Bytes; 10] = [
     Schema::new(PATHS.name),
     Schema::new(STREAMS.name),
     Schema::new(CHUNKS.name),
@@ -30,6 +32,7 @@ pub(crate) const TABLES: [Bytes; 9] = [
     Schema::new(DEADLINES.name),
     Schema::new(GARBAGE.name),
     SEQUENCES,
+    Schema::new(FORKERS.name),
 ];
 
 /// Whether this table has the streams' data from before the switch.
@@ -43,6 +46,7 @@ pub(crate) enum Layout {
     Version1,
     WithData,
     Switched,
+    WithSubjects,
 }
 
 impl Layout {
@@ -54,6 +58,7 @@ impl Layout {
         let layout = match VERSION_ROW.read(transaction)?.get(&())?.ok_or(Damage::Index)? {
             VERSION_WITH_DATA => Self::WithData,
             VERSION_SWITCHED => Self::Switched,
+            VERSION_WITH_SUBJECTS => Self::WithSubjects,
             later => return Err(StoreError::Later(later)),
         };
         // A write would take a table whose name is damaged for an empty one.
@@ -61,12 +66,13 @@ impl Layout {
         Ok(layout)
     }
 
-    /// Those of [`TABLES`] that such a store surely has.
+    /// Those of [`TABLES`] that such a store surely has. They are its first ones.
     pub(crate) fn tables(self) -> impl Iterator<Item = Bytes> {
         TABLES.into_iter().filter(move |it| match self {
             Self::Empty | Self::Version1 => false,
-            Self::WithData => it.name != SEQUENCES.name,
-            Self::Switched => true,
+            Self::WithData => ![SEQUENCES.name, FORKERS.name].contains(&it.name),
+            Self::Switched => it.name != FORKERS.name,
+            Self::WithSubjects => true,
         })
     }
 }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use crate::access::Permit;
 use crate::appender::HOLD_MAX;
 use crate::live::{self, Control, next_cursor};
-use crate::query::{Live, Query, Start};
+use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::Rejection;
 
@@ -49,7 +49,7 @@ pub(crate) async fn get(
         .ok_or_else(|| missing("a topic's partitions lie at /v1/topic/NAME/0 and so on"))?;
     let permit = permit.for_topic(&topic)?;
     let link = link.ok_or_else(|| missing("only a daemon with kafka.listen serves topics here"))?;
-    let Query { start, live, cursor, cached } = Query::of(head)?;
+    let Query { start, before, live, cursor, cached } = Query::of(head)?;
     // A browser gives up its server-sent events for good after a 503.
     let is_too_late = tokio::select! {
         biased;
@@ -66,17 +66,31 @@ pub(crate) async fn get(
         let reply = Reply::new(StatusCode::OK).ending_at(follower.offset(), false);
         return Ok(reply.with("content-type", JSON));
     }
-    follower.seek(start, offsets).await?;
-    let from = follower.at;
-    let page = match (live, start) {
-        (Some(Live::Events), _) => return follower.events(next_cursor(cursor)).await,
-        (Some(Live::LongPoll), _) => follower.wait_and_read().await?,
-        (None, Start::Now) => follower.no_news(),
-        (None, _) => follower.read().await?,
+    let (from, older) = if let (Start::Last(count), Some(before)) = (start, before) {
+        follower.seek(Start::At(before), offsets.clone()).await?;
+        let end = follower.at.max(offsets.start);
+        let (from, page) = follower.read_last(count, offsets.start..end).await?;
+        (from, Some(page))
+    } else {
+        follower.seek(start, offsets.clone()).await?;
+        (follower.at, None)
+    };
+    let has_previous = matches!(start, Start::Last(_)) && from > offsets.start;
+    let previous = has_previous.then(|| offset(id, from));
+    let page = match (older, live, start) {
+        (Some(page), ..) => page,
+        (_, Some(Live::Events), _) => {
+            let reply = follower.events(next_cursor(cursor)).await?;
+            return Ok(reply.with_some(PREVIOUS_HEADER, previous));
+        }
+        (_, Some(Live::LongPoll), _) => follower.wait_and_read().await?,
+        (_, None, Start::Now) => follower.no_news(),
+        (_, None, _) => follower.read().await?,
     };
     let has_no_news = live.is_some() && page.json.is_none() && page.is_up_to_date;
     let mut reply = Reply::new(if has_no_news { StatusCode::NO_CONTENT } else { StatusCode::OK })
         .ending_at(follower.offset(), false)
+        .with_some(PREVIOUS_HEADER, previous)
         .with_some("stream-up-to-date", page.is_up_to_date.then_some(true))
         .with_some("stream-cursor", live.map(|_| next_cursor(cursor)));
     if has_no_news {
@@ -92,6 +106,10 @@ pub(crate) async fn get(
     Ok(if reply.is_unmodified() { reply } else { reply.with("content-type", JSON).body(json) })
 }
 
+fn offset(id: SequenceId, at: i64) -> String {
+    format!("{:016}_{at:016}", id.topic)
+}
+
 impl Named {
     async fn find(&self) -> Result<(SequenceId, Range<i64>), Failure> {
         Ok(self.link.with(|it| async move { it.find(&self.topic, self.index).await }).await?)
@@ -100,7 +118,7 @@ impl Named {
 
 impl Follower {
     fn offset(&self) -> String {
-        format!("{:016}_{:016}", self.id.topic, self.at)
+        offset(self.id, self.at)
     }
 
     async fn seek(&mut self, start: Start, offsets: Range<i64>) -> Result<(), Failure> {
@@ -122,10 +140,33 @@ impl Follower {
         Ok(())
     }
 
+    /// The last `count` records in `offsets`, and the offset at which they begin. If a page has no
+    /// room for them it has fewer, since the next older page ends where this one begins.
+    async fn read_last(
+        &mut self,
+        mut count: usize,
+        offsets: Range<i64>,
+    ) -> Result<(i64, Messages), Failure> {
+        loop {
+            self.seek(Start::Last(count), offsets.clone()).await?;
+            let from = self.at;
+            let page = self.read_before(offsets.end).await?;
+            if page.next >= offsets.end || count == 1 {
+                return Ok((from, page));
+            }
+            count /= 2;
+        }
+    }
+
     async fn read(&mut self) -> Result<Messages, Failure> {
+        self.read_before(i64::MAX).await
+    }
+
+    async fn read_before(&mut self, end: i64) -> Result<Messages, Failure> {
         self.permit.check()?;
-        let (owner, id, at) = (self.permit.connection.owner(), self.id, self.at);
-        let page = self.named.link.with(|it| async move { it.read(owner, id, at).await }).await?;
+        let (owner, id, offsets) = (self.permit.connection.owner(), self.id, self.at..end);
+        let page =
+            self.named.link.with(|it| async move { it.read(owner, id, offsets).await }).await?;
         self.at = page.next;
         Ok(page)
     }

@@ -11,8 +11,8 @@ use loglog_gateway::cleaner::{STREAMS, Setback};
 use loglog_proto::versions::GATEWAYS_2;
 use tokio::time::sleep;
 
-use crate::checkpoint;
 use crate::gateway::Gateway;
+use crate::{checkpoint, subjects};
 
 /// Its body is one byte: whether commands without the mark still count.
 const KIND: u8 = 2;
@@ -43,6 +43,10 @@ pub(crate) async fn run(gateway: &Arc<Gateway>, tell: impl Fn(&str)) {
         };
         let before = std::mem::replace(&mut *gateway.switch_trouble.lock(), trouble.clone());
         trouble.iter().filter(|_| trouble != before).for_each(|why| tell(why));
+        if gateway.store.is_switched() && !gateway.store.has_subjects() {
+            // So the first write to a new log has version 4. If this fails, it is tried again later.
+            let _ = Box::pin(subjects::switch_if_due(gateway)).await;
+        }
         gateway.is_settled.send_replace(true);
         if gateway.store.is_switched() {
             return;

@@ -12,10 +12,14 @@ use tokio::time::timeout;
 use crate::access::Permit;
 use crate::appender::HOLD_MAX;
 use crate::body::Cutter;
-use crate::command::{Action, Command, Expected, Format, Progress};
+use crate::command::{
+    Action, Author, Command, Create, Format, Progress, SUBJECT_BYTES_MAX, Subject,
+};
 use crate::gateway::{Gateway, command, now_ms};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
+use crate::senders::{self, Envelope};
+use crate::uploads::OpenUpload;
 use crate::{headers, paths, version};
 
 /// All pieces of a body join their stream in one transaction, for which others wait.
@@ -84,10 +88,55 @@ pub(crate) async fn delete(
     Upload::new(gateway, head, permit, Action::Delete).await?.finish(Ok(Vec::new())).await
 }
 
-/// A released gateway would skip the command. Before the switch, one may also take over a store.
-async fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
+/// Waits until the gateway knows which commands the log takes.
+async fn settled(gateway: &Gateway) -> Result<(), Failure> {
     let late = |_| Failure::unavailable("this gateway still reads the log: try again");
-    timeout(HOLD_MAX, gateway.settled()).await.map_err(late)?;
+    timeout(HOLD_MAX, gateway.settled()).await.map_err(late)
+}
+
+/// `None` if callers need not say who they are.
+fn subject(permit: &Permit) -> Result<Option<Subject>, Failure> {
+    let name = permit.caller()?.name;
+    let (client, user) = name
+        .split_once(" for ")
+        .map_or((&*name, None), |(a, b)| (a, Some(b.trim_matches('"').to_owned())));
+    Ok((!client.is_empty()).then(|| Subject { client: client.to_owned(), user }))
+}
+
+/// Whether the messages of `command` must name their sender. If the stream is created anew before
+/// the command is applied, it may be refused for this.
+async fn needs_senders(
+    gateway: &Gateway,
+    head: &Parts,
+    command: &Command,
+) -> Result<bool, Failure> {
+    let find = |path: &str| -> Result<_, Failure> {
+        let found = gateway.store.read(|view| view.at_path(path))?;
+        Ok(found.filter(|it| it.is_alive(now_ms())).map(|it| it.authorship.has_senders))
+    };
+    let source = match &command.action {
+        Action::Create(create) if senders::are_wanted(&head.headers)? => {
+            if Format::of(&create.content_type) != Format::Json {
+                return Err(Failure::bad("Stream-Senders needs Content-Type: application/json"));
+            }
+            return Ok(true);
+        }
+        _ if !gateway.store.has_subjects() => return Ok(false),
+        Action::Create(Create { fork: Some(fork), .. }) => Some(&fork.source),
+        Action::Append(_) => None,
+        _ => return Ok(false),
+    };
+    if let Some(has_senders) = find(&command.path)? {
+        return Ok(has_senders);
+    }
+    // Another gateway may just have made the stream.
+    gateway.catch_up().await?;
+    let inherited = source.map(|it| find(it)).transpose()?.flatten();
+    Ok(find(&command.path)?.or(inherited).unwrap_or_default())
+}
+
+/// A released gateway would skip the command. Before the switch, one may also take over a store.
+fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
     let why = if !gateway.store.is_switched() {
         "If-Match needs level 4 and the streams' hold: run `loglog upgrade`, and see /health/ready"
     } else if gateway.forbids_conditions() {
@@ -103,12 +152,15 @@ async fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
 struct Upload<'a> {
     gateway: &'a Arc<Gateway>,
     permit: Permit,
+    /// The request's last command, which counts the pieces before it.
     command: Command,
-    /// What the last command will ask for.
-    action: Action,
-    expected: Option<Vec<Expected>>,
-    /// Whether a PUT has `If-None-Match: *`.
-    must_be_new: bool,
+    /// The value of `If-None-Match`.
+    unwanted: Option<String>,
+    envelope: Option<Envelope>,
+    /// Of its pieces. With envelopes they are larger than the body.
+    stored_bytes: u64,
+    /// From its first piece on.
+    open: Option<OpenUpload>,
 }
 
 impl<'a> Upload<'a> {
@@ -119,32 +171,100 @@ impl<'a> Upload<'a> {
         action: Action,
     ) -> Result<Self, Failure> {
         let path = paths::resolve(gateway, head.uri.path()).await?;
-        let expected = version::expected(&head.headers)?;
-        if expected.is_some() {
-            check_takes_conditions(gateway).await?;
+        let unwanted = headers::text(&head.headers, "if-none-match")?.map(str::to_owned);
+        let mut command =
+            Command { expected: version::expected(&head.headers)?, ..command(&path, action) };
+        settled(gateway).await?;
+        if command.expected.is_some() {
+            check_takes_conditions(gateway)?;
         }
-        let must_be_new = head.headers.get("if-none-match").is_some_and(|it| it == "*");
-        let command = command(&path, Action::Piece);
-        Ok(Self { gateway, permit, command, action, expected, must_be_new })
+        let (subject, names_sender) =
+            (subject(&permit)?, needs_senders(gateway, head, &command).await?);
+        let envelope = names_sender
+            .then(|| Envelope::of(subject.as_ref(), permit.check_listed().is_err()))
+            .transpose()?;
+        if names_sender && !gateway.store.has_subjects() {
+            let why = "Stream-Senders needs level 5, and no HTTP gateway of an earlier release: run \
+                `loglog upgrade`, and see `loglog status`";
+            return Err(Failure::new(StatusCode::NOT_IMPLEMENTED, why));
+        }
+        let has_author = match &command.action {
+            Action::Append(append) => names_sender || append.producer.is_some(),
+            action => matches!(action, Action::Create(_)),
+        };
+        if let Some(subject) = subject.filter(|_| has_author && gateway.store.has_subjects()) {
+            if subject.key().len() > SUBJECT_BYTES_MAX {
+                let why =
+                    format!("a token's `iss` and `sub` have at most {SUBJECT_BYTES_MAX} bytes");
+                return Err(Failure::bad(why));
+            }
+            command.author = Some(Author { subject, names_sender });
+        }
+        Ok(Self { gateway, permit, command, unwanted, envelope, stored_bytes: 0, open: None })
     }
 
     /// Refuses the request before its data is in the log, if the store already tells the outcome.
     async fn foresee(&self) -> Result<(), Failure> {
-        if matches!(&self.action, Action::Append(append) if append.content_type.is_empty()) {
+        if matches!(&self.command.action, Action::Append(it) if it.content_type.is_empty()) {
             return Err(Failure::bad("send the stream's Content-Type"));
         }
-        let asked = (&self.action, self.expected.as_deref());
-        let refusal = || self.gateway.store.foresee(&self.command.path, asked, now_ms());
-        if refusal()?.is_none() {
-            return Ok(());
+        let refusal = || self.gateway.store.foresee(&self.command, now_ms());
+        if refusal()?.is_some() {
+            // Another gateway may just have made the stream.
+            self.gateway.catch_up().await?;
+            refusal()?.map_or(Ok(()), Err)?;
         }
-        // Another gateway may just have made the stream.
-        self.gateway.catch_up().await?;
-        refusal()?.map_or(Ok(()), |refusal| Err(refusal.into()))
+        self.check_unwanted().await
     }
 
-    async fn submit(&self, data: Vec<u8>) -> Result<Outcome, Failure> {
-        self.gateway.submit_for(&self.permit, &self.command, data).await
+    /// `If-None-Match` needs no command: a version that is over never comes back.
+    async fn check_unwanted(&self) -> Result<(), Failure> {
+        let Some(list) = &self.unwanted else { return Ok(()) };
+        let creates = matches!(self.command.action, Action::Create(_));
+        if creates && version::is_any(list) {
+            // Only the outcome tells whether another PUT has come first.
+            return Ok(());
+        }
+        self.gateway.catch_up().await?;
+        match self.gateway.store.read(|view| view.at_path(&self.command.path))? {
+            Some(it) if it.is_alive(now_ms()) && version::names_version(list, &it) => {
+                Err(it.other_version().into())
+            }
+            Some(it) if it.is_alive(now_ms()) => Ok(()),
+            _ if creates => Ok(()),
+            Some(it) if it.is_deleted => Err(Rejection::Deleted.into()),
+            _ => Err(Rejection::Missing.into()),
+        }
+    }
+
+    async fn submit_piece(&mut self, data: Vec<u8>) -> Result<(), Failure> {
+        self.stored_bytes += data.len() as u64;
+        if self.envelope.is_some() && self.stored_bytes > BODY_BYTES_MAX {
+            let why = format!("with their senders, messages have at most {BODY_BYTES_MAX} bytes");
+            return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, why + ": send fewer at once"));
+        }
+        let Command { request, pieces, ref path, .. } = self.command;
+        let piece = Command { request, pieces, ..command(path, Action::Piece) };
+        self.open.get_or_insert_with(|| self.gateway.uploads.open(request));
+        if let Outcome::Refused(refusal) =
+            self.gateway.submit_for(&self.permit, &piece, data).await?
+        {
+            return Err(refusal.into());
+        }
+        self.command.pieces += 1;
+        Ok(())
+    }
+
+    /// Turns `data` into what is stored, and submits all of that but its last piece.
+    async fn wrap(&mut self, data: Vec<u8>) -> Result<Vec<u8>, Failure> {
+        let mut lines = &data[..];
+        while let Some(piece) = self.envelope.as_ref().map(|it| it.piece(&mut lines)) {
+            if lines.is_empty() {
+                return Ok(piece);
+            }
+            self.submit_piece(piece).await?;
+        }
+        Ok(data)
     }
 
     /// Appends the body's pieces to the log, and returns the rest. `None` if there is no body.
@@ -192,8 +312,8 @@ impl<'a> Upload<'a> {
                         break;
                     }
                 }
-                self.submit(piece).await?;
-                self.command.pieces += 1;
+                let piece = self.wrap(piece).await?;
+                self.submit_piece(piece).await?;
             }
         }
         let message = format!("a body has at most {BODY_BYTES_MAX} bytes: split it");
@@ -201,24 +321,20 @@ impl<'a> Upload<'a> {
     }
 
     async fn finish(mut self, rest: Result<Vec<u8>, Failure>) -> Result<Reply, Failure> {
-        let rest = self.permit.check().and(rest);
-        if rest.is_err() && self.command.pieces > 0 {
-            self.command.action = Action::Tick;
-            // If this fails, the pieces are dropped a day later.
-            let _ = self.submit(Vec::new()).await;
-        }
+        let rest = self.permit.check().and(rest)?;
         let about = |status, stream: &Stream| {
             Reply::new(status).ending_at(stream.offset(stream.tail), stream.config.is_closed)
         };
-        let created = |status, stream| {
-            about(status, &stream).with("content-type", stream.config.content_type)
+        let created = |status, stream: Stream| {
+            about(status, &stream)
+                .with_some(senders::HEADER, stream.authorship.has_senders.then_some(true))
+                .with("content-type", stream.config.content_type)
         };
         let appended = |status, stream, progress: Option<Progress>| {
             about(status, &stream)
                 .with_some("producer-epoch", progress.map(|it| it.epoch))
                 .with_some("producer-seq", progress.map(|it| it.sequence))
         };
-        let rest = rest?;
         let has_data = !rest.is_empty() || self.command.pieces > 0;
         if has_data && self.command.pieces == 0 {
             self.foresee().await?;
@@ -226,8 +342,11 @@ impl<'a> Upload<'a> {
             // A command for a damaged stream would stop this gateway, unless the log can mend it.
             self.gateway.store.read(|view| view.at_path(&self.command.path))?;
         }
-        (self.command.action, self.command.expected) = (self.action.clone(), self.expected.take());
-        let outcome = self.submit(rest).await?;
+        if !has_data {
+            self.check_unwanted().await?;
+        }
+        let rest = self.wrap(rest).await?;
+        let outcome = self.gateway.submit_for(&self.permit, &self.command, rest).await?;
         // After a repeat, the present version may have changes that the writer has not seen.
         let tag = match &outcome {
             Outcome::Created(it) | Outcome::Appended(it, _) => Some(version::tag(it, 0, it.tail)),
@@ -236,7 +355,7 @@ impl<'a> Upload<'a> {
         let reply = match outcome {
             Outcome::Done => Reply::new(StatusCode::NO_CONTENT),
             Outcome::Created(stream) => created(StatusCode::CREATED, stream),
-            Outcome::Exists(stream) if self.must_be_new => {
+            Outcome::Exists(stream) if self.unwanted.as_deref().is_some_and(version::is_any) => {
                 return Err(stream.other_version().into());
             }
             Outcome::Exists(stream) => created(StatusCode::OK, stream),

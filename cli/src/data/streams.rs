@@ -62,15 +62,23 @@ async fn all(gateway: &Gateway, prefix: Option<String>) -> Outcome<Value> {
 }
 
 fn list(streams: &Value) -> String {
-    let heading = ["stream", "bytes", "type", "state"].map(String::from).to_vec();
+    let heading =
+        ["stream", "bytes", "type", "state", "fork of", "held bytes"].map(String::from).to_vec();
     let row = |it: &Value| {
         let state = if it["is_closed"] == true { "closed" } else { "open" };
+        let state = if it["has_lost_data"] == true { "has lost data" } else { state };
         vec![
             cell(&it["name"]),
             grouped(number(&it["bytes"])),
             cell(&it["content_type"]),
             state.into(),
+            cell(&it["forked_from"]),
+            grouped(number(&it["held_bytes"])),
         ]
     };
-    table(&[heading].into_iter().chain(rows(streams).map(row)).collect::<Vec<_>>())
+    let mut all: Vec<_> = [heading].into_iter().chain(rows(streams).map(row)).collect();
+    if !rows(streams).any(|it| it["forked_from"].is_string() || number(&it["held_bytes"]) > 0) {
+        all.iter_mut().for_each(|row| row.truncate(4));
+    }
+    table(&all)
 }

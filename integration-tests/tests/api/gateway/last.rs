@@ -33,3 +33,46 @@ fn last_counts_messages_across_appends_and_forks_and_lines_of_text() {
     gateway.ask("PUT", "binary", "", "bytes");
     assert_eq!(["binary?last=1", "s?last=-1", "s?last=10001"].map(|it| get(it).status), [400; 3]);
 }
+
+#[test]
+fn before_pages_back_to_the_first_message_while_others_are_appended() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let gateway = Gateway::start(dir.path(), node.address(), "").unwrap();
+    let get = |path: &str| gateway.ask("GET", path, "", "");
+    let pages = |name: &str, count: usize, newer: &dyn Fn()| {
+        let mut pages = vec![get(&format!("{name}?last={count}"))];
+        while let Some(before) = pages[0].header("stream-previous-offset") {
+            newer();
+            let page = get(&format!("{name}?last={count}&before={before}"));
+            assert_eq!(page.header("stream-next-offset"), Some(before));
+            assert_eq!(page.header("stream-up-to-date"), None);
+            pages.insert(0, page);
+        }
+        pages.into_iter().map(|it| it.body).collect::<Vec<_>>()
+    };
+    gateway.ask("PUT", "parent", JSON, "[0,1,2,3]");
+    gateway.ask("PUT", "s", "stream-forked-from: /v1/stream/parent\r\n", "[4,5,6,7]");
+    let append = || drop(gateway.ask("POST", "s", JSON, "9"));
+    assert_eq!(pages("s", 3, &append), ["[0,1]", "[2,3,4]", "[5,6,7]"]);
+    gateway.ask("PUT", "text", TEXT, "a\n\nc\nd");
+    assert_eq!(pages("text", 2, &|| ()), ["a\n\n", "c\nd"]);
+    let line = "x".repeat(17 << 20) + "\n";
+    gateway.ask("PUT", "long", TEXT, &format!("a\n{line}b"));
+    assert!(pages("long", 2, &|| ()).concat() == format!("a\n{line}b"));
+
+    let end = get("s").header("stream-next-offset").unwrap().to_owned();
+    let family = &end[..16];
+    assert_eq!(get("s?last=5&before=-1").body, "[]");
+    for wrong in [
+        format!("before={end}"),
+        format!("last=1&before={end}&live=sse"),
+        format!("last=1&before={end}&offset={end}"),
+        format!("last=1&before={family}_1"),
+        format!("last=1&before={family}_999"),
+        "last=1&before=x".to_owned(),
+    ] {
+        assert_eq!(get(&format!("s?{wrong}")).status, 400, "{wrong}");
+    }
+    assert_eq!(get(&format!("text?last=1&before={end}")).status, 410);
+}

@@ -10,3 +10,4 @@ mod paths;
 mod sharing;
 mod stopping;
 mod topics;
+mod users;

@@ -65,6 +65,16 @@ fn a_partition_shows_its_committed_records_as_json() {
     }
     assert_eq!(page.json::<Value>()[2]["omitted_bytes"], (1 << 20) + 1);
 
+    let (mut older, mut pages) = (Some(next(&page)), Vec::new());
+    while let Some(before) = older {
+        let page = read(&format!("t/1?last=8&before={before}"));
+        assert_eq!(next(&page), before);
+        older = page.header("stream-previous-offset").map(str::to_owned);
+        pages.insert(0, offsets(&page));
+    }
+    assert_eq!(pages.concat(), [0, 2, 4, 5, 6, 7, 8, 9]);
+    assert!(pages.len() > 1 && read("t/1?last=1").header("stream-previous-offset").is_some());
+
     // The scene has deleted the first record of partition 0.
     assert_eq!(offsets(&read("t/0?offset=-1")), [1, 2]);
     let at = |offset| read(&format!("t/0?offset={}_{offset}", &next(&first)[..16])).status;

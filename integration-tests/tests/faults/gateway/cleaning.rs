@@ -11,6 +11,7 @@ use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use tempfile::TempDir;
 
+use crate::kit::gateway::users::{listed, write_users};
 use crate::kit::gateway::{DEADLINE, Gateway, Http, JSON, TEXT, program, withhold};
 
 const UNIT: u64 = 256 << 10;
@@ -251,6 +252,16 @@ fn rule_6_what_a_released_hold_has_lost_is_gone_and_health_names_the_stream() {
     // In order, so that its store has all entries. Its cache goes with it.
     signal(gateway.process.0.id(), "TERM");
     gateway.process.0.wait().unwrap();
+    write_users(site.dir.path());
+    let mut guarded = site.start_with("--access access");
+    let public = || http::get(guarded.address(), "/health/ready").body;
+    until("health tells the loss", DEADLINE, || public().contains("has lost data"));
+    assert!(!public().contains("ledger"), "{}", public());
+    let list = Http::connect(guarded.address()).unwrap().get("/streams", &listed("blue")).unwrap();
+    let list: Vec<serde_json::Value> = list.json();
+    assert_eq!([&list[0]["has_lost_data"], &list[1]["has_lost_data"]], [true, false]);
+    signal(guarded.process.0.id(), "TERM");
+    guarded.process.0.wait().unwrap();
     let gateway = site.start_with("");
     assert_eq!(gateway.ask("GET", "ledger", "", "").status, 410);
     let health = || http::get(gateway.address(), "/health/ready").body;

@@ -11,4 +11,5 @@ mod others;
 mod outages;
 mod restarts;
 mod stores;
+mod uploads;
 mod web;

@@ -1,6 +1,7 @@
 //! What the tests of gateways share.
 
 pub(crate) mod others;
+pub(crate) mod users;
 
 use std::io;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};

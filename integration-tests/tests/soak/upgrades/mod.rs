@@ -2,6 +2,7 @@
 
 mod first_release;
 mod streams;
+mod subjects;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -99,4 +100,9 @@ fn a_cluster_at_level_1_is_upgraded_under_load_and_back_until_its_level_is_raise
 #[test]
 fn a_cluster_at_level_3_is_upgraded_under_load_and_back_until_its_level_is_raised() {
     assert_rolls_back_until_the_level_is_raised("8f9ea458", 3);
+}
+
+#[test]
+fn a_cluster_at_level_4_is_upgraded_under_load_and_back_until_its_level_is_raised() {
+    assert_rolls_back_until_the_level_is_raised("7024e5a0", 4);
 }
