@@ -26,7 +26,7 @@ pub(crate) const DEADLINES: Schema<(u64, u64), ()> = Schema::new("deadlines");
 /// Removed streams that still have rows.
 pub(crate) const GARBAGE: Schema<u64, ()> = Schema::new("garbage");
 
-/// The pieces of a request are dropped after this time, if no gateway has [done it](crate::uploads).
+/// The pieces of a request are dropped after this time, unless [freed](crate::uploads) before.
 const PIECES_KEPT_MS: u64 = 24 * 3_600_000;
 /// Rows that one step of cleaning up takes, so that appends wait little for it.
 const STEP_ROWS: usize = 256;
@@ -79,7 +79,7 @@ enum NotDone {
 }
 
 /// Whether `command` is refused the path of a `deleted` stream that stays for its forks. The
-/// protocol wants that, but from version 4 on a caller with a name is held up only by its own forks.
+/// protocol wants that, but from version 4 on a subject is held up only by its own forks.
 pub(crate) fn is_path_reserved<T: ReadableTable<&'static [u8], Checked>>(
     forkers: &Rows<T, (u64, String), u64>,
     deleted: &Stream,

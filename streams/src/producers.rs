@@ -29,7 +29,7 @@ pub(crate) struct ProducerRows {
     /// The row without a subject that `known` is from. The first subject to use it takes it over,
     /// so that a producer goes on across the switch.
     inherited: Option<Key>,
-    /// The key and the epoch by which an operator's programs fence each other, whatever their names.
+    /// The key and the epoch by which listed clients fence each other, whatever their names.
     fence: Option<(Key, u64)>,
 }
 

@@ -12,7 +12,7 @@ const LAST_MAX: usize = 10_000;
 
 pub(crate) struct Query<'a> {
     pub(crate) start: Start,
-    /// Both halves of the offset from which [`Start::Last`] counts back, and at which the read ends.
+    /// Both halves of the offset from which [`Start::Last`] counts back. The read ends there.
     pub(crate) before: Option<(u64, u64)>,
     pub(crate) live: Option<Live>,
     pub(crate) cursor: Option<u64>,

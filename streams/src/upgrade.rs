@@ -44,7 +44,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>, tell: impl Fn(&str)) {
         let before = std::mem::replace(&mut *gateway.switch_trouble.lock(), trouble.clone());
         trouble.iter().filter(|_| trouble != before).for_each(|why| tell(why));
         if gateway.store.is_switched() && !gateway.store.has_subjects() {
-            // So the first write to a new log has version 4. If this fails, it is tried again later.
+            // So the first write to a new log has version 4. If this fails, it is tried again.
             let _ = Box::pin(subjects::switch_if_due(gateway)).await;
         }
         gateway.is_settled.send_replace(true);

@@ -26,7 +26,7 @@ const KEEP_ALIVE_ROUNDS: u32 = 10;
 const SILENT_ROUNDS_MAX: u32 = 30;
 /// Commands that are in flight at once, so that clients' appends wait little for them.
 const IN_FLIGHT_MAX: usize = 32;
-/// More pieces than any request has. Its gateway, if that still waits, so learns that they are lost.
+/// More pieces than any request has. If its gateway still waits, it so learns of their loss.
 const MORE_THAN_ALL: usize = 1 << 30;
 
 #[derive(Default)]

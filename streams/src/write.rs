@@ -184,8 +184,8 @@ impl<'a> Upload<'a> {
             .then(|| Envelope::of(subject.as_ref(), permit.check_listed().is_err()))
             .transpose()?;
         if names_sender && !gateway.store.has_subjects() {
-            let why = "Stream-Senders needs level 5, and no HTTP gateway of an earlier release: run \
-                `loglog upgrade`, and see `loglog status`";
+            let why = "Stream-Senders needs level 5, and no HTTP gateway of an earlier release: \
+                run `loglog upgrade`, and see `loglog status`";
             return Err(Failure::new(StatusCode::NOT_IMPLEMENTED, why));
         }
         let has_author = match &command.action {
