@@ -126,33 +126,43 @@ impl Roster {
                 ));
             }
         }
-        for part in self.list(now) {
-            troubles.extend(part.is_silent.then(|| {
-                let cure = "start it again, and read its log";
-                Trouble::warning("part_silent", &part, format!("{part} is silent"), cure)
-            }));
-            // What a silent part has said last may be over.
-            troubles.extend(if part.is_silent { Vec::new() } else { told_by(&part) });
-        }
+        // What a silent part has said last may be over.
+        let (silent, heard): (Vec<_>, Vec<_>) =
+            self.list(now).into_iter().partition(|it| it.is_silent);
+        troubles.extend(silent.iter().map(|part| {
+            let cure = "start it again, and read its log";
+            Trouble::warning("part_silent", part, format!("{part} is silent"), cure)
+        }));
+        troubles.extend(told_by(&heard));
         troubles
     }
 }
 
-/// Each sentence begins with the part's name, by which released alerts select it.
-fn told_by(part: &PartStatus) -> Vec<Trouble> {
-    let PartReport { trouble, troubles, .. } = &part.report;
-    if let Some(sentence) = trouble.as_ref().filter(|_| troubles.is_empty()) {
-        return vec![Trouble::unclassified(
-            Severity::Warning,
-            part,
-            &format!("{part}: {sentence}"),
-        )];
+/// Each sentence begins with a part's name, by which released alerts select it. All gateways see
+/// the same topics, so what several say of one subject is listed once.
+fn told_by(parts: &[PartStatus]) -> Vec<Trouble> {
+    let mut told = Vec::<(Trouble, &PartStatus, bool)>::new();
+    let mut positions = BTreeMap::new();
+    for part in parts {
+        let PartReport { trouble, troubles, .. } = &part.report;
+        let only = trouble.as_ref().filter(|_| troubles.is_empty());
+        let only = only.map(|it| Trouble::unclassified(Severity::Warning, "", it));
+        for mut trouble in troubles.iter().cloned().chain(only) {
+            if matches!(&*trouble.subject, "" | "gateway") {
+                trouble.subject = part.to_string();
+            }
+            let key = (trouble.code.clone(), trouble.subject.clone(), trouble.to_string());
+            let position = *positions.entry(key).or_insert(told.len());
+            match told.get_mut(position) {
+                Some((_, _, has_others)) => *has_others = true,
+                None => told.push((trouble, part, false)),
+            }
+        }
     }
-    let named = troubles.iter().map(|told| {
-        let is_itself = matches!(&*told.subject, "" | "gateway");
-        let subject = if is_itself { part.to_string() } else { told.subject.clone() };
-        let problem = format!("{part}: {}", told.problem);
-        let mut trouble = Trouble::error(&told.code, subject, problem, &told.cure);
+    let named = told.into_iter().map(|(told, part, has_others)| {
+        let others = if has_others { " and others" } else { "" };
+        let problem = format!("{part}{others}: {}", told.problem);
+        let mut trouble = Trouble::error(&told.code, told.subject, problem, told.cure);
         trouble.severity = told.severity;
         trouble
     });
@@ -226,6 +236,21 @@ mod tests {
             warning: Kafka gateway 1: records are lost; reset it\n\
             warning: Kafka gateway 2: two lines";
         assert_eq!(told, expected);
+    }
+
+    #[test]
+    fn a_trouble_of_a_topic_is_listed_once_and_one_of_a_gateway_for_each() {
+        let mut rig = Rig::new();
+        for id in ["1", "2"] {
+            let mut report = PartReport::new(KAFKA, id);
+            let each = ["topic 'a'", "gateway"].map(|it| Trouble::warning("code", it, it, ""));
+            report.set_troubles(each.into());
+            rig.note(0, report);
+        }
+        let expected = "warning: Kafka gateway 1 and others: topic 'a'\n\
+            warning: Kafka gateway 1: gateway\n\
+            warning: Kafka gateway 2: gateway";
+        assert_eq!(rig.trouble(0, &[]), expected);
     }
 
     #[test]
