@@ -71,6 +71,7 @@ pub struct LogView {
     peers: Mutex<Vec<PeerStatus>>,
     waits_for: Mutex<Option<Trouble>>,
     hold: Mutex<Option<Hold>>,
+    holding: Mutex<Vec<String>>,
     is_overdue: AtomicBool,
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
@@ -233,12 +234,23 @@ impl LogView {
         self.hold.lock().clone()
     }
 
+    /// The `count` slowest of the cursors that hold retention back, while this node leads.
+    pub(crate) fn holding(&self, count: usize) -> Vec<String> {
+        self.holding.lock().iter().take(count).cloned().collect()
+    }
+
     /// Whether the last entries stay beyond `keep.age_max`, while this node leads.
     pub(crate) fn is_overdue(&self) -> bool {
         self.is_overdue.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn publish_retention(&self, hold: Option<Hold>, is_overdue: bool) {
+    pub(crate) fn publish_retention(
+        &self,
+        hold: Option<Hold>,
+        holding: Vec<String>,
+        is_overdue: bool,
+    ) {
+        *self.holding.lock() = holding;
         self.is_overdue.store(is_overdue, Ordering::Relaxed);
         *self.hold.lock() = hold;
     }

@@ -19,8 +19,8 @@ use serde::Serialize;
 
 use crate::state::NodeState;
 
-/// A log has thousands of cursors, and each trouble is a series of a metric.
-const LOST_CURSORS_MAX: usize = 16;
+/// Cursors listed with one code. Each is a series of a metric, and a log has thousands.
+const CURSORS_MAX: usize = 16;
 
 /// The answer of `/health/live`.
 #[derive(Serialize)]
@@ -56,7 +56,8 @@ pub(crate) fn ready(state: &NodeState) -> Health {
     troubles.extend(state.identity.get().into_iter().flat_map(|it| it.differing_settings()));
     troubles.extend(overdue(state));
     // These come last, since one of their cures gives entries up.
-    troubles.extend(hold(state).into_iter().chain(lost_cursors(state)));
+    troubles.extend(state.view.holding(CURSORS_MAX).iter().map(|it| holding(it)));
+    troubles.extend(lost_cursors(state));
     Trouble::arrange(&mut troubles);
     let first = hindrance.as_ref().or(troubles.first());
     let (severity, why) = first.map(|it| (it.severity, it.to_string())).unzip();
@@ -144,13 +145,12 @@ fn cure_of_part(cursor: &str) -> Option<String> {
 }
 
 /// The time that is left is not part of the sentence: each new sentence is logged.
-fn hold(state: &NodeState) -> Option<Trouble> {
-    let cursor = state.view.hold()?.cursor;
+fn holding(cursor: &str) -> Trouble {
     let subject = format!("cursor '{}'", cursor.escape_debug());
-    let cure = cure_of_part(&cursor);
+    let cure = cure_of_part(cursor);
     let cure = cure.as_deref().unwrap_or("let its reader catch up, or run `loglog names release`");
     let problem = format!("{subject} keeps the log beyond its limits");
-    Some(Trouble::warning("cursor_holds", subject, problem, cure))
+    Trouble::warning("cursor_holds", subject, problem, cure)
 }
 
 fn lost_cursors(state: &NodeState) -> Vec<Trouble> {
@@ -160,7 +160,7 @@ fn lost_cursors(state: &NodeState) -> Vec<Trouble> {
         snapshot.cursors.iter().take_while(|(offset, _)| *offset < snapshot.start)
     });
     let others = others.map(|(_, name)| name).filter(|name| **name != slowest);
-    let lost = [&slowest].into_iter().chain(others).take(LOST_CURSORS_MAX).map(|cursor| {
+    let lost = [&slowest].into_iter().chain(others).take(CURSORS_MAX).map(|cursor| {
         let subject = format!("cursor '{}'", cursor.escape_debug());
         let cure = cure_of_part(cursor);
         let cure = cure.as_deref().unwrap_or(

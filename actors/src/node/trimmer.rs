@@ -89,7 +89,7 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
             Ok(None) => sleep(INTERVAL).await,
             Err(refusal) => {
                 debug!(log, "this node does not trim now"; "reason" => %refusal);
-                view.publish_retention(None, false);
+                view.publish_retention(None, Vec::new(), false);
                 view.publish_retention_start(Offset::ZERO);
                 // A node that begins to lead must trim before the log has grown much.
                 let grown = view.committed() + services.identity.segment_bytes_max;
@@ -120,12 +120,12 @@ async fn trim(
     names.retain(|it| holds.iter().all(|(_, held)| **held != it.name));
     let lowest_hold = holds.first().map(|(hold, _)| *hold);
     let planning = move |log| (retention.plan(&log, now, &names, lowest_hold, is_full), retention);
-    let (Plan { trim, hold, start_without_holds, full_at, is_overdue }, retention) =
+    let (Plan { trim, hold, holding, start_without_holds, full_at, is_overdue }, retention) =
         services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
     let needs_upgrade = keep.age_max.is_some() && known.level < SEALS;
     view.publish_retention_start(start_without_holds);
-    view.publish_retention(hold, is_overdue && !needs_upgrade);
+    view.publish_retention(hold, holding, is_overdue && !needs_upgrade);
     if needs_upgrade && !std::mem::replace(advised, true) {
         warn!(log, "{NEEDS_UPGRADE}");
     }

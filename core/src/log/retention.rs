@@ -103,6 +103,8 @@ impl CommittedLog {
 pub struct Plan {
     pub trim: Option<AdminRequest>,
     pub hold: Option<Hold>,
+    /// The cursor of `hold`, and the faster ones that would hold the trim back without it.
+    pub holding: Vec<String>,
     /// Where the log would begin if no cursor had a hold (S47).
     pub start_without_holds: Offset,
     /// More is to be trimmed once the log is committed beyond this offset.
@@ -172,10 +174,14 @@ impl Retention {
         let mut cursors: Vec<_> =
             cursors.filter(|(at, _)| (start..due).contains(at) && is_behind(at)).collect();
         cursors.sort_unstable();
-        let held = cursors.into_iter().filter(|_| !is_full).find_map(|(at, name)| {
+        let mut cursors = cursors.into_iter().filter(|_| !is_full);
+        let held = cursors.find_map(|(at, name)| {
             let left = now.map_or(self.keep.hold_max, |now| self.hold_left(at, log, now));
             (!left.is_zero()).then_some((at, name, left))
         });
+        let holding =
+            held.map(|(_, name, _)| name).into_iter().chain(cursors.map(|(_, name)| name));
+        let holding = holding.cloned().collect();
         let before = held.map_or(due, |(at, ..)| at);
         let start_without_holds = log.trim(before).1;
         let (order, to) = log.trim_within(before, lowest_hold);
@@ -193,7 +199,8 @@ impl Retention {
             && self.aged.found == log.end
             && self.keep.never_before <= self.keep.age_max
             && last_clients_end(&log.reader, log.end).is_some_and(|at| start < at && at < log.end);
-        Plan { trim: (to > start).then_some(order), hold, start_without_holds, full_at, is_overdue }
+        let trim = (to > start).then_some(order);
+        Plan { trim, hold, holding, start_without_holds, full_at, is_overdue }
     }
 
     /// From the end of the last user's entry that is due, to where the log would begin without
