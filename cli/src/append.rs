@@ -9,6 +9,7 @@
 //! if they cannot be written: to a full disk, for instance.
 
 mod import;
+pub(crate) mod receipt;
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -30,6 +31,7 @@ use loglog_client::{
 use loglog_proto::Offset;
 use tokio::sync::{Notify, mpsc};
 
+use self::import::Unended;
 use crate::input::{Chunk, Input, Shape};
 use crate::progress::progress;
 
@@ -60,6 +62,10 @@ pub(crate) struct Args {
     /// the same input, or one that has grown, it skips these
     #[arg(long, value_name = "NAME", conflicts_with = "expect_end")]
     writer: Option<String>,
+
+    /// With --writer: the input is whole, so append its last line also without a newline
+    #[arg(long, requires = "writer")]
+    finished: bool,
 
     /// How long to keep trying while nothing is acknowledged. Large entries get more time
     #[arg(long, value_name = "TIME", default_value = "30 s", value_parser = parse_duration)]
@@ -93,8 +99,14 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         let Some(name) = &args.writer else {
             return append_all(&client, chunks, &args, &mut acknowledged).await;
         };
-        let may_be_cut = shape == Shape::Lines && size.is_none() && args.message.is_none();
-        import::run(&client, name, chunks, may_be_cut, args.timeout, &mut acknowledged).await
+        let unended = match size {
+            _ if args.finished || shape != Shape::Lines || args.message.is_some() => {
+                Unended::Appended
+            }
+            Some(_) => Unended::MayGrow,
+            None => Unended::MayBeCut,
+        };
+        import::run(&client, name, chunks, unended, args.timeout, &mut acknowledged).await
     };
     let outcome = tokio::select! {
         outcome = appending => outcome,

@@ -8,6 +8,7 @@ use loglog_cli_common::table::{quoted, table};
 use loglog_cli_common::tell;
 use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
 
+use crate::append::receipt::is_receipt_of;
 use crate::moment;
 use crate::read::{From, explain};
 
@@ -74,22 +75,21 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
         }
         Names::Set { name, offset } => set(&client, &name, offset).await,
         Names::Release { name, accept_loss } => {
-            let existed = exists(&client, &name).await;
+            let before = client.names().await;
             if accept_loss {
                 let released = client.release_hold_accepting_loss(&name).await;
                 released.map_err(|error| stop_change(&error))?;
             }
             client.release(&name).await.map_err(|error| stop_change(&error))?;
-            if matches!(existed, Ok(false)) {
+            for receipt in before.iter().flatten().filter(|it| is_receipt_of(&name, &it.name)) {
+                client.release(&receipt.name).await.map_err(|error| stop_change(&error))?;
+            }
+            if before.is_ok_and(|all| all.iter().all(|it| it.name != name)) {
                 tell!("loglog: there is no name {name:?}: `loglog names list` shows all");
             }
             Ok(())
         }
     }
-}
-
-async fn exists(client: &Client, name: &str) -> Outcome<bool> {
-    Ok(client.names().await.map_err(|error| stop(&error))?.iter().any(|it| it.name == name))
 }
 
 async fn set(client: &Client, name: &str, to: From) -> Outcome {

@@ -118,11 +118,18 @@ fn needs(body: &RequestBody) -> Option<Right> {
     }
 }
 
+/// In the name of an import's receipt, between its writer's name and its digest. An import replaces
+/// its receipt again and again, so its owner may release one without `manage`.
+pub const RECEIPT_INFIX: &str = "/imported/";
+
 fn needs_to_manage(manage: &Manage) -> Option<Right> {
     match &manage.what {
         Change::List | Change::Names | Change::Since { .. } => None,
         Change::Trim(_) => Some(Right::Trim),
         Change::Name(NameChange::Writer { .. }) => Some(Right::Append),
+        Change::Name(NameChange::Release(name)) if name.contains(RECEIPT_INFIX) => {
+            Some(Right::Append)
+        }
         Change::Name(NameChange::Cursor { .. }) | Change::Segment(_) => Some(Right::Read),
         Change::Name(NameChange::Release(_))
         | Change::Add(_)

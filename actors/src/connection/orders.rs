@@ -13,6 +13,7 @@ use loglog_core::Answer;
 use loglog_core::consensus::AdminRequest;
 use loglog_ingress::counted::node::MANAGE;
 use loglog_ingress::limits::client::SLOW_REQUEST_COST;
+use loglog_ingress::rights::RECEIPT_INFIX;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
@@ -63,6 +64,9 @@ impl Connection {
         match &manage.what {
             Change::List | Change::Names => None,
             Change::Name(NameChange::Writer { name, .. } | NameChange::Cursor { name, .. }) => {
+                self.audit_if_foreign(name, manage)
+            }
+            Change::Name(NameChange::Release(name)) if name.contains(RECEIPT_INFIX) => {
                 self.audit_if_foreign(name, manage)
             }
             _ => Some(access.audit.change(&self.caller, manage)),

@@ -4,6 +4,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use loglog::{Client, block_on};
+
 use crate::kit::{LOGLOG, daemon, loglog};
 
 fn command(address: &str, file: &Path) -> Command {
@@ -27,15 +29,73 @@ fn an_import_skips_what_the_log_has_and_refuses_another_input() {
     let import = |text| import(node.address(), &file, text);
     let skipped = |lines| format!("loglog: skipped {lines} that the log has from writer rows\n");
     assert_eq!(import(""), (0, 0, String::new()));
-    assert_eq!(import("a\n\nb"), (0, 3, String::new()));
+    assert_eq!(import("a\n\nb\n"), (0, 3, String::new()));
     loglog(node.address(), &["append", "-m", "another's"], b"");
-    assert_eq!(import("a\n\nb\n"), (0, 0, skipped("3 lines")));
+    assert_eq!(import("a\n\nb"), (0, 0, skipped("3 lines")));
     assert_eq!(import("a\n\nb\nc\n"), (0, 1, skipped("3 lines")));
-    for other in ["a\n", "w\nx\ny\nz\n", "a\n\nb\ncut off\nd\n"] {
+    for other in ["a\n", "w\nx\ny\nz\n", "w\nx\ny\nc\nd\n", "a\n\nb\ncut off\nd\n"] {
         let (code, printed, said) = import(other);
         assert!((code, printed) == (1, 0) && said.contains("choose a new name"), "{said}");
     }
     assert_eq!(loglog(node.address(), &["read"], b""), "a\n\nb\nanother's\nc\n");
+}
+
+#[test]
+fn another_input_with_the_same_last_line_is_refused_after_a_trim_and_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let start = || daemon(&dir).set("segment.bytes_max=64 KiB").start();
+    let (node, file) = (start(), dir.path().join("rows"));
+    let day = |name: &str, count| -> String {
+        (0..count).map(|number| format!("{name} {number:01000}\n\n")).collect()
+    };
+    assert_eq!(import(node.address(), &file, &day("monday", 100)).0, 0);
+    loglog(node.address(), &["append"], day("other", 100).as_bytes());
+    loglog(node.address(), &["trim", "--before", "end"], b"");
+    drop(node);
+    let node = start();
+    let names = || loglog(node.address(), &["names", "list"], b"");
+    assert!(!loglog(node.address(), &["read"], b"").contains("monday"));
+
+    let (code, printed, said) = import(node.address(), &file, &day("tuesday", 120));
+    assert!((code, printed) == (1, 0) && said.contains("choose a new name"), "{said}");
+    let (code, printed, _) = import(node.address(), &file, &day("monday", 120));
+    assert_eq!((code, printed), (0, 40));
+    assert!(names().matches("imported").count() == 1 && names().contains("rows/imported/240-"));
+
+    loglog(node.address(), &["names", "release", "rows"], b"");
+    assert!(!names().contains("rows"), "{}", names());
+}
+
+#[test]
+fn an_import_without_a_receipt_or_with_that_of_a_released_writer_goes_on() {
+    let dir = tempfile::tempdir().unwrap();
+    let (node, file) = (daemon(&dir).start(), dir.path().join("rows"));
+    assert_eq!(import(node.address(), &file, "old\n").0, 0);
+    block_on(async {
+        let log = Client::connect(node.address()).await.unwrap();
+        log.release("rows").await.unwrap();
+        let mut writer = log.writer("rows").await.unwrap();
+        writer.append_at(1, "a").await.unwrap();
+        writer.append_at(2, "b").await.unwrap();
+    });
+    assert_eq!(import(node.address(), &file, "a\nother\nc\n").0, 1);
+    assert_eq!(import(node.address(), &file, "a\nb\nc\n").0, 0);
+    assert_eq!(import(node.address(), &file, "other\nb\nc\nd\n").0, 1);
+    assert_eq!(loglog(node.address(), &["read"], b""), "old\na\nb\nc\n");
+}
+
+#[test]
+fn a_last_line_without_a_newline_waits_for_it_or_for_the_flag_finished() {
+    let dir = tempfile::tempdir().unwrap();
+    let (node, file) = (daemon(&dir).start(), dir.path().join("rows"));
+    for (text, line) in [("one\ntw", "line 2 "), ("one\ntwo\nthree", "line 3 ")] {
+        let (code, printed, said) = import(node.address(), &file, text);
+        assert_eq!((code, printed), (1, 1));
+        assert!(said.contains(line) && said.contains("--finished"), "{said}");
+    }
+    assert!(command(node.address(), &file).args(["-q", "--finished"]).status().unwrap().success());
+    assert_eq!(import(node.address(), &file, "one\ntwo\nthree").0, 0);
+    assert_eq!(loglog(node.address(), &["read"], b""), "one\ntwo\nthree\n");
 }
 
 #[test]

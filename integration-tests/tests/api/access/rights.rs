@@ -126,3 +126,24 @@ fn every_request_takes_its_word_and_no_other_also_as_a_dry_run() {
     assert_says(&allowed["from"], "127.0.0.1:");
     assert_says(&allowed["answer"], "node 9");
 }
+
+#[test]
+fn an_import_replaces_its_own_receipt_without_the_permission_manage() {
+    let certs = Certs::new();
+    let node = certs.daemon_with("[orders]\nmay = ['append']\nnames = ['orders/']").start();
+    let folder = certs.client("orders");
+    let tls = ["--tls", folder.to_str().unwrap()];
+    let loglog = |words: &[&str], input: &str| {
+        crate::kit::loglog(node.address(), &[&tls, words].concat(), input.as_bytes())
+    };
+    for lines in 1..=4 {
+        loglog(&["append", "--writer", "orders"], &"line\n".repeat(lines));
+    }
+    let names = loglog(&["names", "list"], "");
+    assert!(names.matches("/imported/").count() == 1 && names.contains("/imported/4-"), "{names}");
+    let (mut orders, _) = known(node.address(), &folder);
+    for name in ["orders", "other/imported/1-1-1"] {
+        let release = manage(Change::Name(NameChange::Release(name.to_owned())), false);
+        assert_eq!(refusal(orders.ask(release)).code, Code::Forbidden);
+    }
+}
