@@ -39,6 +39,7 @@ pub(crate) struct Args {
     /// the next run begins at that entry. After a crash, the entries of the last second may be
     /// repeated, but none is skipped
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["form", "time", "events", "service"])]
+    #[arg(value_parser = command)]
     each: Option<String>,
 
     /// Also print new entries as they come, until interrupted. Waits while no node answers
@@ -53,6 +54,12 @@ pub(crate) struct Args {
 fn last(text: &str) -> Result<u64, &'static str> {
     let number = text.strip_prefix("-n").or(text.strip_prefix('-'));
     number.and_then(|number| number.parse().ok()).ok_or("expected -N, such as -5")
+}
+
+/// The shell succeeds with an empty command, so every entry would count as done.
+fn command(text: &str) -> Result<String, &'static str> {
+    let why = "the command is empty: is its variable set? To skip entries, use `loglog names set`";
+    (!text.trim().is_empty()).then(|| text.to_owned()).ok_or(why)
 }
 
 /// Where the command begins, and where the log ends at that moment.

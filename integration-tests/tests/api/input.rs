@@ -75,6 +75,10 @@ fn each_runs_its_command_without_a_cursor() {
     assert_eq!(shell.prints(&["tail", "-n", "1", "--each", "tr b B"]), "B");
     assert_eq!(shell.prints(&["tail", "--from", "0", "--each", "tr ab AB"]), "AB");
     shell.run(8, &["tail", "-1", "--each", "false"]);
+    for empty in ["", " \n"] {
+        shell.run(2, &["tail", "--cursor", "jobs", "--each", empty]);
+    }
+    assert_eq!(shell.prints(&["tail", "--cursor", "jobs", "--each", "cat"]), "ab");
     let [_, said] = shell.run(0, &["read", "--raw", "--time"]);
     assert!(said.contains("--time has no effect"), "{said}");
 }
