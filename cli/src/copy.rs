@@ -1,7 +1,7 @@
 //! `loglog copy`: copies the entries of logs into another log.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -11,7 +11,8 @@ use loglog_cli_common::connect::{Endpoints, builder, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
-use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error};
+use loglog_cli_common::table::quoted;
+use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error, PartKind};
 use loglog_proto::ClusterId;
 
 use crate::moment;
@@ -21,6 +22,10 @@ use crate::read::From;
 
 /// The longest pause between two attempts to open an archive.
 const OPEN_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// How soon a running copy names a service that is new in its source.
+const HOLDS_INTERVAL: Duration = Duration::from_secs(60);
+const WAY_WITH_ALL: &str = "a learner or a restored archive has everything \
+    (docs/operations/archives.md#a-second-region)";
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -136,6 +141,7 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
         Ok((options(&source, args).await?, source))
     };
     let (options, source) = notices.retry(Duration::MAX, open_source).await?;
+    let mut left_out = LeftOut { source: source.clone(), address, told: BTreeSet::new() };
     let target = notices.retry(Duration::MAX, async || to.connect().await).await?;
     let copier = Copier::new(source, target, &args.name, options).await.map_err(stop_copy)?;
     let id = copier.source_id();
@@ -146,7 +152,7 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
         );
         return Err(Stop::new(Exit::Usage, why));
     }
-    let shown = Cell::new(None);
+    let (shown, has_nodes) = (Cell::new(None), from.list().next().is_some());
     let tell = |event: CopyEvent<'_>| match event {
         CopyEvent::Copied(offset) => {
             let before = shown.replace(Some(offset)).unwrap_or(offset);
@@ -159,15 +165,56 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
             notices.trouble(format_args!("{address}: {error}; trying again"))
         }
         // An archive has no retention.
-        CopyEvent::NoCursor(_) if from.list().next().is_none() => {}
+        CopyEvent::NoCursor(_) if !has_nodes => {}
         CopyEvent::NoCursor(error) => {
             notices.always(format_args!("{address} may trim what is not copied yet: {error}"));
         }
     };
-    let end = copier.run(tell).await.map_err(stop_copy)?;
+    match has_nodes {
+        true => left_out.tell(&notices).await,
+        false => notices.always(format_args!(
+            "if {address} has services, topics or streams, they are not copied: {WAY_WITH_ALL}"
+        )),
+    }
+    let watching = async {
+        loop {
+            tokio::time::sleep(HOLDS_INTERVAL).await;
+            left_out.tell(&notices).await;
+        }
+    };
+    let end = tokio::select! {
+        end = copier.run(tell) => end.map_err(stop_copy)?,
+        never = watching, if has_nodes => never,
+    };
     let mut output = Output::new();
     let line = format!("{address} is copied up to offset {end}");
     bar.suspend(|| after_change(output.line(line).and_then(|()| output.flush())))
+}
+
+/// The services of a source. Their entries name offsets of that log, and mean nothing in another.
+struct LeftOut<'a> {
+    source: Client,
+    address: &'a str,
+    told: BTreeSet<String>,
+}
+
+impl LeftOut<'_> {
+    /// Names each service once. If the source does not answer, the copier says so.
+    async fn tell(&mut self, notices: &Notices) {
+        let holds = self.source.holds().await.unwrap_or_default().holds;
+        for hold in holds.into_iter().filter(|it| self.told.insert(it.name.clone())) {
+            let what = match PartKind::of(&hold.name) {
+                Some(PartKind::Kafka) => "the topics".to_owned(),
+                Some(PartKind::Streams) => "the streams".to_owned(),
+                _ => {
+                    let name = hold.name.strip_suffix("/snapshot").unwrap_or(&hold.name);
+                    format!("the service {}", quoted(name))
+                }
+            };
+            let address = self.address;
+            notices.always(format_args!("the copy leaves out {what} of {address}: {WAY_WITH_ALL}"));
+        }
+    }
 }
 
 async fn options(source: &Client, args: &Args) -> Outcome<CopyOptions> {

@@ -1,6 +1,6 @@
 //! Copies between logs skip nothing and double nothing (S45).
 
-use loglog::block_on;
+use loglog::{HeldCursor, Offset, block_on};
 
 use crate::kit::archives::{Scratch, append, command, ends_with, numbers, run};
 
@@ -60,4 +60,20 @@ fn s45_a_second_source_with_the_same_cluster_id_is_refused() {
     let [one, other] = twins.each_ref().map(|twin| twin.address());
     let said = run!(2, "copy --once {one} {other} {}", target.address());
     assert!(said.contains("has the same cluster id"), "{said}");
+}
+
+#[test]
+fn a_copy_names_the_services_that_it_leaves_out() {
+    let dir = Scratch::new();
+    let ((source, edge), (target, _)) = (dir.node("edge", &[]), dir.node("core", &[]));
+    let (from, to) = (source.address(), target.address());
+    append(&edge, 0..1);
+    assert!(!run!(0, "copy {from} {to} --once").contains("leaves out"));
+    for name in ["till/snapshot", "kafka/checkpoint"] {
+        block_on(edge.set_hold(HeldCursor::new(name, Offset::ZERO, Offset::ZERO, 0))).unwrap();
+    }
+    let said = run!(0, "copy {from} {to} --once");
+    for part in ["leaves out the service till of", "leaves out the topics of", "a learner"] {
+        assert!(said.contains(part), "{said}");
+    }
 }
