@@ -3,13 +3,14 @@
 //! These bytes are a format: gateways of different versions must decide alike.
 
 use bytes::Bytes;
+use loglog_client::checkpoint::streams_magic;
 use serde::{Deserialize, Serialize};
 
-const MAGIC: &[u8] = b"LLs1";
+const MAGIC: &[u8] = &streams_magic(1);
 /// Version 2 is written only for a command with a condition, since released gateways skip it.
-const MAGIC_2: &[u8] = b"LLs2";
+const MAGIC_2: &[u8] = &streams_magic(2);
 /// Version 3 is written only for a command with an author, and only from the store's version 4 on.
-const MAGIC_3: &[u8] = b"LLs3";
+const MAGIC_3: &[u8] = &streams_magic(3);
 /// The longest subject, which is that of the longest token.
 pub(crate) const SUBJECT_BYTES_MAX: usize = 8 << 10;
 /// The most versions in a condition.

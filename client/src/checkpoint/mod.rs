@@ -7,6 +7,7 @@
 //!
 //! Source: docs/reference/format.md#checkpoints.
 
+mod commands;
 mod header;
 mod owners;
 mod trimmer;
@@ -16,9 +17,11 @@ use std::ops::Range;
 use bytes::{Buf as _, BufMut as _, Bytes};
 use loglog_proto::{Length, Offset};
 
+#[doc(hidden)]
+pub use self::commands::{KAFKA, KAFKA_MAGIC, STREAMS, streams_magic};
 pub use self::header::{HISTORY, Named, PIECE};
 #[doc(hidden)]
-pub use self::owners::{KAFKA, Owners, STREAMS};
+pub use self::owners::Owners;
 #[doc(hidden)]
 pub use self::trimmer::Trimmer;
 use crate::append_error::AppendError;

@@ -4,29 +4,18 @@ use std::collections::BTreeSet;
 
 use loglog_proto::Offset;
 
+use super::commands::service_of;
 use super::header::{HISTORY, Named};
 use crate::read::Entry;
-
-/// The hold of the Kafka gateways.
-pub const KAFKA: &str = "kafka/checkpoint";
-/// The hold of the HTTP gateways.
-pub const STREAMS: &str = "streams/checkpoint";
-
-/// How the gateways' commands begin, which are older than the common header. Each beginning ends
-/// with that of a MessagePack array, so no text has it.
-const COMMANDS: [(&[u8], &str); 3] =
-    [(b"\xffLLkafka\x01\x93", KAFKA), (b"\xffLLkafka\x02\x93", KAFKA), (b"LLs1\x95\x92", STREAMS)];
 
 /// So many services are remembered. The entries of any other count as foreign.
 const SERVICES_MAX: usize = 256;
 
 /// The service whose hold decides when the service `own` may trim this entry. `None` if it never
-/// may: the entry is a user's, or another service's history. Released gateways did not mark their
-/// commands.
+/// may: the entry is a user's, or another service's history.
 pub(super) fn owner<'a>(entry: &'a Entry, own: &str) -> Option<&'a str> {
-    let command = COMMANDS.iter().find(|(begin, _)| entry.payload.starts_with(begin));
     let named = || Named::of(entry).filter(|it| it.kind != HISTORY || it.service == own);
-    command.map(|(_, service)| *service).or_else(|| Some(named()?.service))
+    service_of(entry).or_else(|| Some(named()?.service))
 }
 
 /// What a service has learnt from the entries that it has applied, so that no trim reads them

@@ -1,7 +1,9 @@
 //! Trims the start of the log, as far as only services' dead entries lie there.
 
 use loglog_proto::error::Code;
+use loglog_proto::health::Trouble;
 use loglog_proto::holds::{Holds, SAVED_CURSORS_TOLD};
+use loglog_proto::parts::PartKind;
 use loglog_proto::{Length, Offset};
 
 use super::owners::{Owners, owner};
@@ -24,7 +26,7 @@ pub struct Trimmer {
     /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
     is_cautious: bool,
     /// Why the last step has trimmed less than the holds allow.
-    obstacle: Option<String>,
+    obstacle: Option<Trouble>,
 }
 
 impl Trimmer {
@@ -36,8 +38,8 @@ impl Trimmer {
 
     /// Why the last step has trimmed less than its target.
     #[must_use]
-    pub fn obstacle(&self) -> Option<&str> {
-        self.obstacle.as_deref()
+    pub const fn obstacle(&self) -> Option<&Trouble> {
+        self.obstacle.as_ref()
     }
 
     /// Trims towards `target` for the service `own`, and returns whether it has got further. `log`
@@ -76,7 +78,12 @@ impl Trimmer {
             Ok(_) => self.tried = base,
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
                 self.is_cautious = true;
-                self.obstacle = Some(format!("the nodes refuse its trims: {}", refusal.message));
+                self.obstacle = Some(Trouble::warning(
+                    "trims_refused",
+                    own,
+                    format!("the nodes refuse its trims: {}", refusal.message),
+                    "give it `trim` in the nodes' access file, or see their keep.never_before",
+                ));
             }
             Err(error) => return Err(error),
         }
@@ -96,9 +103,17 @@ impl Trimmer {
         {
             let its_base = base_of(log, *at).await?;
             if its_base == *at {
-                self.obstacle = Some(format!(
-                    "cursor {name:?} keeps the log from offset {at} on: let its reader catch up, \
-                     or run `loglog names release`"
+                self.obstacle = Some(Trouble::warning(
+                    "cursor_stops_trims",
+                    name.as_str(),
+                    format!("cursor {name:?} keeps the log from offset {at} on"),
+                    match PartKind::of(name) {
+                        Some(_) => "start its archiver, or cure what `loglog status` says of it",
+                        None => {
+                            "let its reader catch up. If that is gone for good, run `loglog \
+                             names release`"
+                        }
+                    },
                 ));
                 return Ok(*at);
             }
@@ -147,11 +162,18 @@ impl Trimmer {
         if let Some((at, service)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
             let owner = service.as_ref().map(|it| format!(" (its hold {it:?} was released)"));
             let owner = owner.unwrap_or_default();
-            self.obstacle = Some(format!(
-                "the entry at offset {at} is another program's{owner}, and only you may remove \
-                 it. `loglog trim --before {end}` removes all such entries before that offset. \
-                 Limits in the nodes' [keep] do so regularly, and also apply to topics without a \
-                 retention"
+            self.obstacle = Some(Trouble::warning(
+                "entry_stops_trims",
+                "log",
+                format!(
+                    "the entry at offset {at} is another program's{owner}, \
+                     and only you may remove it"
+                ),
+                format!(
+                    "`loglog trim --before {end}` removes all such entries before that offset. \
+                     Limits in the nodes' [keep] do so regularly, and also apply to topics without \
+                     a retention"
+                ),
             ));
         }
         Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })
@@ -162,4 +184,65 @@ impl Trimmer {
 async fn base_of(log: &Client, offset: Offset) -> Result<Offset, Error> {
     // A log in memory has no segments, and is trimmed at any entry.
     Ok(log.segment_at(offset).await?.segment.map_or(offset, |it| it.base_offset))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checkpoint::{HISTORY, KAFKA, KAFKA_MAGIC, Named, PIECE, STREAMS, streams_magic};
+    use crate::{HeldCursor, MemoryLog};
+
+    const BANK: &str = "bank/snapshot";
+
+    /// Whether the Kafka gateways' trimmer passes this entry, both if it has applied the entry and
+    /// if it has to read it.
+    async fn is_trimmed(payload: &[u8], is_marked: bool) -> bool {
+        let mut outcomes = Vec::new();
+        for has_applied in [false, true] {
+            let memory = MemoryLog::new();
+            let (user, log) = (memory.client(), &memory.client().as_service());
+            let at = if is_marked { log } else { user }.append(payload.to_vec()).await.unwrap();
+            for name in [KAFKA, STREAMS, BANK] {
+                log.set_hold(HeldCursor::new(name, at.end, at.end, 0)).await.unwrap();
+            }
+            let mut seen = Owners::since(if has_applied { Offset::ZERO } else { at.end });
+            if has_applied {
+                seen.note(&log.entries(at.offset..).next().await.unwrap().unwrap(), KAFKA);
+            }
+            let (mut trimmer, holds) = (Trimmer::default(), log.holds().await.unwrap());
+            trimmer.step(log, KAFKA, &holds, at.end, &seen).await.unwrap();
+            let is_trimmed = log.ends().await.unwrap().start >= at.end;
+            assert_eq!(trimmer.obstacle().is_none(), is_trimmed);
+            outcomes.push(is_trimmed);
+        }
+        assert_eq!(outcomes[0], outcomes[1]);
+        outcomes[0]
+    }
+
+    #[tokio::test]
+    async fn every_kind_of_service_entry_is_trimmed_and_no_users_entry() {
+        let kafka = |rest: &[u8]| [KAFKA_MAGIC, rest].concat();
+        let streams = |version, rest: &[u8]| [&streams_magic(version), rest].concat();
+        // Each payload, and whether it goes with the mark and without.
+        for (payload, expected) in [
+            (kafka(b"\x01\x93"), [true, true]),
+            (kafka(b"\x02\x93"), [true, true]),
+            (kafka(b"\x03\x94"), [true, false]),
+            (kafka(b" is text"), [false, false]),
+            (streams(1, b"\x95\x92"), [true, true]),
+            (streams(2, b"\x92\x95\x92"), [true, true]),
+            (streams(3, b"\x93"), [true, false]),
+            (streams(2, b" is text"), [false, false]),
+            (Named::header(KAFKA, PIECE), [true, false]),
+            (Named::header(STREAMS, 1), [true, false]),
+            (Named::header(STREAMS, 2), [true, false]),
+            (Named::header(BANK, 1), [true, false]),
+            (Named::header(BANK, HISTORY), [false, false]),
+            (Named::header("released/snapshot", PIECE), [false, false]),
+            (b"text".to_vec(), [false, false]),
+        ] {
+            let found = [is_trimmed(&payload, true).await, is_trimmed(&payload, false).await];
+            assert_eq!(found, expected, "{}", payload.escape_ascii());
+        }
+    }
 }

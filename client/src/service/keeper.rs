@@ -220,7 +220,7 @@ async fn trim<O>(
             let idle = holds.holds.iter().find(is_idle).map(|it| {
                 format!("{:?} holds it from offset {} on: start that service", it.name, it.hold)
             });
-            return Ok(trimmer.obstacle().map(str::to_owned).or(idle));
+            return Ok(trimmer.obstacle().map(ToString::to_string).or(idle));
         }
     }
 }
