@@ -117,13 +117,35 @@ impl Archive {
     /// Lists the segment around `offset` again, and those after it.
     pub(crate) async fn refresh(&self, offset: Offset) -> Result<(), ArchiveError> {
         let base = self.contents().around(offset).first().map(|it| it.base).unwrap_or_default();
-        let listed = self.store.list(base).await?;
+        self.note_listing(base, self.store.list(base).await?);
+        Ok(())
+    }
+
+    fn note_listing(&self, base: Offset, listed: Vec<Object>) {
         let mut contents = self.contents();
         // The end never sinks, whichever listing comes last.
         if listed.iter().map(|it| it.to).max() >= contents.last().map(|last| last.to) {
             contents.update(base, listed);
         }
-        Ok(())
+    }
+
+    /// The offsets that the store has now, from the segment around `from` on.
+    pub(crate) async fn list(&self, from: Offset) -> Result<Vec<Range<Offset>>, ArchiveError> {
+        let mut base = self.contents().around(from).first().map(|it| it.base).unwrap_or_default();
+        let mut found = Contents::default();
+        for _ in 0..LISTINGS {
+            found.update(Offset::ZERO, self.store.list(base).await?);
+            match found.last() {
+                Some(_) if found.holes().is_empty() => break,
+                Some(_) => {}
+                None => base = Offset::ZERO,
+            }
+        }
+        if found.last().is_none() {
+            return Err(ArchiveError::Empty { url: self.store.url.clone() });
+        }
+        self.note_listing(base, found.objects().to_vec());
+        Ok(found.ranges())
     }
 
     /// At most `limit` bytes of the log, from one object. They are not checked.

@@ -87,6 +87,25 @@ impl Archiver {
         cursor_name(url)
     }
 
+    /// Tries whether it could list, read and write its archive, and changes nothing there.
+    ///
+    /// # Errors
+    /// What a [round](Self::round) would meet.
+    #[doc(hidden)]
+    pub async fn try_store(&self) -> Result<(), ArchiveError> {
+        self.store.list(self.log.known_ends().await?.end).await?;
+        let found = match self.store.description().await {
+            Ok(None) | Err(ArchiveError::Cold { .. }) => return Ok(()),
+            Ok(Some(found)) => found,
+            Err(error) => return Err(error),
+        };
+        if found.cluster != self.cluster {
+            let (url, expected) = (self.store.url.clone(), self.cluster);
+            return Err(ArchiveError::OtherCluster { url, expected, found: found.cluster });
+        }
+        self.store.try_writing(&found).await
+    }
+
     /// Archives what is committed now, and returns the end of the archive. If the log has not
     /// grown, it asks the store nothing.
     ///

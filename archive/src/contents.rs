@@ -110,6 +110,18 @@ impl Contents {
         self.0.chunk_by(|a, b| a.base == b.base).map(whole).filter(|it| !it.is_empty()).collect()
     }
 
+    /// The offsets that it has, with a hole between any two ranges.
+    pub(crate) fn ranges(&self) -> Vec<Range<Offset>> {
+        let mut ranges = Vec::<Range<Offset>>::new();
+        for object in &self.0 {
+            match ranges.last_mut() {
+                Some(last) if object.from <= last.end => last.end = last.end.max(object.to),
+                _ => ranges.push(object.from..object.to),
+            }
+        }
+        ranges
+    }
+
     pub(crate) fn holes(&self) -> Vec<Range<Offset>> {
         let mut end = self.0.first().map(|first| first.base).unwrap_or_default();
         let gaps = self.0.iter().map(|object| {

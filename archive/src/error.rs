@@ -50,6 +50,23 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
+    /// Its message without the name of an object that was written, which differs in each round.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cause(&self) -> String {
+        match self {
+            Self::Store { action, object, why } => {
+                match object.rsplit_once('/').filter(|(_, name)| !name.is_empty()) {
+                    Some((url, name)) => {
+                        format!("cannot {action} {url}/: {}", why.replace(name, "…"))
+                    }
+                    None => self.to_string(),
+                }
+            }
+            other => other.to_string(),
+        }
+    }
+
     /// Whether the same may succeed later.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {

@@ -17,6 +17,8 @@ const PASSING_CODES: [&str; 5] = [
 const COLD_CODES: [&str; 3] = ["InvalidObjectState", "BlobArchived", "BlobBeingRehydrated"];
 /// Linux's EIO, which a network file system gives while its server is away.
 const EIO: i32 = 5;
+/// More than a store's explanation of a refusal takes.
+const MESSAGE_BYTES_MAX: usize = 600;
 
 /// Why a request has failed.
 #[derive(Debug, PartialEq, Eq)]
@@ -30,7 +32,7 @@ pub(crate) enum Failure {
 
 impl Failure {
     pub(crate) fn of(error: &object_store::Error) -> Self {
-        let text = without_markup(&with_cause(error));
+        let text = steady(&without_markup(&with_cause(error)));
         let (status, answer) = answer_in(&text).unzip();
         let has = |codes: &[&str]| codes.iter().any(|code| text.contains(code));
         let refusal = |advice| {
@@ -81,6 +83,26 @@ fn without_markup(message: &str) -> String {
     format!("{before}{}", texts.collect::<Vec<_>>().join(": "))
 }
 
+/// A message as one short line, without the request's path and duration. Health shows it, and must
+/// not change while the cause stays the same.
+fn steady(message: &str) -> String {
+    let without_request = || {
+        let (before, request) = message.rsplit_once("Error performing ")?;
+        let (request, after) = request.split_once(" - ")?;
+        let server: Vec<_> = request.split(' ').nth(1)?.split(['/', '?']).take(3).collect();
+        Some(format!("{before}{}: {after}", server.join("/")))
+    };
+    let message = without_request().unwrap_or_else(|| message.to_owned());
+    // A proxy's page says no more than its status, apart from times and ids.
+    let lower = message.to_ascii_lowercase();
+    let page = ["<html", "<!doctype"].into_iter().filter_map(|it| lower.find(it)).min();
+    let words =
+        message[..page.unwrap_or(message.len())].split(|it: char| it == ' ' || it.is_control());
+    let mut line = words.filter(|it| !it.is_empty()).collect::<Vec<_>>().join(" ");
+    line.truncate(line.floor_char_boundary(MESSAGE_BYTES_MAX));
+    line.trim_end_matches(':').to_owned()
+}
+
 fn is_passing(error: &(dyn Error + 'static)) -> bool {
     use ErrorKind::{HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut};
     let kinds = [HostUnreachable, NetworkUnreachable, StaleNetworkFileHandle, TimedOut];
@@ -111,5 +133,13 @@ mod tests {
             gone\nRequestId:7</Message><RequestId>7</RequestId><HostId>8</HostId></Error>";
         assert_eq!(without_markup(answer), "404: NoSuchBucket: It is gone");
         assert_eq!(without_markup("a <b>"), "a <b>");
+    }
+
+    #[test]
+    fn a_failure_is_one_line_without_its_request_and_time() {
+        let message = "S3: Error performing GET http://store:9000/b?start-after=7 in 1.2ms - \
+            status code: 503 Unavailable: <HTML>\n<h1>Back at 12:00</h1>\n</HTML>";
+        assert_eq!(steady(message), "S3: http://store:9000: status code: 503 Unavailable");
+        assert_eq!(steady("one\r\n\ttwo\u{1b}[0m"), "one two [0m");
     }
 }

@@ -35,6 +35,7 @@ mod notice;
 mod retry;
 mod scan;
 mod serve;
+mod source;
 mod store;
 mod transport;
 
@@ -43,5 +44,9 @@ pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
 pub use notice::on_notice;
 pub use scan::{Scanned, SegmentScan};
+#[doc(hidden)]
+pub use serve::connect_gateway;
 pub use serve::{connect, connect_lazily};
+#[doc(hidden)]
+pub use source::LazyArchive;
 pub use store::{Description, is_archive_url};

@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use crate::archive::Archive;
 use crate::error::ArchiveError;
 use crate::scan::READ_BYTES;
+use crate::source::LazyArchive;
 use crate::store::is_archive_url;
 
 /// How often a read at the end looks for new objects. Object stores charge for each listing.
@@ -61,6 +62,29 @@ pub async fn connect_lazily(
     }
 }
 
+/// As [`connect_lazily`], but beside nodes the archive is a [`LazyArchive`].
+///
+/// # Errors
+/// [`ArchiveError`] if an address is invalid.
+pub async fn connect_gateway(
+    builder: ClientBuilder,
+    endpoints: &str,
+) -> Result<Client, ArchiveError> {
+    let (archives, nodes) = archives_and_nodes(endpoints);
+    match archives[..] {
+        [url] if !nodes.is_empty() => {
+            let builder = builder.archive_source(LazyArchive::open(url).await);
+            Ok(builder.endpoints(nodes.join(",")).connect_lazily()?)
+        }
+        _ => connect_lazily(builder, endpoints).await,
+    }
+}
+
+fn archives_and_nodes(endpoints: &str) -> (Vec<&str>, Vec<&str>) {
+    let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
+    all.partition(|it| is_archive_url(it))
+}
+
 /// What a list of endpoints names.
 enum Source {
     Archive(Client),
@@ -70,8 +94,7 @@ enum Source {
 
 impl Source {
     async fn open(builder: ClientBuilder, endpoints: &str) -> Result<Self, ArchiveError> {
-        let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
-        let (archives, nodes): (Vec<&str>, Vec<&str>) = all.partition(|it| is_archive_url(it));
+        let (archives, nodes) = archives_and_nodes(endpoints);
         let builder = match archives[..] {
             [] => builder,
             [url] if nodes.is_empty() => {

@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::bucket::Bucket;
 use crate::contents::Object;
 use crate::error::ArchiveError;
-use crate::failure::{Failure, with_cause};
+use crate::failure::{Failure, is_denial, with_cause};
 use crate::folder::Folder;
 use crate::retry::Retries;
 
@@ -322,6 +322,16 @@ impl Store {
         let bytes = encode(description);
         let attempt = || self.put_once(DESCRIPTION, &bytes, PutMode::Overwrite);
         self.request("write", DESCRIPTION, attempt).await
+    }
+
+    /// Fails only if the store denies writes. It tries to create `description`, which exists.
+    pub(crate) async fn try_writing(&self, description: &Description) -> Result<(), ArchiveError> {
+        match self.put_once(DESCRIPTION, &encode(description), PutMode::Create).await {
+            Err(denial) if is_denial(&denial) => {
+                Err(error("write", format!("{}/{DESCRIPTION}", self.url), Failure::of(&denial)))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Does nothing if another archiver was first, and in stores without conditional puts.

@@ -1,10 +1,12 @@
 //! How a client connects.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_proto::ClusterId;
 
+use crate::archive::ArchiveSource;
 use crate::client::Client;
 use crate::damage::{Damage, OnDamage};
 use crate::endpoints::{Endpoint, Endpoints};
@@ -137,8 +139,15 @@ impl ClientBuilder {
 
     /// Reads what the nodes have trimmed from an archive of the same log, so that the log seems to
     /// start where the archive does. The crate `loglog-archive` makes a client of an archive.
-    pub fn archive(mut self, archive: &Client) -> Self {
-        self.hub.archive = Some(archive.hub().clone());
+    pub fn archive(self, archive: &Client) -> Self {
+        self.archive_source(archive.clone())
+    }
+
+    /// As [`ClientBuilder::archive`]. While the archive is out of reach, only those requests fail
+    /// that need it or the log's start.
+    #[doc(hidden)]
+    pub fn archive_source(mut self, archive: impl ArchiveSource) -> Self {
+        self.hub.archive = Some(Arc::new(archive));
         self
     }
 

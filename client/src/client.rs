@@ -1,16 +1,20 @@
 //! The client's main type. Clones share connections and pipelines.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
 use loglog_proto::request::RequestBody;
 use loglog_proto::response::{Appended, ResponseBody, Severity, Status, Welcome};
+use loglog_proto::service::{FIRST_SEQUENCE, FIRST_URGENT_SEQUENCE};
 use loglog_proto::{ClusterId, Length, Offset, TermTag};
 use tokio::sync::Semaphore;
 
 use crate::append_error::AppendError;
+use crate::archive::ArchiveSource;
 use crate::ask::{Answer, NAME_REQUESTS_MAX, ask};
 use crate::error::Error;
 use crate::hub::{Hub, Route};
@@ -28,6 +32,8 @@ struct Shared {
     hub: Arc<Hub>,
     append: PipelineOptions,
     role: Role,
+    /// Serves what the nodes have trimmed.
+    archive: Option<Arc<dyn ArchiveSource>>,
     plain: Shelf,
     /// Conditional appends have a pipeline of their own, and go one at a time: a conflict would
     /// delay all appends behind it.
@@ -44,6 +50,8 @@ enum Role {
     Observer,
     /// It reads and appends them.
     Service,
+    /// The same, and its appends may use the nodes' reserve (S37).
+    Urgent,
 }
 
 /// A shared pipeline. It is replaced if the runtime that it ran in has ended.
@@ -82,22 +90,42 @@ impl Ends {
 
 impl Client {
     pub(crate) fn new(hub: Arc<Hub>, append: PipelineOptions) -> Self {
-        Self::with_role(hub, append, Role::User, Arc::new(Semaphore::new(NAME_REQUESTS_MAX)))
+        let (archive, name_requests) =
+            (hub.options().archive.clone(), Arc::new(Semaphore::new(NAME_REQUESTS_MAX)));
+        Self::with_role(hub, append, Role::User, archive, name_requests)
     }
 
     fn with_role(
         hub: Arc<Hub>,
         append: PipelineOptions,
         role: Role,
+        archive: Option<Arc<dyn ArchiveSource>>,
         name_requests: Arc<Semaphore>,
     ) -> Self {
         let (plain, conditional) = (Shelf::default(), Shelf::default());
-        Self { shared: Arc::new(Shared { hub, append, role, plain, conditional, name_requests }) }
+        let shared = Shared { hub, append, role, archive, plain, conditional, name_requests };
+        Self { shared: Arc::new(shared) }
     }
 
     fn in_role(&self, role: Role) -> Self {
-        let Shared { hub, append, name_requests, .. } = &*self.shared;
-        Self::with_role(Arc::clone(hub), *append, role, Arc::clone(name_requests))
+        let Shared { hub, append, archive, name_requests, .. } = &*self.shared;
+        Self::with_role(Arc::clone(hub), *append, role, archive.clone(), Arc::clone(name_requests))
+    }
+
+    /// A client on the same connections that knows only what the nodes have.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_archive(&self) -> Self {
+        let Shared { hub, append, role, name_requests, .. } = &*self.shared;
+        Self::with_role(Arc::clone(hub), *append, *role, None, Arc::clone(name_requests))
+    }
+
+    /// As [`Client::as_service`], for the few small entries that lead to a trim. The nodes take
+    /// them also when their disks are full.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_urgent_service(&self) -> Self {
+        self.in_role(Role::Urgent)
     }
 
     /// A client on the same connections whose appends are **service entries**, and whose readers
@@ -121,8 +149,12 @@ impl Client {
     }
 
     fn start_pipeline(&self, options: PipelineOptions, after_failure: AfterFailure) -> Pipeline {
-        let is_service = self.shared.role == Role::Service;
-        Pipeline::start(Arc::clone(self.hub()), options, after_failure, is_service)
+        let first = match self.shared.role {
+            Role::User | Role::Observer => None,
+            Role::Service => Some(FIRST_SEQUENCE),
+            Role::Urgent => Some(FIRST_URGENT_SEQUENCE),
+        };
+        Pipeline::start(Arc::clone(self.hub()), options, after_failure, first)
     }
 
     pub(crate) async fn ask(
@@ -181,7 +213,7 @@ impl Client {
     /// # Errors
     /// [`Error`] if the leader does not answer.
     pub async fn ends(&self) -> Result<Ends, Error> {
-        self.ask_ends(true).await
+        self.with_archived(self.ask_ends(true).await?).await
     }
 
     /// The end of the log, where the next entry will begin. Linearizable, as [`Client::ends`].
@@ -189,7 +221,7 @@ impl Client {
     /// # Errors
     /// As [`Client::ends`].
     pub async fn end(&self) -> Result<Offset, Error> {
-        Ok(self.ends().await?.end)
+        Ok(self.ask_ends(true).await?.end)
     }
 
     /// The start and end of the log as far as one node knows, which may lag. This also works while
@@ -198,7 +230,7 @@ impl Client {
     /// # Errors
     /// [`Error`] if no node answers.
     pub async fn known_ends(&self) -> Result<Ends, Error> {
-        self.ask_ends(false).await
+        self.with_archived(self.ask_ends(false).await?).await
     }
 
     async fn ask_ends(&self, linearizable: bool) -> Result<Ends, Error> {
@@ -206,35 +238,48 @@ impl Client {
         match self.ask(route, RequestBody::End { linearizable }, Duration::ZERO).await? {
             Answer { body: ResponseBody::End { start, end, term }, .. } => {
                 self.shared.hub.heard_end(end);
-                let start = match self.archive().await? {
-                    Some(archive) => start.min(archive.welcome().await?.start),
-                    None => start,
-                };
                 Ok(Ends { start, end, term })
             }
             answer => Err(answer.unexpected()),
         }
     }
 
+    async fn with_archived(&self, ends: Ends) -> Result<Ends, Error> {
+        let Some(archive) = self.archive().await? else { return Ok(ends) };
+        Ok(Ends { start: ends.start.min(archive.welcome().await?.start), ..ends })
+    }
+
     /// Whether the client was given the log's archive.
     #[must_use]
     pub fn has_archive(&self) -> bool {
-        self.hub().options().archive.is_some()
+        self.shared.archive.is_some()
     }
 
     /// The offsets that the log's archive has, if the client was given one.
     ///
     /// # Errors
     /// [`Error`] if the archive cannot be read, or is that of another log.
-    pub async fn archived(&self) -> Result<Option<std::ops::Range<Offset>>, Error> {
+    pub async fn archived(&self) -> Result<Option<Range<Offset>>, Error> {
         let Some(archive) = self.archive().await? else { return Ok(None) };
         archive.known_ends().await.map(|ends| Some(ends.start..ends.end))
     }
 
+    /// As [`ArchiveSource::list`]. Without an archive, the list is empty.
+    ///
+    /// # Errors
+    /// Why the archive cannot be read, or that it is another log's.
+    #[doc(hidden)]
+    pub async fn list_archive(&self, from: Offset) -> Result<Vec<Range<Offset>>, String> {
+        let Some(source) = &self.shared.archive else { return Ok(Vec::new()) };
+        self.archive().await.map_err(|error| error.to_string())?;
+        source.list(from).await
+    }
+
     /// The client of the log's archive, if it was given one.
     pub(crate) async fn archive(&self) -> Result<Option<Self>, Error> {
-        let Some(hub) = self.hub().options().archive.clone() else { return Ok(None) };
-        let archive = Self::new(hub, self.shared.append);
+        let Some(source) = &self.shared.archive else { return Ok(None) };
+        let archive =
+            source.client().map_err(|why| Error::Refused(Refusal::new(Code::Unavailable, why)))?;
         let found = archive.cluster().await?;
         match self.hub().members().cluster() {
             Some(expected) if expected != found => {

@@ -79,6 +79,7 @@
 #![warn(missing_docs)]
 
 mod append_error;
+mod archive;
 mod ask;
 mod backoff;
 mod block_on;
@@ -123,6 +124,8 @@ mod testing;
 mod upload;
 
 pub use append_error::AppendError;
+#[doc(hidden)]
+pub use archive::ArchiveSource;
 pub use block_on::block_on;
 pub use builder::ClientBuilder;
 pub use client::{Client, Ends};

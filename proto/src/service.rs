@@ -19,6 +19,11 @@ const SEQUENCE_MARK_SHIFT: u32 = 48;
 /// The sequence of a service writer's first entry.
 pub const FIRST_SEQUENCE: Sequence = Sequence::new(SEQUENCE_MARK << SEQUENCE_MARK_SHIFT | 1);
 
+/// The same for a service writer whose entries lead to a trim, such as the deletion of a topic. A
+/// leader takes a few of them when the disks are full (S37).
+pub const FIRST_URGENT_SEQUENCE: Sequence = Sequence::new(FIRST_SEQUENCE.get() | URGENT_BIT);
+const URGENT_BIT: u64 = 1 << (SEQUENCE_MARK_SHIFT - 1);
+
 /// The first byte of the control entry that tells where the last user's entry ends.
 pub const USERS_END: u8 = 6;
 const USERS_END_BYTES: Length = Length::new(OVERHEAD as u64 + 9);
@@ -33,6 +38,12 @@ pub const SEARCH_STEP: Length = Length::new(4 << 10);
 pub const fn is_marked(writer: WriterId, sequence: Sequence) -> bool {
     sequence.get() >> SEQUENCE_MARK_SHIFT == SEQUENCE_MARK
         && writer.get() & WRITER_MARK_BITS == WRITER_MARK
+}
+
+/// Whether it is a service entry of a writer that began with [`FIRST_URGENT_SEQUENCE`].
+#[must_use]
+pub const fn is_urgent(writer: WriterId, sequence: Sequence) -> bool {
+    is_marked(writer, sequence) && sequence.get() & URGENT_BIT != 0
 }
 
 /// Whether it is a client's entry without the mark.

@@ -39,14 +39,14 @@ pub struct LogArgs {
 
 impl LogArgs {
     /// A client that has asked no node yet, so that the gateway listens while they start. It waits
-    /// for an archive's store, and says so behind the program's `name`.
+    /// for an archive's store only if no node is named, and says so behind the program's `name`.
     pub async fn connect(&self, name: &str) -> Result<Client, Box<dyn Error>> {
         let builder =
             self.tls.iter().try_fold(Client::builder(), |builder, dir| builder.tls(dir))?;
         let builder =
             self.token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
         loop {
-            match loglog_archive::connect_lazily(builder.clone(), &self.endpoints).await {
+            match loglog_archive::connect_gateway(builder.clone(), &self.endpoints).await {
                 Err(error) if error.is_retryable() => tell!("{name}: {error}; trying again"),
                 connected => return Ok(connected?),
             }

@@ -18,6 +18,7 @@ use loglog_proto::{ClusterId, Offset};
 use tokio::time::{Instant, sleep};
 
 use self::search::Inquiry;
+use crate::archive::ArchiveSource;
 use crate::backoff::AddressBackoff;
 use crate::connection::{Connection, Greeting};
 use crate::credentials::Credentials;
@@ -40,7 +41,7 @@ pub(crate) struct HubOptions {
     pub(crate) on_damage: OnDamage,
     pub(crate) busy_poll: Duration,
     /// Serves what the nodes have trimmed.
-    pub(crate) archive: Option<Arc<Hub>>,
+    pub(crate) archive: Option<Arc<dyn ArchiveSource>>,
 }
 
 impl Default for HubOptions {

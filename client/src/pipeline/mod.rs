@@ -65,11 +65,12 @@ pub struct Ticket {
 }
 
 impl Pipeline {
+    /// Only a service's pipeline has a `first` sequence, which carries its mark.
     pub(crate) fn start(
         hub: Arc<Hub>,
         options: PipelineOptions,
         after_failure: AfterFailure,
-        is_service: bool,
+        first: Option<loglog_proto::Sequence>,
     ) -> Self {
         let options = PipelineOptions {
             bytes_max: options
@@ -82,7 +83,7 @@ impl Pipeline {
         let inbox = Arc::new(Inbox::default());
         let runtime = hub.runtime().clone();
         let state = State::new(options, after_failure, rand::random());
-        let state = if is_service { state.of_service() } else { state };
+        let state = first.into_iter().fold(state, State::of_service);
         let driver = Driver::new(hub, options, state, budget.clone(), inbox.clone());
         let home = runtime.spawn(driver.run());
         Self { inbox, budget, options, was_step: AtomicBool::new(false), home, runtime }

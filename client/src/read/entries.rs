@@ -242,9 +242,10 @@ impl Reading {
     async fn begin(&self) -> Result<ActiveRead, Error> {
         let (from, to) = match (self.from, self.to) {
             (Some(from), Some(to)) => (from, to),
-            (from, to) => {
+            (Some(from), None) => (from, self.client.end().await?),
+            (None, to) => {
                 let ends = self.client.ends().await?;
-                (from.unwrap_or(ends.start), to.unwrap_or(ends.end))
+                (ends.start, to.unwrap_or(ends.end))
             }
         };
         let sources = Sources::new(self.client.hub(), from);

@@ -23,6 +23,9 @@ const SILENT_TICKS: u64 = 3 * REPORT_TICKS;
 /// So many election timeouts may appends be refused while a voter is absent: more than a restart.
 const FULL_TIMEOUTS: usize = 60;
 
+/// Urgent entries take at most this part of the reserve, so that trims always find room.
+const URGENT_PARTS: u64 = 8;
+
 /// Bytes above the reserve. `None` is below the reserve, and less than any number.
 pub(super) type Space = Option<u64>;
 
@@ -42,6 +45,8 @@ pub(super) struct Members {
     /// Bytes of the append that was refused last for want of space, until there is room
     /// for as many.
     refused_bytes: u64,
+    /// Of the urgent entries that this node has proposed since the disks last had room.
+    urgent_bytes: u64,
     /// For so many ticks a majority has answered and appends were refused for want of space.
     full_ticks: usize,
     /// Whether the members say that this node is none any more, which its own log may never tell.
@@ -74,6 +79,7 @@ impl Members {
             is_held_up: false,
             available: u64::MAX,
             refused_bytes: 0,
+            urgent_bytes: 0,
             full_ticks: 0,
             is_removed: false,
         }
@@ -127,8 +133,15 @@ impl Members {
     pub(super) fn set_available(&mut self, local: &LocalNode, bytes: u64) {
         self.available = bytes;
         if !self.disk_full(local, self.refused_bytes) {
-            self.refused_bytes = 0;
+            (self.refused_bytes, self.urgent_bytes) = (0, 0);
         }
+    }
+
+    /// Whether an urgent entry of so many bytes may go into the reserve. If so, it is counted.
+    pub(super) fn take_from_reserve(&mut self, local: &LocalNode, bytes: u64) -> bool {
+        let fits = self.urgent_bytes + bytes <= local.settings.free_min / URGENT_PARTS;
+        self.urgent_bytes += if fits { bytes } else { 0 };
+        fits
     }
 
     /// Makes this node's report for its peers, every [`REPORT_TICKS`].

@@ -5,6 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
+use loglog_client::{Client, block_on};
 use loglog_integration_tests::loop_fs::{Kind, LoopFs};
 use loglog_integration_tests::{Appender, Cluster, Layout, RawClient, Tmpfs, until};
 use loglog_proto::error::Code;
@@ -47,6 +48,22 @@ impl Writer {
             other => panic!("{other:?}"),
         }
     }
+}
+
+#[test]
+fn s37_urgent_entries_take_an_eighth_of_the_reserve_and_no_more() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(_mount) = Tmpfs::mount(dir.path(), "16m") else { return };
+    let node = daemon(&dir).set("segment.bytes_max=1 MiB").set("data.free_min=4 MiB").start();
+    let mut writer = Writer::new(node.address());
+    while writer.append().is_ok() {}
+    let builder = Client::builder().append_timeout(Some(Duration::from_secs(3)));
+    let log = block_on(builder.endpoints(node.address()).connect()).unwrap();
+    let taken = |log: Client| {
+        (0..20).take_while(|_| block_on(log.append(vec![7; 100_000])).is_ok()).count()
+    };
+    assert_eq!(taken(log.as_service()), 0);
+    assert_eq!(taken(log.as_urgent_service()), 5);
 }
 
 #[test]

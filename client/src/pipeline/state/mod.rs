@@ -97,8 +97,8 @@ impl<T> State<T> {
     }
 
     /// Makes the appends of a new state service entries.
-    pub(crate) fn of_service(self) -> Self {
-        Self { identity: self.identity.of_service(), ..self }
+    pub(crate) fn of_service(self, first: Sequence) -> Self {
+        Self { identity: self.identity.of_service(first), ..self }
     }
 
     /// Whether every append has its outcome.
@@ -599,15 +599,22 @@ impl Identity {
         }
     }
 
-    fn of_service(self) -> Self {
-        Self { writer: service::marked(self.writer), next: service::FIRST_SEQUENCE.get(), ..self }
+    fn of_service(self, first: Sequence) -> Self {
+        Self { writer: service::marked(self.writer), next: first.get(), ..self }
     }
 
     /// The writer that takes this one's place.
     fn successor(&self, rng: &mut SmallRng) -> Self {
         let drawn = Self::draw(rng, self.generation + 1);
-        let is_service = service::is_marked(self.writer, Sequence::new(self.next));
-        if is_service { drawn.of_service() } else { drawn }
+        match Sequence::new(self.next) {
+            next if service::is_urgent(self.writer, next) => {
+                drawn.of_service(service::FIRST_URGENT_SEQUENCE)
+            }
+            next if service::is_marked(self.writer, next) => {
+                drawn.of_service(service::FIRST_SEQUENCE)
+            }
+            _ => drawn,
+        }
     }
 
     /// The next sequence.

@@ -11,6 +11,7 @@ use loglog_proto::entry::Kind;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{BATCH_BYTES, INLINE_BYTES_MAX};
 use loglog_proto::response::Appended;
+use loglog_proto::service::is_urgent;
 use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::{Index, Length, LogId, Term};
 use loglog_storage::NewEntry;
@@ -92,7 +93,11 @@ impl<T> Leader<T> {
                     writers.note_refused(&append);
                     refusals.push((token, refusal, end));
                 }
-                Decision::Go if space < Some((end - begin + length).get()) => {
+                Decision::Go
+                    if space < Some((end - begin + length).get())
+                        && !(is_urgent(append.writer, append.sequence)
+                            && members.take_from_reserve(local, length.get())) =>
+                {
                     members.note_refusal(length.get());
                     let refusal = self.no_room(local, members, (end - begin + length).get());
                     turn.answers.push((token, Answer::Refused(refusal)));
