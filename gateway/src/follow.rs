@@ -1,6 +1,6 @@
 //! Finds where a store goes on in the log.
 
-use loglog_client::{Client, Error, Length, Offset, TermTag};
+use loglog_client::{Client, Error, Length, Offset, TermTag, checkpoint};
 
 /// The newest entry that the store has applied.
 #[derive(Clone, Copy, Debug)]
@@ -11,6 +11,20 @@ pub struct LastEntry {
 }
 
 impl LastEntry {
+    /// Fails with [`Error::Trimmed`] if only the archive has this entry, and the nodes have a
+    /// checkpoint of the `service`. A new store from that needs no archive, which may be down.
+    pub async fn check_on_nodes(self, log: &Client, service: &str) -> Result<(), Error> {
+        if !log.has_archive() {
+            return Ok(());
+        }
+        let nodes = log.without_archive();
+        let start = nodes.known_ends().await?.start;
+        match self.offset < start && checkpoint::find(&nodes, service).await?.is_some() {
+            true => Err(Error::Trimmed { offset: self.offset, start }),
+            false => Ok(()),
+        }
+    }
+
     /// Fails with [`Error::OtherHistory`] if `log` has something else in this entry's place.
     pub async fn check(self, log: &Client) -> Result<(), Error> {
         let Self { offset, end, term } = self;

@@ -113,6 +113,24 @@ impl Beginning {
         had_store: bool,
         is_confirmed: bool,
     ) -> Result<Self, Error> {
+        match Self::find_in(log, service, had_store, is_confirmed).await {
+            // A service that has certainly had no data need not wait for the archive.
+            Err(error) if error.is_retryable() && log.has_archive() => {
+                match Self::find_in(&log.without_archive(), service, had_store, false).await? {
+                    Self::At(start) => Ok(Self::At(start)),
+                    Self::Lost(_) | Self::Unknown(_) => Err(error),
+                }
+            }
+            found => found,
+        }
+    }
+
+    async fn find_in(
+        log: &Client,
+        service: &str,
+        had_store: bool,
+        is_confirmed: bool,
+    ) -> Result<Self, Error> {
         let start = log.known_ends().await?.start;
         if start == Offset::ZERO {
             return Ok(Self::At(start));

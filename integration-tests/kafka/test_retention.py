@@ -71,7 +71,7 @@ class Retention(Case):
 
     def test_clients_unpack_the_batches_that_compaction_has_rewritten(self):
         for codec in CODECS[1:]:
-            self.user.create(codec, cleanup_policy="compact")
+            self.user.create(codec, cleanup_policy="compact", min_compaction_lag_ms=3_600_000)
             pairs = [(str(n % 200), f"{n}{DULL}") for n in range(300)]
             self.user.write(codec, pairs, compression_type=codec, linger_ms=1000)
             self.assertEqual(codecs(self.gateway, codec), {codec})

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::{Row, Sequences};
-use loglog_gateway::cleaner::{Cleaner, Report, Service, Setback};
+use loglog_gateway::cleaner::{Cleaner, Purpose, Report, Service, Setback};
 
 use crate::checkpoint;
 use crate::command::Command;
@@ -67,6 +67,10 @@ impl Service for Gateway {
         topics.filter(|it| it.settings.is_archivable()).map(|it| it.id).collect()
     }
 
+    fn describe(&self, topic: u64) -> Option<String> {
+        self.replica().state.topics.name_of(topic).map(|name| format!("topic '{name}'"))
+    }
+
     async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {
         checkpoint::write(self).await
     }
@@ -74,7 +78,8 @@ impl Service for Gateway {
     fn has_work(&self, jobs: &mut Jobs, report: &Report) -> bool {
         inherit::next(self).is_some()
             || self.must_announce_archive(report)
-            || jobs.compactor.is_due(&self.replica().state, report.sizes)
+            || (self.cleaner.may_write(Purpose::Tidying)
+                && jobs.compactor.is_due(&self.replica().state, report.sizes, report.is_short))
     }
 
     async fn work(self: &Arc<Self>, jobs: &mut Jobs, report: &Report) -> Result<(), Setback> {

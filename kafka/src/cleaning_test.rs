@@ -13,6 +13,7 @@ use crate::command::{Command, ProducerEpoch, TimeMark};
 use crate::compaction::Compactor;
 use crate::error::Code;
 use crate::records::Batch;
+use crate::settings::Settings;
 use crate::testing::commands::{self, create};
 use crate::testing::scene::Scene;
 use crate::testing::served::{Served, assert_closed, until};
@@ -326,7 +327,7 @@ async fn rule_3_a_pass_ends_at_a_void_rewrite() {
         rig.produce("t", batch([one])).await;
     }
     let (mut compactor, sizes) = (Compactor::default(), Sizes::new(UNIT, 0));
-    assert!(compactor.is_due(&rig.gateway.replica().state, sizes));
+    assert!(compactor.is_due(&rig.gateway.replica().state, sizes, false));
     // The deletion is in the log before the rewrite, and is applied after the pass has read.
     let stopped = rig.gateway.stop_applying().await;
     let deletion = Command::DeleteRecords { name: "t".into(), configured_at, before: vec![(0, 1)] };
@@ -353,12 +354,57 @@ async fn a_pass_gets_past_loose_rows_that_lose_nothing() {
         rig.produce("t", batch(sized(key, 3500))).await;
     }
     let (mut compactor, sizes) = (Compactor::default(), Sizes::new(UNIT, 0));
-    while compactor.is_due(&rig.gateway.replica().state, sizes) {
+    while compactor.is_due(&rig.gateway.replica().state, sizes, false) {
         compactor.step(&rig.gateway, sizes).await.unwrap();
     }
     let state = &rig.gateway.replica().state;
     let compacted = state.cleaning.compacted(state.topics.find("t", 0).unwrap().0);
     assert_eq!(compacted.map(|it| it.end), Some(4));
+}
+
+#[tokio::test]
+async fn short_space_or_many_new_bytes_end_the_rest_before_a_pass() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    rig.submit(Command::Switch).await;
+    let mut settings = Settings::of_new_topic();
+    settings.assign("cleanup.policy=compact").unwrap();
+    rig.submit(Command::CreateTopic { name: "t".into(), partitions: 1, settings }).await;
+    for _ in 0..10 {
+        rig.produce("t", batch(sized(1, 3000))).await;
+    }
+    let is_due = |unit, is_short| {
+        Compactor::default().is_due(&rig.gateway.replica().state, Sizes::new(unit, 0), is_short)
+    };
+    assert!(!is_due(256 << 20, false), "a consumer gets all that was just written");
+    assert!(is_due(256 << 20, true));
+    assert!(is_due(10_000, false));
+}
+
+#[test]
+fn only_new_topics_lose_the_hour_of_lag_and_no_default_exceeds_the_maximum() {
+    let lag = |mut settings: Settings, words: &str| {
+        settings.reset();
+        words.split_whitespace().for_each(|it| settings.assign(it).unwrap());
+        assert_eq!(settings.to_string(), words);
+        settings.min_compaction_lag_ms()
+    };
+    for (words, old, new) in [
+        ("", HOUR_MS, 0),
+        ("max.compaction.lag.ms=5000", 5000, 0),
+        ("max.compaction.lag.ms=7200000", HOUR_MS, 0),
+        ("min.compaction.lag.ms=9", 9, 9),
+        ("max.compaction.lag.ms=5 min.compaction.lag.ms=9", 9, 9),
+    ] {
+        let found = (lag(Settings::default(), words), lag(Settings::of_new_topic(), words));
+        assert_eq!(found, (old, new), "{words}");
+    }
+    let mut defaults = Settings::of_new_topic();
+    defaults.assign("min.compaction.lag.ms=9").unwrap();
+    let mut settings = defaults.clone();
+    settings.assign("max.compaction.lag.ms=5").unwrap();
+    settings.fit_default_lag(&defaults);
+    assert_eq!(settings.min_compaction_lag_ms(), 5);
 }
 
 #[test]
@@ -475,7 +521,7 @@ fn the_switch_moves_kept_topics_and_aborts_from_a_trimmed_log_into_blocks() {
 
     let served = start(&log, 1);
     assert_eq!(consume(&served, "t"), author.written["t"]);
-    until("the switch", || served.gateway().replica().state.version() == 2);
+    until("the switch", || served.gateway().replica().state.version() > 1);
     author.end(&mut open, false);
     author.produce("t", sized(30, 10));
     assert_eq!(consume(&served, "t"), author.written["t"]);

@@ -1,6 +1,5 @@
 //! Opens the store in `--data`, or builds a new one from the log.
 
-use std::ops::Range;
 use std::path::Path;
 
 use loglog_client::checkpoint::{self as found, Checkpoint};
@@ -52,6 +51,7 @@ impl Folder {
             return Err(GatewayError::OtherLog);
         }
         if let Some(last) = replica.last_entry() {
+            last.check_on_nodes(log, KAFKA).await?;
             last.check(log).await?;
         }
         resume_at(log, replica.end()).await?;
@@ -66,15 +66,22 @@ impl Folder {
         no_topics_trimmed: bool,
         logger: &Logger,
     ) -> Result<(Store, Replica), GatewayError> {
-        let (cluster, Ends { start, end, .. }) =
-            (log.cluster().await?.to_string(), log.ends().await?);
+        let cluster = log.cluster().await?.to_string();
+        let (ends, knows_start) = match log.ends().await {
+            Err(error) if error.is_retryable() && log.has_archive() => {
+                (log.without_archive().ends().await?, false)
+            }
+            ends => (ends?, true),
+        };
         let newest = match found::find(log, KAFKA).await? {
             Some(found) => self.load(log, found, logger).await?,
             None => None,
         };
         let Draft { store, file, at } = match newest {
             Some(loaded) => loaded,
-            None => self.without_cursor(log, start..end, no_topics_trimmed, logger).await?,
+            None => {
+                self.without_cursor(log, (ends, knows_start), no_topics_trimmed, logger).await?
+            }
         };
         let built = blocking(move || {
             let mut replica = Replica::load(&store.view()?)?;
@@ -99,10 +106,11 @@ impl Folder {
     }
 
     /// For a log before its first checkpoint of version 2, or one whose hold was released.
+    /// Unless it `knows_start`, an archive that is out of reach may begin earlier.
     async fn without_cursor(
         &self,
         log: &Client,
-        Range { start, end }: Range<Offset>,
+        (Ends { start, end, .. }, knows_start): (Ends, bool),
         no_topics_trimmed: bool,
         logger: &Logger,
     ) -> Result<Draft, GatewayError> {
@@ -110,7 +118,7 @@ impl Folder {
             return Ok(self.draft(start)?);
         }
         let (mut from, all) = (start, &log.with_service_entries());
-        while let Some(found) = legacy::checkpoint::find(all, from..end).await? {
+        while knows_start && let Some(found) = legacy::checkpoint::find(all, from..end).await? {
             info!(logger, "loading a checkpoint"; "mark" => found.start.get());
             let Draft { store, file, at } = self.draft(found.start)?;
             match legacy::checkpoint::load(all, found.clone(), store).await? {

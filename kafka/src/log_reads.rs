@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use loglog_client::Error;
 use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
 use loglog_ingress::Owner;
 use tokio::time::timeout;
@@ -39,7 +38,13 @@ impl Asker<'_> {
 pub(crate) async fn load(asker: Asker<'_>, mut rows: Vec<&mut Row>) -> Verdict {
     rows.iter_mut().for_each(|row| asker.gateway.recent.load(row));
     let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
-    within_time(gateway, load_bodies(&gateway.log, reads, rows, is_sound)).await
+    let oldest = rows.iter().filter_map(|row| row.pointer()).map(|it| it.start).min();
+    within_time(
+        gateway,
+        oldest.unwrap_or(u64::MAX),
+        load_bodies(&gateway.log, reads, rows, is_sound),
+    )
+    .await
 }
 
 pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row]>> {
@@ -49,7 +54,7 @@ pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row
     if let Some(rows) = gateway.blocks.get(block.offset).or_else(recent) {
         return Ok(rows);
     }
-    within_time(gateway, gateway.blocks.rows_of(&gateway.log, reads, block)).await
+    within_time(gateway, block.offset, gateway.blocks.rows_of(&gateway.log, reads, block)).await
 }
 
 /// For a block that points at no batch. The caller has a cache of its own.
@@ -61,19 +66,24 @@ pub(crate) async fn bodies_of(asker: Asker<'_>, block: &Block) -> Verdict<Bodies
         let _permit = asker.service.quotas.reads.take(asker.owner, 1).await;
         read_bodies(&asker.gateway.log, block).await
     };
-    within_time(asker.gateway, reading).await
+    within_time(asker.gateway, block.offset, reading).await
 }
 
 /// Rule 6: the client gets an error, and asks again. By then the gateway knows where trimmed rows
-/// were copied.
+/// were copied. `oldest` is the first offset of the log that is read.
 async fn within_time<T>(
     gateway: &Gateway,
+    oldest: u64,
     reading: impl Future<Output = Result<T, ReadError>>,
 ) -> Verdict<T> {
-    timeout(LOG_WAIT, reading).await.map_err(|_| timed_out())?.map_err(|error| {
-        if matches!(error, ReadError::Log(Error::Trimmed { .. })) {
-            gateway.note_missed_log();
-        }
-        Refusal::new(Code::KafkaStorageError, error)
-    })
+    // The other partitions of a Fetch would wait, too.
+    if gateway.cleaner.is_out_of_reach(oldest) {
+        let why = "the archive cannot be read: see `loglog status`";
+        return Err(Refusal::new(Code::KafkaStorageError, why));
+    }
+    let read = timeout(LOG_WAIT, reading).await;
+    if !matches!(read, Ok(Ok(_))) && gateway.cleaner.needs_archive(oldest) {
+        gateway.cleaner.doubt_archive();
+    }
+    read.map_err(|_| timed_out())?.map_err(|error| Refusal::new(Code::KafkaStorageError, error))
 }

@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::{Length, Offset};
-use loglog_gateway::blocks::{Block, Sequence, read_block};
-use tokio::time::{Instant, sleep};
+use loglog_client::Length;
+use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
+use loglog_gateway::cleaner::Purpose;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::command::Command;
 use crate::error::{GatewayError, Verdict};
 use crate::gateway::{Gateway, timed_out};
 use crate::replica::Replica;
 use crate::state::State;
+use crate::state::brokers::Brokers;
 use crate::state::topics::{PartitionId, Topic};
 use crate::{forgetting, legacy};
 
@@ -22,6 +24,8 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 /// Each look searches all partitions that have a limit. A busy log is looked at more often.
 const LIMIT_INTERVAL: Duration = Duration::from_secs(5);
 const GROWTH_POLL: Duration = Duration::from_millis(20);
+/// The limits of other topics wait no longer for a block from the archive.
+const ARCHIVE_WAIT: Duration = Duration::from_secs(2);
 
 /// For each partition whose first block was read: the entry before which its rows had to go.
 pub(crate) type Searched = HashMap<PartitionId, u64>;
@@ -30,7 +34,6 @@ pub(crate) type Searched = HashMap<PartitionId, u64>;
 #[derive(Default)]
 pub(crate) struct Known {
     before_switch: (u64, u64),
-    archive_start: Offset,
 }
 
 /// Runs until this gateway needs an archive. What else fails is tried again.
@@ -55,7 +58,13 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
             {
                 sleep(GROWTH_POLL).await;
             }
-            if !gateway.presence.is_controller(&gateway.replica().state.brokers) {
+            // On full disks no gateway's `Alive` is taken, so all count as cut off.
+            let is_full = !gateway.cleaner.may_write(Purpose::Data);
+            let is_in_charge = |brokers: &Brokers| {
+                gateway.presence.is_controller(brokers)
+                    || (is_full && brokers.coordinates(gateway.presence.id, ""))
+            };
+            if !is_in_charge(&gateway.replica().state.brokers) {
                 continue;
             }
             let _ = match is_new() {
@@ -92,16 +101,18 @@ pub(crate) async fn follow_trims(
     if gateway.replica().state.version() == 1 || legacy::inherit::next(gateway).is_some() {
         return legacy::retention::follow_trims(gateway, &mut known.before_switch).await.map(Ok);
     }
-    let ends = gateway.log.known_ends().await.map_err(|_| timed_out())?;
-    // A listing costs money, so an archive is asked for its start only after a read has failed.
-    if gateway.take_missed_log() {
-        let archived = gateway.log.archived().await.map_err(|_| timed_out())?;
-        known.archive_start = archived.map_or(Offset::ZERO, |it| it.start.min(ends.end));
-    }
-    let start = ends.start.max(known.archive_start);
+    let start = match gateway.log.has_archive() {
+        true => gateway.cleaner.archive_start(),
+        false => gateway.log.known_ends().await.map_err(|_| timed_out())?.start,
+    };
+    // An archive's loss may be mended, and must hide no row that the nodes have.
+    let end_of_lost = match gateway.log.has_archive() {
+        true => Sequence::end_of_first_rows_before,
+        false => Sequence::end_of_rows_before,
+    };
     let lost_in = |replica: &Replica| -> Vec<_> {
         let sequences = replica.state.sequences.iter();
-        sequences.filter_map(|(id, it)| Some((id, it.end_of_rows_before(start.get())?))).collect()
+        sequences.filter_map(|(id, it)| Some((id, end_of_lost(it, start.get())?))).collect()
     };
     // Rule 5: the copies that have made way for that start lie far behind it. A follower may trim
     // before it has them, so only the leader's end proves that the state knows them.
@@ -172,7 +183,7 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
                 Cut::At(start) => *start,
                 Cut::Within(block, at) => {
                     // If it cannot be read, it goes as a whole once its last row is old enough.
-                    let rows = read_block(&gateway.log, block).await.unwrap_or_default();
+                    let Some(rows) = rows_of(gateway, block).await else { continue };
                     read.push((*id, *at));
                     rows.iter()
                         .rfind(|row| row.at < *at)
@@ -190,6 +201,21 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
         searched.extend(read);
     }
     Ok(())
+}
+
+/// No rows if the block cannot be read, and `None` if the archive may have it later.
+async fn rows_of(gateway: &Gateway, block: &Block) -> Option<Vec<Row>> {
+    let (cleaner, reading) = (&gateway.cleaner, read_block(&gateway.log, block));
+    if cleaner.is_out_of_reach(block.offset) {
+        return None;
+    }
+    let read = match cleaner.needs_archive(block.offset) {
+        true => {
+            timeout(ARCHIVE_WAIT, reading).await.inspect_err(|_| cleaner.doubt_archive()).ok()?
+        }
+        false => reading.await,
+    };
+    Some(read.unwrap_or_default())
 }
 
 /// The offset of the log before which a topic's records are beyond its `retention.ms`.

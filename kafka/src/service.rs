@@ -54,7 +54,7 @@ pub(crate) struct NewTopics {
 
 impl NewTopics {
     pub(crate) fn of(options: &Options) -> Result<Self, GatewayError> {
-        let mut settings = Settings::default();
+        let mut settings = Settings::of_new_topic();
         for default in &options.topic_default {
             let wrong = |why| GatewayError::Options(format!("--topic-default: {why}"));
             settings.assign(default).map_err(wrong)?;

@@ -20,6 +20,8 @@ const RETENTION_MS: &str = "retention.ms";
 const RETENTION_BYTES: &str = "retention.bytes";
 const BATCH_BYTES: &str = "max.message.bytes";
 const COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
+const COMPACTION_LAG_MAX_MS: &str = "max.compaction.lag.ms";
+const DIRTY_RATIO: &str = "min.cleanable.dirty.ratio";
 const TOMBSTONE_MS: &str = "delete.retention.ms";
 const TIME_TYPE: &str = "message.timestamp.type";
 const TIME_AFTER_MS: &str = "message.timestamp.after.max.ms";
@@ -29,6 +31,11 @@ const TIME_DIFFERENCE_MS: &str = "message.timestamp.difference.max.ms";
 const APPEND_TIME: &str = "LogAppendTime";
 /// It is stored among the settings, but only operators see and change it as one.
 pub(crate) const REPLICAS: &str = "replicas";
+/// It is stored among the settings of the topics that have today's defaults, and nobody sees it.
+/// Gateways of earlier releases store it, too, and compact such a topic later.
+const NEW_DEFAULTS: &str = "defaults.2";
+/// The default of all other topics. An upgrade must not let their records go earlier.
+const OLD_COMPACTION_LAG_MS: &str = "3600000";
 
 #[derive(Clone, Copy)]
 enum Allowed {
@@ -48,7 +55,7 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     (RETENTION_MS, NO_LIMIT, Allowed::From(-1)),
     (RETENTION_BYTES, "-1", Allowed::From(-1)),
     (BATCH_BYTES, "1048588", Allowed::From(0)),
-    (COMPACTION_LAG_MS, "3600000", Allowed::From(0)),
+    (COMPACTION_LAG_MS, "0", Allowed::From(0)),
     (TOMBSTONE_MS, "86400000", Allowed::From(0)),
     (TIME_TYPE, "CreateTime", Allowed::TimeTypes),
     (TIME_AFTER_MS, NO_LIMIT, Allowed::From(0)),
@@ -66,10 +73,10 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     ("leader.replication.throttled.replicas", "", Allowed::Anything),
     ("local.retention.bytes", "-2", Allowed::Anything),
     ("local.retention.ms", "-2", Allowed::Anything),
-    ("max.compaction.lag.ms", NO_LIMIT, Allowed::Anything),
+    (COMPACTION_LAG_MAX_MS, NO_LIMIT, Allowed::Anything),
     ("message.downconversion.enable", "false", Allowed::Anything),
     ("message.format.version", "3.0-IV1", Allowed::Anything),
-    ("min.cleanable.dirty.ratio", "0.5", Allowed::Anything),
+    (DIRTY_RATIO, "0.5", Allowed::Anything),
     ("min.insync.replicas", "1", Allowed::Anything),
     ("preallocate", "false", Allowed::Anything),
     ("remote.log.copy.disable", "false", Allowed::Anything),
@@ -96,7 +103,8 @@ pub(crate) struct Settings(BTreeMap<String, String>);
 
 impl fmt::Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let each = self.0.iter().map(|(name, value)| format!("{name}={}", value.escape_debug()));
+        let shown = self.0.iter().filter(|(name, _)| *name != NEW_DEFAULTS);
+        let each = shown.map(|(name, value)| format!("{name}={}", value.escape_debug()));
         f.write_str(&each.collect::<Vec<_>>().join(" "))
     }
 }
@@ -110,6 +118,10 @@ fn default_of(name: &str) -> &'static str {
 }
 
 impl Settings {
+    pub(crate) fn of_new_topic() -> Self {
+        Self([(NEW_DEFAULTS.to_owned(), String::new())].into())
+    }
+
     /// `None` brings the default back.
     pub(crate) fn set(&mut self, name: &str, value: Option<&str>) -> Verdict {
         let unknown = || format!("topics have no setting '{name:.100}': check its spelling");
@@ -150,7 +162,7 @@ impl Settings {
 
     /// Brings all defaults back.
     pub(crate) fn reset(&mut self) {
-        self.0.retain(|name, _| name == REPLICAS);
+        self.0.retain(|name, _| name == REPLICAS || name == NEW_DEFAULTS);
     }
 
     /// A number below 1 changes nothing.
@@ -211,10 +223,36 @@ impl Settings {
     /// that cannot be kept is lowered and not refused.
     fn get(&self, name: &str) -> &str {
         static LARGEST: LazyLock<String> = LazyLock::new(|| BATCH_BYTES_MAX.to_string());
+        if name == COMPACTION_LAG_MS {
+            return self.compaction_lag();
+        }
         let value = self.0.get(name).map_or_else(|| default_of(name), String::as_str);
         let is_too_large =
             name == BATCH_BYTES && value.parse().is_ok_and(|it: usize| it > BATCH_BYTES_MAX);
         if is_too_large { &LARGEST } else { value }
+    }
+
+    /// No default exceeds the topic's own maximum.
+    fn compaction_lag(&self) -> &str {
+        match self.0.get(COMPACTION_LAG_MS) {
+            Some(own) => own,
+            None if self.0.contains_key(NEW_DEFAULTS) => default_of(COMPACTION_LAG_MS),
+            None if self.exceeds_lag_max(OLD_COMPACTION_LAG_MS) => self.get(COMPACTION_LAG_MAX_MS),
+            None => OLD_COMPACTION_LAG_MS,
+        }
+    }
+
+    fn exceeds_lag_max(&self, lag: &str) -> bool {
+        self.max_compaction_lag_ms().is_some_and(|max| Some(max) < lag.parse().ok())
+    }
+
+    /// For a new topic: lowers the lag that it has from the gateway's `defaults` to its maximum.
+    pub(crate) fn fit_default_lag(&mut self, defaults: &Self) {
+        let lag = defaults.compaction_lag();
+        if lag == self.compaction_lag() && self.exceeds_lag_max(lag) {
+            let max = self.get(COMPACTION_LAG_MAX_MS).to_owned();
+            self.0.insert(COMPACTION_LAG_MS.to_owned(), max);
+        }
     }
 
     /// `None` if the value means that there is no limit.
@@ -282,7 +320,14 @@ impl Settings {
     }
 
     pub(crate) fn max_compaction_lag_ms(&self) -> Option<u64> {
-        self.limit("max.compaction.lag.ms")
+        self.limit(COMPACTION_LAG_MAX_MS)
+    }
+
+    /// Whether it has a setting that decides here or in Kafka when compaction begins.
+    pub(crate) fn tunes_compaction(&self) -> bool {
+        [COMPACTION_LAG_MS, COMPACTION_LAG_MAX_MS, DIRTY_RATIO, "segment.ms", "segment.bytes"]
+            .into_iter()
+            .any(|name| self.0.contains_key(name))
     }
 
     pub(crate) fn delete_retention_ms(&self) -> u64 {
@@ -291,13 +336,13 @@ impl Settings {
 
     /// Version 1 took any text for it.
     pub(crate) fn dirty_ratio(&self) -> f64 {
-        let ratio = self.get("min.cleanable.dirty.ratio").parse().ok();
+        let ratio = self.get(DIRTY_RATIO).parse().ok();
         ratio.filter(|it| (0.0..=1.0).contains(it)).unwrap_or(0.5)
     }
 
     /// In version 1: the age from which a record may be compacted.
     pub(crate) fn compaction_lag_ms(&self) -> u64 {
-        self.at_least_default(COMPACTION_LAG_MS)
+        self.at_least(COMPACTION_LAG_MS, OLD_COMPACTION_LAG_MS)
     }
 
     /// The same when kept topics run short of room: only what was set for the topic counts.
@@ -309,11 +354,12 @@ impl Settings {
     /// the tombstone can be compacted, and whoever has read that value must still find the
     /// tombstone.
     pub(crate) fn tombstone_ms(&self) -> u64 {
-        self.at_least_default(TOMBSTONE_MS).saturating_add(self.compaction_lag_ms())
+        self.at_least(TOMBSTONE_MS, default_of(TOMBSTONE_MS))
+            .saturating_add(self.compaction_lag_ms())
     }
 
-    fn at_least_default(&self, name: &str) -> u64 {
-        self.limit(name).unwrap_or(u64::MAX).max(default_of(name).parse().unwrap_or_default())
+    fn at_least(&self, name: &str, least: &str) -> u64 {
+        self.limit(name).unwrap_or(u64::MAX).max(least.parse().unwrap_or_default())
     }
 
     /// Whether records may go earlier than with the `old` settings.

@@ -24,6 +24,7 @@ pub(crate) const HOLD_MAX: Duration = Duration::from_secs(10);
 pub(crate) struct Appender {
     log: Client,
     as_service: Client,
+    urgent: Client,
     own: Arc<OwnEntries>,
     contact: Mutex<Contact>,
     append_ended: Notify,
@@ -57,6 +58,7 @@ impl Appender {
     pub(crate) fn new(log: Client, own: Arc<OwnEntries>) -> Self {
         Self {
             as_service: log.as_service(),
+            urgent: log.as_urgent_service(),
             log,
             own,
             contact: Mutex::default(),
@@ -90,6 +92,12 @@ impl Appender {
                 self.contact.lock().answered_at = Some(Instant::now());
             }
         }
+    }
+
+    /// For a command that deletes, which the nodes take also when their disks are full. That proves
+    /// nothing about other appends.
+    pub(crate) async fn append_urgent(&self, entry: Bytes) -> Result<Offset, AppendError> {
+        Ok(self.own.keep(self.urgent.append(entry.clone()), entry, true).await?.offset)
     }
 
     pub(crate) async fn append(

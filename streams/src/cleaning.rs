@@ -31,6 +31,10 @@ impl Service for Gateway {
         BTreeSet::new()
     }
 
+    fn describe(&self, id: u64) -> Option<String> {
+        Some(format!("stream {:?}", self.store.read(|view| view.stream(id)).ok()??.path))
+    }
+
     fn oldest_read_since(&self, at: u64) -> Option<u64> {
         self.store.switched(|it| it.head.oldest_read_since(at))
     }

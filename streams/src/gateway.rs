@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use hyper::StatusCode;
 use loglog_client::{AppendError, Client, Entry, Error, Offset, Trouble};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
-use loglog_gateway::cleaner::{Cleaner, STREAMS};
+use loglog_gateway::cleaner::{Cleaner, Purpose, STREAMS};
 use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;
@@ -376,11 +376,24 @@ impl Gateway {
         }
     }
 
+    /// Whether the command frees space while the nodes may take no other.
+    fn is_urgent(&self, command: &Command) -> bool {
+        matches!(command.action, Action::Delete | Action::Tick)
+            && !self.cleaner.may_write(Purpose::Data)
+    }
+
+    async fn append(&self, command: &Command, data: &[u8]) -> Result<Offset, AppendError> {
+        match self.is_urgent(command) {
+            true => self.appender.append_urgent(command.encode(data)).await,
+            false => self.appender.append(command.encode(data), self.store.is_switched()).await,
+        }
+    }
+
     /// Appends a command to the log, and waits until the store has carried it out. Also returns the
     /// offset of its entry.
     async fn submit(&self, command: &Command, data: &[u8]) -> Result<(Outcome, Offset), Failure> {
         let outcome = self.outcomes.expect(command.request);
-        let at = self.appender.append(command.encode(data), self.store.is_switched()).await?;
+        let at = self.append(command, data).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
         let outcome = self.progress.unless_ended(timeout(APPLY_TIMEOUT, outcome.get())).await;
         let outcome = outcome.ok().and_then(Result::ok).flatten();
@@ -389,7 +402,7 @@ impl Gateway {
 
     /// Appends a command whose outcome is not needed.
     pub(crate) async fn append_unawaited(&self, command: &Command) -> Result<(), AppendError> {
-        self.appender.append(command.encode(&[]), self.store.is_switched()).await.map(drop)
+        self.append(command, &[]).await.map(drop)
     }
 
     /// Submits a client's command, which counts for the client's address until it is carried out.
@@ -404,7 +417,9 @@ impl Gateway {
         let bytes = command.work_bytes() + data.len() as u64;
         let credit = permit.connection.credit(Direction::ToLog, bytes).await?;
         let until = Instant::now() + HOLD_MAX;
-        self.appender.admit().await?;
+        if !self.is_urgent(command) {
+            self.appender.admit().await?;
+        }
         let late = |_| Failure::unavailable("this gateway still reads the log: try again");
         let settled = self.progress.unless_ended(timeout_at(until, self.settled())).await;
         settled.map_err(Failure::unavailable)?.map_err(late)?;

@@ -62,6 +62,7 @@ impl Life for Runner<'_> {
         let Some(last) = store.state()?.last_entry() else { return Ok(None) };
         self.reach_log().await?;
         let log = self.log.as_service();
+        last.check_on_nodes(&log, STREAMS).await?;
         last.check(&log).await?;
         if !store.is_switched() && has_missed_switch(&log, last.end).await? {
             return Err(GatewayError::Outdated);
@@ -153,7 +154,10 @@ impl Runner<'_> {
         // Unlike a request, this fails at once if no node answers.
         self.log.welcome().await?;
         // This refuses the archive of another log.
-        self.log.known_ends().await.map(drop)
+        match self.log.known_ends().await {
+            Err(error) if error.is_retryable() && self.log.has_archive() => Ok(()),
+            ends => ends.map(drop),
+        }
     }
 
     async fn draft(&self) -> Result<Draft, StoreError> {

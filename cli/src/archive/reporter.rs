@@ -63,12 +63,20 @@ impl Reporter {
         let (state, mut report) = (self.state.borrow(), self.own.clone());
         let standstill = state.stands_since.filter(|at| at.elapsed() > STANDSTILL_MAX).map(|_| {
             let why = state.error.as_deref().unwrap_or("its store is slow or does not answer");
-            format!("the archive falls behind: {why}. Check the store, and read the archiver's log")
+            let problem = format!("the archive falls behind: {why}");
+            let cure = "check the store, and read the archiver's log";
+            Trouble::warning("archive_behind", "archive", problem, cure)
+        });
+        let hole = state.hole.as_ref().map(|problem| {
+            let cure = "no restore passes that hole. Put lost objects back from a copy. Otherwise \
+                delete the objects before it, or begin an archive at another address: both lose \
+                the older history, and the records that gateways serve from there";
+            Trouble::error("archive_hole", "archive", problem, cure)
         });
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
-        report.trouble = standstill.or_else(|| state.hole.clone());
+        report.set_troubles(hole.into_iter().chain(standstill).collect());
         report
     }
 

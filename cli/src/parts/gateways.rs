@@ -136,9 +136,7 @@ impl Way {
     async fn connect(&self, host: &Host) -> Result<Client, String> {
         let mut builder = super::builder(&self.node, host)?;
         if let Some(url) = &self.archive {
-            let archive =
-                loglog_archive::Archive::open(url).await.map_err(|error| error.to_string())?;
-            builder = builder.archive(&archive.client());
+            builder = builder.archive_source(loglog_archive::LazyArchive::open(url).await);
         }
         Ok(super::client(builder, host))
     }

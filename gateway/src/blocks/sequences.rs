@@ -116,6 +116,13 @@ impl Sequence {
         loose.or_else(|| block().map(|it| it.summary.last)).map(|last| last + 1)
     }
 
+    /// The same, but it stops at the first row that needs no such byte.
+    pub fn end_of_first_rows_before(&self, offset: u64) -> Option<i64> {
+        let blocks = self.blocks(0).map(|it| (it.summary.last, it.extent().start < offset));
+        let loose = self.loose.iter().map(|it| (it.last, it.pointer().is_some() && it.at < offset));
+        blocks.chain(loose).take_while(|(_, is_old)| *is_old).last().map(|(last, _)| last + 1)
+    }
+
     fn push(&mut self, row: Row) {
         self.loose_bytes += row.body.len() as u64;
         self.loose_memory += row.memory();

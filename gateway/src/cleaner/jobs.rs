@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use super::plan::Piece;
 use super::runs::Run;
 use super::sizes::Sizes;
-use super::{Service, Setback};
+use super::{Purpose, Service, Setback};
 use crate::blocks::{Draft, Sequence, SequenceId};
 
 /// With so many more entries, one sequence can fill a round.
@@ -34,7 +34,7 @@ pub(super) async fn gather(
     // One entry may not take all full blocks of a busy sequence, whose rows would then pile up.
     let again = loose.iter().map(|(id, _)| (*id, false));
     let wanted = loose.iter().copied().chain(std::iter::repeat_n(again, FURTHER_TURNS).flatten());
-    rewrite(service, wanted.collect(), run, Bodies::Left, sizes).await
+    rewrite(service, wanted.collect(), run, (Bodies::Left, Purpose::Tidying), sizes).await
 }
 
 /// Copies the oldest of the pieces that begin in the log's `range` or before, as far as one round
@@ -47,7 +47,7 @@ pub(super) async fn copy(
 ) -> Result<(), Setback> {
     let old = pieces.iter().take_while(|it| it.extent.start < offset).filter_map(|it| it.place);
     let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, offset), sizes);
-    rewrite(service, old.collect(), run, Bodies::Copied { from }, sizes).await
+    rewrite(service, old.collect(), run, (Bodies::Copied { from }, Purpose::Freeing), sizes).await
 }
 
 pub(super) async fn merge(
@@ -56,7 +56,8 @@ pub(super) async fn merge(
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
-    rewrite(service, small.iter().copied().collect(), run, Bodies::Copied { from: 0 }, sizes).await
+    let how = (Bodies::Copied { from: 0 }, Purpose::Tidying);
+    rewrite(service, small.iter().copied().collect(), run, how, sizes).await
 }
 
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
@@ -64,11 +65,11 @@ async fn rewrite<P: Copy>(
     service: &impl Service,
     mut wanted: VecDeque<(SequenceId, P)>,
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
-    bodies: Bodies,
+    (bodies, purpose): (Bodies, Purpose),
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
-    while written < sizes.round() {
+    while written < sizes.round() && cleaner.may_write(purpose) {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
         if runs.is_empty() {
             break;

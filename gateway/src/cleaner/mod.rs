@@ -5,12 +5,15 @@
 //!
 //! Source: docs/internals/cleaner.md.
 
+mod archive;
+mod budget;
 mod jobs;
 mod plan;
 mod runs;
 mod sightings;
 mod sizes;
 mod survey;
+mod troubles;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -25,8 +28,11 @@ use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset, Troub
 use loglog_ingress::{Owner, Quota};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
+use self::archive::ArchiveWatch;
+use self::budget::Budget;
+pub use self::budget::Purpose;
 pub use self::runs::Run;
 use self::sightings::Sightings;
 pub use self::sizes::Sizes;
@@ -39,6 +45,10 @@ use crate::{Behind, Progress};
 /// Reads of the cleaner that are in flight at once.
 const READS_MAX: usize = 8;
 const ROOM_POLL: Duration = Duration::from_millis(20);
+/// Health tells that a producer has waited so long for the cleaner.
+const LONG_WAIT: Duration = Duration::from_secs(5);
+/// After this time a read from the archive is given up as soon as a producer waits.
+const ARCHIVE_READ_GRACE: Duration = Duration::from_secs(1);
 
 /// What a gateway gives to the cleaner.
 pub trait Service: Send + Sync + 'static {
@@ -52,6 +62,9 @@ pub trait Service: Send + Sync + 'static {
 
     /// The topics whose rows may stay in the archive alone, once the nodes' retention waits.
     fn archivable(&self) -> BTreeSet<u64>;
+
+    /// How health names a topic or stream, such as `topic 'orders'`.
+    fn describe(&self, topic: u64) -> Option<String>;
 
     /// The oldest offset that apply reads for the entries from `at` on, if it breaks rule 5.
     fn oldest_read_since(&self, _at: u64) -> Option<u64> {
@@ -81,16 +94,22 @@ pub struct Setback {
     why: String,
     /// Whether it goes away by itself, or health tells it anyway.
     is_passing: bool,
+    /// Whether only a job that reads the archive has failed, so that the others may go on at once.
+    awaits_archive: bool,
 }
 
 impl Setback {
     /// One that somebody has to cure.
     pub fn lasting(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: false }
+        Self { why: why.to_string(), is_passing: false, awaits_archive: false }
     }
 
     pub fn passing(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: true }
+        Self { why: why.to_string(), is_passing: true, awaits_archive: false }
+    }
+
+    fn of_archive(why: impl ToString) -> Self {
+        Self { awaits_archive: true, ..Self::passing(why) }
     }
 
     pub const fn is_passing(&self) -> bool {
@@ -102,7 +121,7 @@ impl From<Error> for Setback {
     fn from(error: Error) -> Self {
         // Another cleaner, or an operator, may trim what this one reads.
         let is_passing = error.is_retryable() || matches!(error, Error::Trimmed { .. });
-        Self { is_passing, why: error.to_string() }
+        Self { is_passing, ..Self::lasting(error) }
     }
 }
 
@@ -110,7 +129,7 @@ impl From<AppendError> for Setback {
     fn from(error: AppendError) -> Self {
         Self {
             is_passing: error.is_retryable() || error.may_have_happened(),
-            why: error.to_string(),
+            ..Self::lasting(error)
         }
     }
 }
@@ -148,11 +167,17 @@ pub struct Report {
     pub lost: Option<SequenceId>,
     /// Whether data from before the switch still depends on the gateways' folders.
     is_inheriting: bool,
-    /// Once the log ends here, the disks have no more room for clients' data.
-    full_at: Option<Offset>,
+    /// Whether clients' data is refused soon, or already.
+    pub is_short: bool,
+    budget: Budget,
+    /// While space is short: the topic or stream that takes the most.
+    largest: Option<String>,
+    /// A topic or stream that needs bytes which neither the nodes nor the archive have.
+    lost_in_archive: Option<String>,
     /// Whether dead space grows faster than it is freed.
     is_behind: bool,
-    trouble: Option<String>,
+    /// Why space is not freed.
+    obstacles: Vec<Trouble>,
 }
 
 /// Whether clients may append data.
@@ -165,6 +190,7 @@ pub(crate) enum Room {
     None,
 }
 
+const REFUSED: &str = "the nodes' disks are nearly full, so new data is refused";
 const FULL: &str = "the nodes' disks are nearly full, so new data is refused: delete topics or \
     streams, lower their retention, or add space";
 
@@ -184,6 +210,10 @@ pub struct Cleaner {
     /// A test's unit for [`Sizes`].
     unit: Option<u64>,
     reads: Quota,
+    archive: ArchiveWatch,
+    /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
+    is_pressed: Notify,
+    waited_long_at: Mutex<Option<Instant>>,
     sightings: Mutex<Sightings>,
     /// The last block or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
@@ -212,6 +242,9 @@ impl Cleaner {
             is_sound,
             unit,
             reads: Quota::new(READS_MAX),
+            archive: ArchiveWatch::default(),
+            is_pressed: Notify::new(),
+            waited_long_at: Mutex::default(),
             own_work_end: Mutex::default(),
             report: Mutex::default(),
             wishes: Mutex::default(),
@@ -228,10 +261,45 @@ impl Cleaner {
         self.report.lock().clone()
     }
 
+    /// Whether the nodes have space left for this purpose. Ask before each entry.
+    pub fn may_write(&self, purpose: Purpose) -> bool {
+        self.report.lock().budget.allows(purpose, self.progress.applied().get())
+    }
+
+    /// Fails if so many bytes would take the space that commands need.
+    fn check_room(&self, bytes: u64) -> Result<(), Setback> {
+        let end = self.progress.applied().get().saturating_add(bytes);
+        match self.report.lock().budget.allows(Purpose::Freeing, end) {
+            true => Ok(()),
+            false => Err(Setback::lasting("the nodes lack the space for its next entry")),
+        }
+    }
+
+    /// Live bytes before this offset are lost: neither the nodes nor the archive have them. It is 0
+    /// until the archive is listed.
+    pub fn archive_start(&self) -> Offset {
+        Offset::new(self.archive.start())
+    }
+
+    /// A read has failed that may have needed the archive, so that is listed again.
+    pub fn doubt_archive(&self) {
+        self.archive.doubt();
+    }
+
+    /// Whether only the archive has the byte at `offset`.
+    pub fn needs_archive(&self, offset: u64) -> bool {
+        self.log.has_archive() && offset < self.report.lock().start.get()
+    }
+
+    /// Whether a read of this byte would wait for an archive that is known to fail.
+    pub fn is_out_of_reach(&self, offset: u64) -> bool {
+        self.needs_archive(offset) && self.archive.is_failing()
+    }
+
     /// `loose_memory` is that of the service's sequences.
     pub(crate) fn room(&self, loose_memory: usize) -> Room {
         let report = self.report.lock();
-        if report.full_at.is_some_and(|at| self.progress.applied() >= at) {
+        if !report.budget.allows(Purpose::Data, self.progress.applied().get()) {
             Room::None
         } else if report.is_behind || loose_memory >= 2 * report.sizes.loose() {
             Room::Soon
@@ -247,29 +315,22 @@ impl Cleaner {
         loose_memory: impl Fn() -> usize,
         may_wait: impl Fn() -> bool,
     ) -> Result<(), &'static str> {
+        let mut began = None;
         loop {
-            match self.room(loose_memory()) {
+            let room = self.room(loose_memory());
+            if room != Room::Enough {
+                self.is_pressed.notify_waiters();
+            }
+            match room {
                 Room::Enough => return Ok(()),
                 Room::Soon if may_wait() => sleep(ROOM_POLL).await,
                 Room::Soon => return Err("the cleaner is behind: see the gateways' /health/ready"),
                 Room::None => return Err(FULL),
             }
+            if began.get_or_insert_with(Instant::now).elapsed() >= LONG_WAIT {
+                *self.waited_long_at.lock() = Some(Instant::now());
+            }
         }
-    }
-
-    /// Why an operator must look.
-    pub fn troubles(&self) -> Vec<Trouble> {
-        let Report { trouble, is_inheriting, .. } = self.report();
-        let full = (self.room(0) == Room::None).then(|| {
-            let (problem, cure) = FULL.split_once(": ").unwrap_or((FULL, ""));
-            Trouble::error("writes_refused", self.name, problem, cure)
-        });
-        let stuck = trouble.map(|why| Trouble::warning("space_not_freed", self.name, why, ""));
-        let inheriting = is_inheriting.then(|| {
-            let problem = "the gateways still copy their data into the log";
-            Trouble::warning("switch_copying", self.name, problem, "keep their folders")
-        });
-        [full, stuck, inheriting].into_iter().flatten().collect()
     }
 
     /// Makes sure that the service has a hold. A new one holds the whole log.
@@ -291,7 +352,10 @@ impl Cleaner {
                 let is_trimmed =
                     matches!(&error, Error::Refused(it) if it.code == loglog_client::Code::Trimmed);
                 let why = format!("the nodes refuse the hold {}: {error}", self.name);
-                Err(Setback { why, is_passing: error.is_retryable() || is_trimmed })
+                Err(Setback {
+                    is_passing: error.is_retryable() || is_trimmed,
+                    ..Setback::lasting(why)
+                })
             }
         }
     }
@@ -311,6 +375,25 @@ impl Cleaner {
 
     /// The same, but a block whose rows are all older than offset `from` goes on pointing at them.
     async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
+        let reading = self.read_rows(run, from);
+        if !self.needs_archive(run.oldest()) {
+            return reading.await;
+        }
+        let pressed = async {
+            if !self.archive.is_failing() {
+                sleep(ARCHIVE_READ_GRACE).await;
+                self.is_pressed.notified().await;
+            }
+        };
+        let read = tokio::select! {
+            biased;
+            () = pressed => Err(Setback::of_archive("the archive does not answer")),
+            read = reading => read.map_err(|it| Setback { awaits_archive: it.is_passing, ..it }),
+        };
+        read.inspect_err(|_| self.doubt_archive())
+    }
+
+    async fn read_rows(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
         let left = run.blocks.iter().take_while(|it| it.summary.last_at < from).last();
         let is_wanted = |row: &&mut Row| left.is_none_or(|it| it.summary.last < row.last);
         let reading = run.blocks.iter().map(|block| async {
@@ -333,6 +416,7 @@ impl Cleaner {
     }
 
     async fn append_encoded(&self, payload: Bytes) -> Result<u64, Setback> {
+        self.check_room(payload.len() as u64)?;
         let appended =
             self.progress.own.keep(self.log.append(payload.clone()), payload, true).await?;
         *self.own_work_end.lock() = appended.end;

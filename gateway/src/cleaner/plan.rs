@@ -47,6 +47,7 @@ pub(super) struct Facts {
     pub(super) least_free: u64,
     /// Where the nodes' retention would have the log begin.
     pub(super) retention_start: u64,
+    /// What the archive has behind its last hole.
     pub(super) archived: Range<u64>,
     /// What is live but not in a piece: the small bodies of loose rows.
     pub(super) loose_bytes: u64,
@@ -114,7 +115,10 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     plan.copy_before = worth_for_space(facts, &plan).min(plan.copy_limit);
 
     let overdue_before = ahead.min(*retention_start);
-    let waits_for_archive = |it: &Piece| it.is_archivable && is_overdue(it.bodies_end());
+    // What lies before `archived` never gets there, unless it is copied.
+    let waits_for_archive = |it: &Piece| {
+        it.is_archivable && is_overdue(it.bodies_end()) && archived.start <= it.extent.start
+    };
     let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < overdue_before);
     if *retention_start > log.start
         && overdue.clone().next().is_some()

@@ -153,6 +153,13 @@ impl Run {
         self.bytes
     }
 
+    /// The oldest offset of the log that it needs.
+    pub(super) fn oldest(&self) -> u64 {
+        let pointers = self.loose.iter().filter_map(Row::pointer);
+        let extents = self.blocks.iter().map(Block::extent).chain(pointers);
+        extents.map(|it| it.start).min().unwrap_or(u64::MAX)
+    }
+
     /// The positions that it covers and that are not deleted.
     pub fn range(&self) -> Range<i64> {
         let blocks = self.blocks.iter().map(|it| (it.summary.base, it.summary.last));

@@ -81,7 +81,7 @@ impl Sizes {
     }
 
     /// So much dead space is not worth a copy.
-    pub(super) const fn dead(self) -> u64 {
+    pub const fn dead(self) -> u64 {
         2 * self.unit
     }
 
@@ -99,6 +99,11 @@ impl Sizes {
     pub(super) fn reserve(self, checkpoint_bytes: u64) -> u64 {
         let copies = (4 * self.unit).max(self.segment.saturating_mul(2));
         copies.saturating_add(checkpoint_bytes.saturating_mul(2))
+    }
+
+    /// The part of the reserve that copies need: a trim frees nothing until a segment is through.
+    pub(super) const fn room_to_free(self) -> u64 {
+        self.segment.saturating_add(self.unit)
     }
 
     /// The dead space at which producers wait for the cleaner.

@@ -1,15 +1,18 @@
 //! The cleaner's rounds. Each looks at the log and the state, and then does what is due in the
 //! order copy, apply, hold, trim. So a crash anywhere only wastes a copy (rule 2).
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader, Trimmer};
-use loglog_client::{HeldCursor, Holds, Length, Offset};
+use loglog_client::{HeldCursor, Holds, Length, Offset, Trouble};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::archive::Needs;
+use super::budget::{Budget, Purpose};
 use super::plan::{Facts, Piece, Plan, plan};
 use super::sizes::Sizes;
 use super::survey::Survey;
@@ -22,10 +25,10 @@ const GROWTH_POLL: Duration = Duration::from_millis(20);
 const PATIENCE_MS: Range<u64> = 10_000..20_000;
 /// A hold that moves little, and the live bytes beside it, are saved no more often.
 const HOLD_INTERVAL: Duration = Duration::from_secs(2);
-/// An archive is asked for its end no more often, since each listing of a bucket costs money.
-const ARCHIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// What outlives the nodes' retention, and is costly to copy, is copied so often.
 const OVERDUE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+
+const NOT_FREED: &str = "space cannot be freed";
 
 struct Worker<S: Service> {
     service: Arc<S>,
@@ -34,7 +37,6 @@ struct Worker<S: Service> {
     /// The newest whole checkpoint that it knows, and its size or 0.
     checkpoint: Option<(Checkpoint, u64)>,
     hold_saved: Instant,
-    archived: (Range<u64>, Option<Instant>),
     patience: Duration,
     /// Since when this gateway waits for another's work, and the last signs of that.
     takeover: Option<(Instant, [Offset; 3])>,
@@ -68,17 +70,27 @@ struct Look {
     /// A new gateway reads the log from here on.
     replay_from: u64,
     is_full: bool,
+    budget: Budget,
+    /// A topic that needs bytes which the archive has lost.
+    lost_in_archive: Option<u64>,
 }
 
 /// Cleans for ever. The gateway must have caught up, and each new trouble goes to `tell`.
 pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
+    let cleaner = service.cleaner();
+    tokio::select! {
+        never = cleaner.archive.run(&cleaner.log) => never,
+        never = run_rounds(Arc::clone(&service), tell) => never,
+    }
+}
+
+async fn run_rounds<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
     let mut worker = Worker {
         service: Arc::clone(&service),
         jobs: S::Jobs::default(),
         trimmer: Trimmer::default(),
         checkpoint: None,
         hold_saved: Instant::now(),
-        archived: (0..0, None),
         patience: Duration::from_millis(rand::random_range(PATIENCE_MS)),
         takeover: None,
         wishes: Vec::new(),
@@ -99,10 +111,18 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
             let report = &mut *cleaner.report.lock();
             report.is_behind = false;
             if !trouble.is_passing {
-                report.trouble = Some(format!("space cannot be freed: {trouble}"));
+                let problem = format!("{NOT_FREED}: {trouble}");
+                report.obstacles.retain(|it| it.code != "space_not_freed");
+                let cure = "remove the cause, and the cleaner goes on by itself";
+                report.obstacles.push(Trouble::warning(
+                    "space_not_freed",
+                    cleaner.name,
+                    problem,
+                    cure,
+                ));
             }
         }
-        let trouble = loglog_client::Trouble::sentence(&cleaner.troubles());
+        let trouble = Trouble::sentence(&cleaner.troubles());
         if let Some(why) = trouble.as_ref().filter(|_| trouble != told) {
             tell(why);
         }
@@ -118,6 +138,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
         match outcome {
             Ok(true) => {}
             Ok(false) => drop(timeout(REST, resting).await),
+            Err(setback) if setback.awaits_archive => drop(timeout(REST, resting).await),
             Err(_) => sleep(REST).await,
         }
     }
@@ -136,6 +157,26 @@ async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u6
     }
 }
 
+/// The topic of the first piece that has an offset in one of the sorted `ranges`.
+fn first_in(pieces: &[Piece], ranges: &[Range<u64>]) -> Option<u64> {
+    let overlaps = |Piece { extent, .. }: &&Piece| {
+        let next = ranges.get(ranges.partition_point(|it| it.end <= extent.start));
+        next.is_some_and(|it| it.start < extent.end)
+    };
+    pieces.iter().find(overlaps)?.place.map(|(id, _)| id.topic)
+}
+
+/// The topic with the most bytes on the nodes, unless another service needs more than this one.
+fn largest(plan: &Plan) -> Option<u64> {
+    let mut bytes = BTreeMap::<u64, u64>::new();
+    for piece in plan.pieces.iter().filter(|_| plan.live >= plan.all_live / 2) {
+        if let Some((id, _)) = piece.place {
+            *bytes.entry(id.topic).or_default() += piece.bytes;
+        }
+    }
+    bytes.into_iter().max_by_key(|(_, bytes)| *bytes).map(|(topic, _)| topic)
+}
+
 impl<S: Service> Worker<S> {
     /// Returns whether it has done something, so that more may be due.
     async fn round(&mut self) -> Result<bool, Setback> {
@@ -147,26 +188,30 @@ impl<S: Service> Worker<S> {
         let Some(look) = self.look().await? else { return cleaner.hold_all().await.map(|()| true) };
         self.wishes[known..].iter_mut().for_each(|it| it.1 = look.holds.end.get());
         self.answer_wishes(&look)?;
+        let is_stuck = look.holds.free_bytes < self.room_to_work(&look);
+        for (wish, _) in self.wishes.extract_if(.., |_| is_stuck) {
+            drop(wish.answer.send(Err(Setback::lasting("the nodes' disks are full: add space"))));
+        }
 
         let copy_before = self.copy_before(&look);
         let Look { holds, sizes, survey, plan, .. } = &look;
         let report = self.publish(&look, copy_before);
         let copies =
             plan.pieces.iter().any(|it| it.place.is_some() && it.extent.start < copy_before);
+        let gathers = !survey.loose.is_empty() && cleaner.may_write(Purpose::Tidying);
         let merges = !survey.small.is_empty() && !look.is_full && !survey.has_inherited;
         let checkpoints = self.is_checkpoint_due(&look, copy_before);
         let works = service.has_work(&mut self.jobs, &report);
-        let writes = copies || merges || checkpoints || works || !survey.loose.is_empty();
+        let writes = copies || merges || checkpoints || works || gathers;
         let saves = self.is_hold_due(&look);
         let target = Trimmer::target(holds, Length::new(sizes.margin()));
         let trims = target > holds.start + Length::new(holds.segment_bytes_max);
-        let is_stuck = holds.free_bytes < sizes.round();
         if is_stuck {
             // What follows may wait for the disks.
-            self.tell_obstacle(&look);
+            self.tell_obstacles(&look);
         }
         if !self.may_work(writes || saves || trims, &look) {
-            cleaner.report.lock().trouble.take_if(|_| !trims && !writes && !is_stuck);
+            cleaner.report.lock().obstacles.retain(|_| trims || writes || is_stuck);
             return Ok(false);
         }
 
@@ -188,14 +233,14 @@ impl<S: Service> Worker<S> {
         if merges {
             jobs::merge(&*service, &survey.small, *sizes).await?;
         }
-        self.tell_obstacle(&look);
+        self.tell_obstacles(&look);
         Ok(copies
             || merges
             || checkpoints
             || works
             || saves
             || has_trimmed
-            || survey.loose.iter().any(|it| it.1))
+            || (gathers && survey.loose.iter().any(|it| it.1)))
     }
 
     /// `None` if the service has no hold.
@@ -207,15 +252,16 @@ impl<S: Service> Worker<S> {
         cleaner.progress.reach(holds.end).await?;
         self.learn_checkpoint(&held).await?;
         let (sizes, archivable) = (Sizes::of(&holds, cleaner.unit), service.archivable());
-        let is_stale = self.archived.1.is_none_or(|at| at.elapsed() >= ARCHIVE_INTERVAL);
-        if holds.retention_start > held.hold && !archivable.is_empty() && is_stale {
-            // An archive that cannot be read has nothing that the nodes may drop.
-            let range = cleaner.log.archived().await.ok().flatten().unwrap_or_default();
-            self.archived = (range.start.get()..range.end.get(), Some(Instant::now()));
-        }
         let applied = cleaner.progress.applied().get();
         let mut survey = service.sequences(|it| Survey::of(it, sizes, &archivable));
         let mut pieces = std::mem::take(&mut survey.pieces);
+        let oldest = pieces.iter().map(|it| it.extent.start).min();
+        let archived = cleaner.archive.want(Needs {
+            alone: oldest.map(|it| it..holds.start.get()).filter(|it| !it.is_empty()),
+            hold: held.hold.get(),
+            waits: holds.retention_start > held.hold && !archivable.is_empty(),
+        });
+        let lost_in_archive = first_in(&pieces, &cleaner.archive.missing());
         // Without a checkpoint, or with rows that only stores have, all behind the hold is needed.
         let (from, bytes) = match self.checkpoint.filter(|_| !survey.has_inherited) {
             Some((Checkpoint { at, .. }, bytes)) => {
@@ -233,12 +279,23 @@ impl<S: Service> Worker<S> {
             others: others.map(|it| (it.hold.get(), it.live_bytes)).collect(),
             least_free: holds.least_free_bytes,
             retention_start: holds.retention_start.get(),
-            archived: self.archived.0.clone(),
+            archived,
             loose_bytes: survey.inline_bytes,
         };
-        let is_full = holds.free_bytes < sizes.reserve(bytes);
+        let budget = Budget::of(&holds, sizes, bytes);
+        let is_full = !budget.allows(Purpose::Data, holds.end.get());
         let plan = plan(&facts, pieces);
-        Ok(Some(Look { plan, holds, held, sizes, survey, replay_from: from, is_full }))
+        Ok(Some(Look {
+            plan,
+            holds,
+            held,
+            sizes,
+            survey,
+            replay_from: from,
+            is_full,
+            budget,
+            lost_in_archive,
+        }))
     }
 
     /// Takes the checkpoint at the cursor, unless this gateway has written a newer one.
@@ -286,8 +343,15 @@ impl<S: Service> Worker<S> {
         let is_due = distance >= look.sizes.checkpoint_distance(bytes)
             || look.replay_from < copy_before
             || self.wishes.iter().any(|(_, end)| look.replay_from < *end);
+        let fits = look.budget.allows(Purpose::Freeing, look.holds.end.get().saturating_add(bytes));
         // While the cursor cannot be saved, each would be in vain.
-        is_due && first <= look.held.cursor && !look.survey.has_inherited
+        is_due && fits && first <= look.held.cursor && !look.survey.has_inherited
+    }
+
+    /// With less free space than this, a round of copies or a checkpoint does not fit.
+    fn room_to_work(&self, Look { sizes, budget, .. }: &Look) -> u64 {
+        let checkpoint = self.checkpoint.map_or(0, |(_, bytes)| bytes);
+        sizes.round().max(budget.left_by(Purpose::Freeing).saturating_add(checkpoint + 1))
     }
 
     fn is_hold_due(&self, Look { held, plan, sizes, is_full, .. }: &Look) -> bool {
@@ -375,11 +439,13 @@ impl<S: Service> Worker<S> {
     }
 
     fn publish(&self, look: &Look, copy_before: u64) -> Report {
-        let Look { holds, held, plan, sizes, survey, .. } = look;
-        let reserve = sizes.reserve(self.checkpoint.map_or(0, |(_, bytes)| bytes));
-        let full_at = holds.end.get().saturating_add(holds.free_bytes).saturating_sub(reserve);
+        let Look { holds, held, plan, sizes, survey, budget, .. } = look;
+        let is_short = budget.is_short(holds.end.get());
+        let describe = |topic| self.service.describe(topic);
+        let largest = is_short.then(|| largest(plan)).flatten().and_then(describe);
+        let lost_in_archive = look.lost_in_archive.and_then(describe);
         let report = &mut *self.service.cleaner().report.lock();
-        let trouble = report.trouble.take();
+        let obstacles = std::mem::take(&mut report.obstacles);
         *report = Report {
             sizes: *sizes,
             start: holds.start,
@@ -391,11 +457,14 @@ impl<S: Service> Worker<S> {
             lost: plan.lost,
             is_inheriting: survey.has_inherited
                 || (report.is_inheriting && self.checkpoint.is_none()),
-            full_at: Some(Offset::new(full_at)),
+            is_short,
+            budget: *budget,
+            largest,
+            lost_in_archive,
             is_behind: plan.hold < copy_before
                 && plan.dead > sizes.overdue_dead(plan.all_live)
-                && trouble.is_none(),
-            trouble,
+                && obstacles.is_empty(),
+            obstacles,
         };
         report.clone()
     }
@@ -423,37 +492,39 @@ impl<S: Service> Worker<S> {
         takes_over
     }
 
-    fn tell_obstacle(&self, look: &Look) {
-        let obstacle = self.obstacle(look).map(|why| format!("space cannot be freed: {why}"));
-        self.service.cleaner().report.lock().trouble = obstacle;
+    fn tell_obstacles(&self, look: &Look) {
+        let mut obstacles = self.obstacles(look);
+        obstacles.iter_mut().for_each(|it| it.problem = format!("{NOT_FREED}: {}", it.problem));
+        self.service.cleaner().report.lock().obstacles = obstacles;
     }
 
     /// What keeps dead space in the log, if that is much.
-    fn obstacle(&self, Look { holds, plan, sizes, is_full, .. }: &Look) -> Option<String> {
-        if holds.free_bytes < sizes.round() {
-            let needed = sizes.round().div_ceil(1 << 20);
-            return Some(format!(
-                "moving live data needs {needed} MiB beyond data.free_min on the nodes: add space"
-            ));
-        }
+    fn obstacles(&self, look: &Look) -> Vec<Trouble> {
+        let Look { holds, plan, sizes, budget, .. } = look;
         let name = self.service.cleaner().name;
+        let no_room = (holds.free_bytes < self.room_to_work(look)).then(|| {
+            Trouble::error(
+                "no_room_to_clean",
+                "disks",
+                "moving live data needs more space beyond data.free_min on the nodes",
+                "add space. Deleting helps only with the data that lies first in the log",
+            )
+        });
         let is_blocked = plan.hold >= holds.start.get().saturating_add(sizes.ahead());
         let other = holds.holds.first().filter(|it| it.name != name && is_blocked);
         let other = other.filter(|_| plan.dead > sizes.overdue_dead(plan.all_live)).map(|it| {
-            format!(
-                "{:?} holds the log from offset {} on, and has not moved its data: start that \
-                 service, or see its health",
+            let problem = format!(
+                "{:?} holds the log from offset {} on, and has not moved its data",
                 it.name, it.hold
-            )
+            );
+            let cure = "start that service, or see its health";
+            Trouble::warning("hold_stops_trims", &it.name, problem, cure)
         });
-        let matters = *is_full || plan.dead > sizes.dead();
+        let is_short = budget.is_short(holds.end.get());
+        let matters = is_short || plan.dead > sizes.dead();
         // The nodes' retention frees the space where the cleaner may not.
-        let is_kept = holds.retention_start > Offset::ZERO && !is_full;
-        self.trimmer
-            .obstacle()
-            .map(str::to_owned)
-            .filter(|_| !is_kept)
-            .or(other)
-            .filter(|_| matters)
+        let is_kept = holds.retention_start > Offset::ZERO && !is_short;
+        let of_trims = self.trimmer.obstacle().filter(|_| !is_kept).cloned();
+        no_room.into_iter().chain(of_trims.into_iter().chain(other).filter(|_| matters)).collect()
     }
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_gateway::blocks::Sequence;
-use loglog_gateway::cleaner::{Setback, Sizes};
+use loglog_gateway::cleaner::{Purpose, Setback, Sizes};
 use tokio::time::Instant;
 
 pub(crate) use self::filter::{hash, open};
@@ -22,6 +22,9 @@ use crate::state::topics::{PartitionId, Topic};
 
 /// Between two passes over a partition, on large disks. A pass reads its whole partition.
 const INTERVAL: Duration = Duration::from_secs(600);
+/// While space is short, a pass is due as soon as this share of a partition is new. With less, it
+/// might write much more than it frees.
+const SHORT_RATIO: f64 = 0.1;
 /// Each look passes the directories of all compacted partitions.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Runs that one step reads, so that gathering does not wait long.
@@ -34,6 +37,15 @@ pub(crate) struct Compactor {
     looked: Option<Instant>,
     /// The last pass that this gateway has seen of each partition, and when.
     passes: HashMap<PartitionId, (u64, Option<Instant>)>,
+}
+
+/// What a pass could compact for the first time.
+struct Dirt {
+    bytes: u64,
+    /// Of the partition.
+    share: f64,
+    /// The entry of its oldest record.
+    oldest: u64,
 }
 
 /// What a partition's settings and the clock let a pass do.
@@ -69,8 +81,7 @@ impl Terms {
         })
     }
 
-    /// The share of bytes that a pass could compact for the first time, and the oldest one's entry.
-    fn dirt(&self, sequence: &Sequence, seen_end: i64) -> Option<(f64, u64)> {
+    fn dirt(&self, sequence: &Sequence, seen_end: i64) -> Option<Dirt> {
         let blocks = sequence.blocks(0).map(|it| &it.summary);
         let blocks = blocks.map(|it| (it.base..it.last + 1, it.first_at, it.body_bytes as usize));
         let loose = sequence.loose(0).map(|it| (it.base..it.last + 1, it.at, it.body.len()));
@@ -82,29 +93,34 @@ impl Terms {
                 (dirty, oldest) = (dirty + bytes, oldest.or(Some(at)));
             }
         }
-        oldest
-            .filter(|_| seen_end < self.stable_end)
-            .map(|at| (dirty as f64 / (clean + dirty) as f64, at))
+        oldest.filter(|_| seen_end < self.stable_end).map(|oldest| Dirt {
+            bytes: dirty as u64,
+            share: dirty as f64 / (clean + dirty) as f64,
+            oldest,
+        })
     }
 }
 
 impl Compactor {
-    pub(crate) fn is_due(&mut self, state: &State, sizes: Sizes) -> bool {
+    pub(crate) fn is_due(&mut self, state: &State, sizes: Sizes, is_short: bool) -> bool {
         if self.looked.is_none_or(|at| at.elapsed() >= LOOK_INTERVAL) {
-            self.look(state, sizes);
+            self.look(state, sizes, is_short);
         }
         self.running.is_some() || !self.due.is_empty()
     }
 
     /// Finds the partitions that are due, the one that has waited longest first.
-    fn look(&mut self, state: &State, sizes: Sizes) {
+    fn look(&mut self, state: &State, sizes: Sizes, is_short: bool) {
         self.passes.retain(|id, _| state.topics.partitions().contains_key(id));
         let mut due = Vec::new();
         for topic in state.topics.all().values().filter(|it| it.settings.is_compacted()) {
             for id in topic.partition_ids() {
                 let (at, seen_end) =
                     state.cleaning.compacted(id).map_or((0, 0), |it| (it.at, it.seen_end));
-                let last = self.passes.entry(id).or_insert((at, None));
+                // Kafka leaves the newest segment alone, so its programs expect to read every
+                // record that they have just written.
+                let first_rest = || (!topic.settings.tunes_compaction()).then(Instant::now);
+                let last = self.passes.entry(id).or_insert_with(|| (at, first_rest()));
                 if last.0 != at {
                     *last = (at, Some(Instant::now()));
                 }
@@ -119,8 +135,11 @@ impl Compactor {
                     lag_ms.is_some_and(|ms| oldest < state.clock.older_than(ms))
                         && at < state.clock.older_than(0)
                 };
-                let is_dirty = terms.dirt(sequence, seen_end).is_some_and(|(share, oldest)| {
-                    (!rests && share >= topic.settings.dirty_ratio()) || is_overdue(oldest)
+                let is_dirty = terms.dirt(sequence, seen_end).is_some_and(|dirt| {
+                    let may_begin = !rests || is_short || dirt.bytes >= sizes.dead();
+                    let ratio = topic.settings.dirty_ratio();
+                    let ratio = if is_short { ratio.min(SHORT_RATIO) } else { ratio };
+                    (may_begin && dirt.share >= ratio) || is_overdue(dirt.oldest)
                 });
                 if is_dirty || (!rests && terms.tombstones_before > 0) {
                     due.push((at, id));
@@ -133,13 +152,17 @@ impl Compactor {
         self.looked = Some(Instant::now());
     }
 
-    /// After an error the pass is given up. What it has written stays valid (rule 3).
+    /// After an error the pass is given up. What it has written stays valid (rule 3). Without
+    /// space it pauses, until copies from the log's start have freed what it has replaced.
     pub(crate) async fn step(
         &mut self,
         gateway: &Arc<Gateway>,
         sizes: Sizes,
     ) -> Result<(), Setback> {
         for _ in 0..RUNS_PER_STEP {
+            if !gateway.cleaner.may_write(Purpose::Tidying) {
+                break;
+            }
             let Some(running) =
                 self.running.take().or_else(|| self.begin(&gateway.replica().state))
             else {

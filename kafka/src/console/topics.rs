@@ -44,7 +44,8 @@ pub(super) async fn create(asked: &Asked<'_>) -> Found {
     asked.question.caller.may_use(Right::Append, Kind::Topic, &name)?;
     check_not_internal(&name)?;
     let partitions = asked.question.optional("partitions")?.unwrap_or(defaults.partitions);
-    let settings = edit(asked, defaults.settings.clone())?;
+    let mut settings = edit(asked, defaults.settings.clone())?;
+    settings.fit_default_lag(&defaults.settings);
     asked.gateway.submit(Command::CreateTopic { name, partitions, settings }).await?;
     describe(asked)
 }

@@ -63,6 +63,7 @@ async fn create_one(
         None => topic.replication_factor.into(),
     })?;
     topic.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))?;
+    settings.fit_default_lag(&call.session.service.new_topics.settings);
     let configs = settings.all().map(|(name, value, is_set)| {
         message!(CreatableTopicConfigs {
             name: name.into(),

@@ -72,6 +72,19 @@ fn a_rewrite_replaces_the_blocks_and_loose_rows_of_its_range() {
 }
 
 #[test]
+fn a_block_that_was_copied_ends_the_first_old_rows() {
+    let mut sequences = with_rows(6);
+    for (entry_at, range) in [(100, 0..2), (200, 2..4), (300, 4..6), (900, 2..4)] {
+        let rewrite = made(&sequences, range);
+        apply(&mut sequences, entry_at, rewrite);
+    }
+    let sequence = sequences.get(ID).unwrap();
+    assert_eq!(sequence.end_of_rows_before(500), Some(6));
+    assert_eq!(sequence.end_of_first_rows_before(500), Some(2));
+    assert_eq!(sequence.end_of_first_rows_before(50), None);
+}
+
+#[test]
 fn rule_1_a_rewrite_is_void_after_any_change_of_its_rows() {
     let changes: [fn(&mut Sequences); 4] = [
         |it| {

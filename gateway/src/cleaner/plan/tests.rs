@@ -83,7 +83,7 @@ fn the_hold_passes_an_archivable_piece_once_it_is_overdue_and_archived() {
     };
     assert_eq!(hold(150, 0..20, true), (190, 0));
     assert_eq!(hold(150, 0..19, true), (10, 0), "it waits for the archiver");
-    assert_eq!(hold(150, 11..200, true), (10, 0));
+    assert_eq!(hold(150, 11..200, true), (10, 150), "the archive has lost it");
     assert_eq!(hold(0, 0..200, true), (10, 0));
     assert_eq!(hold(150, 0..200, false), (10, 150));
 }

@@ -1,0 +1,149 @@
+"""Small disks that fill up, and what status says meanwhile. The tests mount a tmpfs as root."""
+
+import http.client
+import os
+import shutil
+import signal
+import unittest
+from contextlib import closing
+
+from case import SECONDS, Case, metrics, run, send
+from cluster import Cluster, ask_http, until
+from confluent_kafka import KafkaException
+
+MIB = 1 << 20
+VALUE = "v" * 16_384
+needs_root = unittest.skipUnless(os.environ.get("LOGLOG_ROOT_TESTS") == "1", "mounts a tmpfs")
+
+
+def status(cluster):
+    """What `status --check` prints, if it fails."""
+    done = cluster.loglog("status", "--check", check=False)
+    return done.stdout + done.stderr if done.returncode else ""
+
+
+def await_status(cluster, *words, seconds=SECONDS):
+    def says():
+        told = status(cluster)
+        return all(it in told for it in words) and told
+
+    try:
+        return until(words, says, seconds, pause=0.3)
+    except TimeoutError:
+        raise AssertionError(f"no {words} in: {status(cluster) or 'all is well'}") from None
+
+
+def await_well(cluster, seconds=SECONDS):
+    try:
+        until("all to be well", lambda: not status(cluster), seconds, pause=0.3)
+    except TimeoutError:
+        raise AssertionError(status(cluster)) from None
+
+
+def ask(gateway, method, stream, body="", **headers):
+    headers = {"Content-Type": "text/plain", **headers}
+    with closing(http.client.HTTPConnection(gateway.address, timeout=SECONDS)) as to:
+        to.request(method, f"/v1/stream/{stream}", body, headers)
+        answer = to.getresponse()
+        answer.read()
+        return answer
+
+
+def node_metric(cluster, name, node=1):
+    text = ask_http(f"{cluster.host}:{19300 + node}", "/metrics")[1]
+    return float(text.partition(f"\nloglog_{name} ")[2].partition("\n")[0])
+
+
+class QuickTrims(Case):
+    def test_a_write_with_if_match_is_trimmed_like_any_other(self):
+        cluster = Cluster(gateways=0, settings=["segment.bytes_max=64 KiB"])
+        web = cluster.add_http_gateway("--cleaner-unit=262144")
+        self.start(cluster)
+        tag = ask(web, "PUT", "cart", "one").getheader("ETag")
+        self.assertEqual(ask(web, "POST", "cart", "two", **{"If-Match": tag}).status, 204)
+        end = int(cluster.loglog("end").stdout)
+
+        def is_trimmed():
+            ask(web, "PUT", "scratch", VALUE * 3)
+            ask(web, "DELETE", "scratch")
+            return node_metric(cluster, "start_offset") >= end
+
+        until("the trim", is_trimmed)
+
+
+@needs_root
+class SmallDisk(Case):
+    """The log has 48 MiB, of which the cleaner keeps 12. The gateways' stores lie elsewhere."""
+
+    def setUp(self):
+        cluster = Cluster(settings=["segment.bytes_max=256 KiB", "data.free_min=8 MiB"])
+        self.web, self.disk = cluster.add_http_gateway(), cluster.folder.with_suffix(".disk")
+        self.disk.mkdir()
+        self.addCleanup(self.disk.rmdir)
+        run("mount", "-t", "tmpfs", "-o", "size=56m", "none", self.disk)
+        self.addCleanup(run, "umount", "--lazy", self.disk)
+        cluster.nodes[0].command.append(f"--set=data.dir={self.disk}/log")
+        self.start(cluster)
+        self.producer = self.user.producer(linger_ms=0, batch_num_messages=4)
+
+    def fill(self, topic, mib, key=str):
+        for first in range(0, int(mib * 64), 16):
+            send(self.producer, topic, [(key(it), VALUE) for it in range(first, first + 16)])
+
+    def test_compaction_leaves_the_space_that_freeing_needs(self):
+        self.user.create("orders", retention_ms=-1)
+        self.user.create("profiles", cleanup_policy="compact", min_compaction_lag_ms=3_600_000)
+        self.fill("orders", 11)
+        # Each block loses a little, so a pass writes more than the disk has left.
+        self.fill("profiles", 22, key=lambda number: str(number if number % 4 else 0))
+        self.user.configure("profiles", "min.compaction.lag.ms", 0)
+        free = []
+
+        def is_compacted():
+            free.append(shutil.disk_usage(self.disk).free)
+            return metrics(self.gateway)["loglog_kafka_live_bytes"] < 28.5 * MIB
+
+        until("the pass", is_compacted, 2 * SECONDS)
+        self.assertGreater(min(free), 8 * MIB)
+        self.user.write("orders", ["goes on"])
+        kept = {number for number in range(22 * 64) if number % 4}
+        self.assertLessEqual(kept, self.user.read("profiles").keys())
+
+    def test_updates_of_few_keys_pass_through_with_the_default_settings(self):
+        self.user.create("prices", cleanup_policy="compact")
+        self.fill("prices", 60, key=lambda number: str(number % 16))
+        self.assertLessEqual(set(range(60 * 64 - 16, 60 * 64)), self.user.read("prices").keys())
+
+    def test_a_warning_comes_before_the_refusal_and_both_name_the_topic(self):
+        for topic in "small", "ledger":
+            self.user.create(topic, retention_ms=-1)
+        self.fill("small", 2)
+        self.fill("ledger", 25)
+        await_well(self.cluster)
+        self.fill("ledger", 5.5)
+        told = await_status(self.cluster, "must soon wait", "topic 'ledger'")
+        self.assertNotIn("refused", told)
+        self.producer = self.user.producer(message_timeout_ms=3000)
+        with self.assertRaises(KafkaException):
+            self.fill("ledger", 10)
+        await_status(self.cluster, "error", "new data is refused", "topic 'ledger'")
+        self.user.admin("delete_topics", ["ledger"])
+        await_well(self.cluster)
+        self.assertEqual(len(self.user.read("small")), 2 * 64)
+
+    def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(self):
+        self.assertEqual(ask(self.web, "PUT", "old", "small").status, 201)
+        self.user.create("old", retention_ms=-1)
+        self.user.create("other")
+        self.fill("old", 24)
+        until("its move", lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB)
+        (self.disk / "ballast").write_bytes(bytes(shutil.disk_usage(self.disk).free - 7 * MIB))
+        await_status(self.cluster, "moving live data needs")
+        self.user.admin("delete_topics", ["other"])
+        self.assertEqual(ask(self.web, "DELETE", "old").status, 204)
+        self.gateway.stop(signal.SIGKILL)
+        self.gateway.start().ready()
+        until("the cleaner's look", lambda: metrics(self.gateway)["loglog_kafka_disks_full"])
+        self.cluster.loglog("topics", "delete", "old", "--yes")
+        until("room", lambda: shutil.disk_usage(self.disk).free > 20 * MIB)
+        self.user.write("new", ["taken"])
