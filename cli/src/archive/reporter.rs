@@ -2,10 +2,11 @@
 
 use std::cell::RefCell;
 use std::convert::Infallible;
+use std::ops::Range;
 use std::time::Duration;
 
 use loglog_archive::{ArchiveError, ArchiverEvent};
-use loglog_client::{Client, Offset, PartReport};
+use loglog_client::{Client, Offset, PartReport, Trouble};
 use tokio::time::Instant;
 
 /// An election, or a store's short outage, takes less.
@@ -23,7 +24,7 @@ struct State {
     /// Since when it has work, and has not got further.
     stands_since: Option<Instant>,
     error: Option<String>,
-    /// It stays, since the archive does not heal.
+    /// What the archive lacks. It stays until a listing finds no hole.
     hole: Option<String>,
 }
 
@@ -44,6 +45,25 @@ impl Reporter {
         }
     }
 
+    /// Awaits the holes that a listing of the whole archive finds, if it succeeds. Returns whether
+    /// the archive is known to have one.
+    pub(crate) async fn audit(
+        &self,
+        holes: impl Future<Output = Option<Vec<Range<Offset>>>>,
+    ) -> bool {
+        let before = self.state.borrow().hole.clone();
+        let holes = holes.await;
+        let known = &mut self.state.borrow_mut().hole;
+        // The listing may have missed a hole that a round has made meanwhile.
+        if let Some(holes) = holes.filter(|it| *known == before && it.is_empty() == known.is_some())
+        {
+            *known = holes
+                .first()
+                .map(|it| ArchiveError::Hole { from: it.start, to: it.end }.to_string());
+        }
+        known.is_some()
+    }
+
     /// Runs a round, and notes how it ends.
     pub(crate) async fn watch(
         &self,
@@ -54,7 +74,7 @@ impl Reporter {
         let state = &mut *self.state.borrow_mut();
         match &ended {
             Ok(end) => (state.archived, state.stands_since, state.error) = (*end, None, None),
-            Err(error) => state.error = Some(error.to_string()),
+            Err(error) => state.error = Some(error.cause()),
         }
         ended
     }
@@ -68,15 +88,14 @@ impl Reporter {
             Trouble::warning("archive_behind", "archive", problem, cure)
         });
         let hole = state.hole.as_ref().map(|problem| {
-            let cure = "no restore passes that hole. Put lost objects back from a copy. Otherwise \
-                delete the objects before it, or begin an archive at another address: both lose \
-                the older history, and the records that gateways serve from there";
+            let cure = "no restore passes that hole. Put the objects back from a copy, or begin a \
+                new archive at another address";
             Trouble::error("archive_hole", "archive", problem, cure)
         });
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
-        report.set_troubles(hole.into_iter().chain(standstill).collect());
+        report.troubles = hole.into_iter().chain(standstill).collect();
         report
     }
 

@@ -1,9 +1,11 @@
 //! The archiver as a part of a daemon.
 //!
 //! An object store is the same for all nodes, so only the leader fills it. A folder may be each
-//! host's own, so every node fills it, with a cursor of its own.
+//! host's own, so every node fills it, with a cursor of its own. The other nodes try their store
+//! now and then, so that wrong credentials show before a failover.
 
 use std::cell::RefCell;
+use std::convert::Infallible;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -13,8 +15,8 @@ use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog::config::ArchiveConfig;
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::{Host, Part};
-use loglog_archive::{ArchiveError, Archiver, ArchiverEvent};
-use loglog_client::{Client, PartReport};
+use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent};
+use loglog_client::{Client, PartReport, Trouble};
 use slog::{Logger, info, warn};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -24,6 +26,12 @@ use crate::archive::{Reporter, pause_after, round_interval};
 const LEAD_POLL: Duration = Duration::from_millis(200);
 /// How long a stop waits for the last entries.
 const LAST_ROUND_MAX: Duration = Duration::from_secs(8);
+/// Between two checks of an object store that is well, since each request costs money.
+const BUCKET_CHECK_INTERVAL: Duration = Duration::from_secs(600);
+/// The same for a folder, and for an archive with a hole.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// After a store has failed its check, so that a cure soon shows.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 static LOGGER: OnceLock<Logger> = OnceLock::new();
 
@@ -61,15 +69,54 @@ impl Archiving {
 
     async fn until_due_is(&self, wanted: bool, host: &Host) {
         while self.is_due(host) != wanted {
-            if wanted && host.follows() {
-                host.note_started();
-            }
             sleep(LEAD_POLL).await;
         }
     }
 
     async fn open(&self, log: &Client) -> Result<Archiver, ArchiveError> {
         Archiver::new(log.clone(), &self.url, Some(self.cursor.clone())).await
+    }
+
+    /// Tries the store while another node fills it.
+    async fn stand_by(&self, log: &Client, host: &Host) -> Infallible {
+        let mut told = None;
+        loop {
+            while !host.follows() {
+                sleep(LEAD_POLL).await;
+            }
+            let why = match async { self.open(log).await?.try_store().await }.await {
+                // The node's own health tells that.
+                Err(ArchiveError::Log(_)) => {
+                    sleep(LEAD_POLL).await;
+                    continue;
+                }
+                tried => tried.err().map(|error| error.cause()),
+            };
+            let trouble = why.map(|why| {
+                Trouble::warning(
+                    "standby_archive_fails",
+                    format!("node {}", host.node),
+                    format!("node {} could not fill the archive if it led: {why}", host.node),
+                    "check archive.url, and the credentials in that daemon's environment",
+                )
+            });
+            if let Some(new) = trouble.as_ref().filter(|_| trouble != told) {
+                warn!(host.log, "{}", new);
+            }
+            host.note_trouble(trouble.clone());
+            host.note_started();
+            told = trouble;
+            sleep(if told.is_some() { RECHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL }).await;
+        }
+    }
+
+    /// Looks for objects that the archive has lost. A store that fails is the rounds' to tell.
+    async fn audit(&self, reporter: &Reporter) -> Infallible {
+        loop {
+            let holes = async { Some(Archive::open(&self.url).await.ok()?.holes()) };
+            let is_soon = reporter.audit(holes).await || self.is_folder;
+            sleep(if is_soon { CHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL }).await;
+        }
     }
 
     /// Archives until an error comes that waiting does not cure.
@@ -158,13 +205,16 @@ impl Part for Archiving {
                     biased;
                     () = self.until_due_is(true, &host) => {}
                     () = stop.clone() => return Ok(()),
+                    never = self.stand_by(&log, &host) => match never {},
                 }
+                host.note_trouble(None);
                 let own = PartReport::new(&self.cursor, format!("of node {}", host.node));
                 let reporter = Reporter::new(own, self.every);
                 let ended = tokio::select! {
                     biased;
                     () = stop.clone() => Some(Ok(())),
-                    error = self.fill(&log, &reporter, &host) => Some(Err(error.to_string())),
+                    error = self.fill(&log, &reporter, &host) => Some(Err(error.cause())),
+                    never = self.audit(&reporter) => match never {},
                     never = reporter.run(&log) => match never {},
                     () = self.until_due_is(false, &host) => None,
                 };
