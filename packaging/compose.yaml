@@ -10,6 +10,8 @@ name: loglog
 
 x-settings: &settings
   LOGLOGD_ACCESS__OPEN: 'true'
+  # Web pages under other names are refused. Addresses and localhost always pass.
+  LOGLOGD_ACCESS__ALLOW_HOSTS: 'node-1 node-2 node-3'
   LOGLOGD_CLUSTER__ID: 'c0117a19e2500001'
   LOGLOGD_CLUSTER__NODES: '[
     { id = 1, peer = "node-1:19195", client = "node-1:19194" },

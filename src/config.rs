@@ -24,8 +24,8 @@ pub use args::DaemonArgs;
 pub use error::{ConfigError, Layer};
 pub use layers::{Effective, Sources};
 pub use parts::{
-    ArchiveConfig, KafkaConfig, KafkaListener, PartsConfig, PartsDebugConfig, StreamsConfig,
-    host_of,
+    ArchiveConfig, HostsConfig, KafkaConfig, KafkaListener, PartsConfig, PartsDebugConfig,
+    StreamsConfig, host_of,
 };
 
 /// All settings of a node and of the program around it.

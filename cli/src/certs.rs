@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use chrono::{DateTime, Local};
 use clap::Subcommand;
+use loglog_ingress::rights::AccessFile;
 use loglog_ingress::scram::{Mechanism, Verifier};
 use loglog_platform::tls::{Certificate, is_host, pem};
 use loglog_platform::{FileError, text};
@@ -84,7 +85,15 @@ pub(crate) enum Certs {
     ///
     /// It prints the lines for the client's section of the access file. The client's user name is
     /// the name of that section.
-    Scram,
+    Scram {
+        /// Keep this client's present passwords in the lines, so that it can log in with the old or
+        /// the new one
+        #[arg(long, value_name = "NAME", requires = "access")]
+        keep: Option<String>,
+        /// The access file with the present passwords
+        #[arg(long, value_name = "FILE", requires = "keep")]
+        access: Option<PathBuf>,
+    },
     /// Show all certificates, and until when they are valid
     List {
         #[command(flatten)]
@@ -124,7 +133,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
             tell!("# For [{name}] in the access file of each node:\n{}", token_line(&token));
             token
         }),
-        Certs::Scram => read_password().map(|password| scram_lines(&password)),
+        Certs::Scram { keep, access } => scram_lines(keep.as_deref().zip(access.as_deref())),
         Certs::List { at } => return list(&at.dir),
         Certs::Show { file } => return show(vec![file.clone()]),
     };
@@ -305,12 +314,31 @@ fn read_password() -> Outcome<String> {
     Ok(password.to_owned())
 }
 
-/// What an access file says of a password.
-fn scram_lines(password: &str) -> String {
-    let line = |mechanism| {
-        format!("    \"{}\",\n", Verifier::new(mechanism, password, &rand::random::<[u8; 24]>()))
-    };
-    format!("scram = [\n{}]", Mechanism::ALL.map(line).concat())
+/// What an access file says of the password on standard input, behind those of a `kept` client.
+fn scram_lines(kept: Option<(&str, &Path)>) -> Outcome<String> {
+    let (password, mut old) = (read_password()?, Vec::new());
+    if let Some((client, path)) = kept {
+        let file = AccessFile::read(path).map_err(|error| Stop::failed(error.to_string()))?;
+        old.extend(Mechanism::ALL.into_iter().flat_map(|it| file.verifiers(client, it)).cloned());
+        if old.is_empty() {
+            return Err(Stop::failed(format!(
+                "'{client}' has no password in {}: check the name, or leave out both flags",
+                path.display()
+            )));
+        }
+    }
+    let new =
+        Mechanism::ALL.map(|mechanism| match old.iter().find(|it| it.mechanism == mechanism) {
+            Some(present) => present.for_another(&password),
+            None => Verifier::new(mechanism, &password, &rand::random::<[u8; 24]>()),
+        });
+    old.retain(|it| !new.contains(it));
+    let lines =
+        |all: &[Verifier]| String::from_iter(all.iter().map(|it| format!("    \"{it}\",\n")));
+    Ok(match &old[..] {
+        [] => format!("scram = [\n{}]", lines(&new)),
+        old => format!("scram = [\n    # old\n{}    # new\n{}]", lines(old), lines(&new)),
+    })
 }
 
 /// A key for P-256. A handshake with the library's default, P-384, takes ten times as long.

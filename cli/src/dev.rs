@@ -35,6 +35,11 @@ may = ["append"]
 may = ["read"]
 "#;
 
+#[cfg(feature = "gateways")]
+type Origin = loglog_streams::Origin;
+#[cfg(not(feature = "gateways"))]
+type Origin = String;
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Number of nodes
@@ -55,7 +60,7 @@ pub(crate) struct Args {
 
     /// Let pages of this origin use the streams (CORS), or those of all with '*'. May be repeated
     #[arg(long, value_name = "ORIGIN", requires = "streams")]
-    allow_origin: Vec<String>,
+    allow_origin: Vec<Origin>,
 
     /// Also serve Kafka's clients at 127.0.0.1:9092 (docs/kafka.md)
     #[arg(long)]
@@ -330,7 +335,8 @@ mod tests {
             Args::from_arg_matches(&command.try_get_matches_from(line.split(' '))?)
         };
         let args = parse("dev --streams --allow-origin http://a --allow-origin http://b").unwrap();
-        assert_eq!(args.streams_options().allow_origin, ["http://a", "http://b"]);
+        let both = ["http://a", "http://b"].map(|it| it.parse::<Origin>().unwrap());
+        assert_eq!(args.streams_options().allow_origin, both);
         assert!(parse("dev --allow-origin http://a").is_err());
     }
 }

@@ -1,33 +1,51 @@
-//! Who a caller is and what it may do, by the files of `--serve-tls` and `--access`.
+//! Who a caller is and what it may do, by a gateway's certificates and access file.
 
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::fmt::Display;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
+use loglog_client::Client;
+use loglog_ingress::audit::{Asker, Refusals};
+use loglog_ingress::hosts::{self, HostPattern};
 use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::{AccessFile, Rights};
 use loglog_ingress::scram::{Mechanism, Verifier};
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir, Oldest};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
-use loglog_proto::certificates::owner;
+use loglog_proto::certificates::{is_of_a_node, owner};
 use loglog_proto::health::Trouble;
 use parking_lot::Mutex;
+use slog::{Discard, Logger, o};
+use tokio::task::spawn_blocking;
 use tokio::time::sleep;
+
+use crate::members::{Holder, Members};
+use crate::setting::{ACCESS_FILE, ALLOW_HOSTS, OPEN};
 
 pub struct Gate {
     tls: Option<CredentialsDir>,
     rights: Option<Watched<AccessFile>>,
     /// Why newer files are not used.
     file_error: Mutex<Option<FileError>>,
+    members: Members,
+    /// The clients that have logged in by a password, and have had one ever since.
+    logins: Mutex<HashMap<String, Arc<()>>>,
+    hosts: Vec<HostPattern>,
+    /// Whether the operator has allowed other machines without TLS.
+    is_open: bool,
+    refusals: Refusals,
 }
 
 /// What a caller has shown beside a certificate.
 pub enum Secret {
     Token(String),
-    /// It has proven that it knows the password of this verifier.
+    /// It has proven that it knew a password. As in Kafka, the login outlasts a change of that.
     Password {
         client: String,
-        verifier: Verifier,
+        login: Weak<()>,
     },
 }
 
@@ -38,20 +56,34 @@ pub fn bearer_token(header: &str) -> Option<Secret> {
 }
 
 impl Gate {
-    pub fn open(
-        tls_dir: Option<&Path>,
-        oldest: Oldest,
-        access_file: Option<&Path>,
-    ) -> Result<Self, FileError> {
+    /// With certificates it also speaks TLS 1.2, which old clients of Kafka and proxies need.
+    pub fn open(tls_dir: Option<&Path>, access_file: Option<&Path>) -> Result<Self, FileError> {
         let gate = Self {
-            tls: tls_dir.map(|it| CredentialsDir::open_to_serve(it, oldest)).transpose()?,
+            tls: tls_dir.map(|it| CredentialsDir::open_to_serve(it, Oldest::Tls12)).transpose()?,
             rights: access_file.map(|it| Watched::open(it, &[], AccessFile::read)).transpose()?,
             file_error: Mutex::default(),
+            members: Members::default(),
+            logins: Mutex::default(),
+            hosts: Vec::new(),
+            is_open: false,
+            refusals: Refusals::new(&Logger::root(Discard, o!())),
         };
         if let Some((tls, dir)) = gate.tls().zip(tls_dir) {
             gate.check(&tls).map_err(|why| FileError::new(dir, why))?;
         }
         Ok(gate)
+    }
+
+    /// Sets what [`Self::check_host`] allows.
+    #[must_use]
+    pub fn with_hosts(self, hosts: Vec<HostPattern>, is_open: bool) -> Self {
+        Self { hosts, is_open, ..self }
+    }
+
+    /// Sets where the audit records of refusals go.
+    #[must_use]
+    pub fn with_audit(self, log: &Logger) -> Self {
+        Self { refusals: Refusals::new(log), ..self }
     }
 
     pub fn tls(&self) -> Option<Arc<Credentials>> {
@@ -81,24 +113,98 @@ impl Gate {
         if self.admits_all() {
             return Some((String::new(), Rights::ALL.into()));
         }
-        let certificate = certificate.filter(|it| SystemTime::now() < it.not_after);
-        let certified = certificate.map(|certificate| owner(&certificate.names));
-        let Some(rights) = self.access_file() else {
-            return Some((certified?.to_owned(), Rights::ALL.into()));
-        };
-        let name = match secret {
-            None => certified?,
-            Some(Secret::Token(token)) => rights.holder_of(token)?,
-            Some(Secret::Password { client, verifier }) => {
-                // The client may have another password by now.
-                (rights.verifier(client, verifier.mechanism)? == verifier).then_some(&**client)?
+        let file = self.access_file();
+        let name = match (secret, &file) {
+            (Some(Secret::Token(token)), Some(file)) => file.holder_of(token)?,
+            (Some(Secret::Password { client, login }), Some(file)) => {
+                (login.strong_count() > 0 && file.has_password(client)).then_some(&**client)?
             }
+            _ => return self.certified(certificate?, file.as_deref()),
         };
-        Some((name.to_owned(), rights.permissions(name)?.clone()))
+        Some((name.to_owned(), file.as_ref()?.permissions(name)?.clone()))
     }
 
-    pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<Verifier> {
-        self.access_file()?.verifier(client, mechanism).cloned()
+    /// As at a node, a member has all permissions, and other nodes have none. A section for a
+    /// member's name limits it.
+    fn certified(
+        &self,
+        certificate: &Certificate,
+        file: Option<&AccessFile>,
+    ) -> Option<(String, Permissions)> {
+        let name =
+            (SystemTime::now() < certificate.not_after).then(|| owner(&certificate.names))?;
+        let listed = file.and_then(|it| it.permissions(name));
+        let permissions = match (self.members.holder(&certificate.names), listed) {
+            (Holder::Outsider, _) => return None,
+            (_, Some(listed)) => listed.clone(),
+            (Holder::Member(node), _) => return Some((format!("node-{node}"), Rights::ALL.into())),
+            (Holder::Other, _) if file.is_some() || is_of_a_node(name) => return None,
+            (Holder::Other, _) => Rights::ALL.into(),
+        };
+        Some((name.to_owned(), permissions))
+    }
+
+    /// Keeps the list of members up to date. Without this, no node's certificate is known.
+    pub async fn follow_members(self: Arc<Self>, log: Client) {
+        if self.tls.is_some() {
+            let _: Infallible = self.members.follow(&log).await;
+        }
+    }
+
+    /// Those of the client's passwords. They share their challenge.
+    pub fn verifiers(&self, client: &str, mechanism: Mechanism) -> Vec<Verifier> {
+        self.access_file().iter().flat_map(|it| it.verifiers(client, mechanism)).cloned().collect()
+    }
+
+    /// The secret of a client that has proven a password. `None` if it has lost that meanwhile.
+    pub fn log_in(&self, client: &str, proven: &Verifier) -> Option<Secret> {
+        // The lock comes first, so that a reload either is seen here, or sees this login.
+        let mut logins = self.logins.lock();
+        self.verifiers(client, proven.mechanism).contains(proven).then(|| {
+            let login = Arc::downgrade(logins.entry(client.to_owned()).or_default());
+            Secret::Password { client: client.to_owned(), login }
+        })
+    }
+
+    /// Checks the header `Host` of a request. Where callers must say who they are, a foreign page
+    /// gains nothing by its name, so there only a list of hosts refuses it.
+    ///
+    /// # Errors
+    /// What to tell the caller.
+    pub fn check_host(&self, host: Option<impl AsRef<[u8]>>) -> Result<(), String> {
+        let is_exempt = match self.hosts.is_empty() {
+            true => self.is_open || !self.admits_all(),
+            // Some load balancers send no host in their checks, but every browser does.
+            false => host.is_none(),
+        };
+        if is_exempt || hosts::is_allowed(host, &self.hosts) {
+            return Ok(());
+        }
+        Err(format!("use an IP address or localhost, or allow this host with {ALLOW_HOSTS}"))
+    }
+
+    /// Writes the audit record of an HTTP request that got 401 or 403. `who` is the name of a known
+    /// caller, and whether a token has proven it. `what` must have no query, where a client may
+    /// have put its token.
+    pub fn note_refusal(
+        &self,
+        who: Option<(&str, bool)>,
+        from: &str,
+        what: impl Display,
+        why: &str,
+    ) {
+        let asker = match who.filter(|(name, _)| !name.is_empty()) {
+            Some((name, true)) if self.rights.is_some() => {
+                Asker { who: Some(name), by: "token", from }
+            }
+            Some((name, _)) => Asker { who: Some(name), by: "certificate", from },
+            None => Asker::unknown(from),
+        };
+        self.refusals.note(asker, what, why);
+    }
+
+    pub fn note_failed_https(&self, from: &str, why: &str) {
+        self.refusals.note_failed_https(from, why);
     }
 
     /// Checks that callers have a way to say who they are.
@@ -106,9 +212,20 @@ impl Gate {
         if credentials.has_authorities() || self.rights.is_some() {
             return Ok(());
         }
-        Err("without ca.crt, callers are known by tokens alone: name an access file with --access. \
-             Do not copy a public issuer to ca.crt, which would let all its customers in"
-            .to_owned())
+        Err(format!(
+            "without ca.crt, callers are known by tokens alone: name an access file with \
+             {ACCESS_FILE}. Do not copy a public issuer to ca.crt, which would let all its \
+             customers in"
+        ))
+    }
+
+    fn warning_of_hosts(&self) -> Option<String> {
+        (self.is_open && self.admits_all() && self.hosts.is_empty()).then(|| {
+            format!(
+                "with {OPEN} alone, any web page can use this gateway through a browser that \
+                 reaches it: name its hosts with {ALLOW_HOSTS}, or only localhost"
+            )
+        })
     }
 
     fn warning_of_names(&self) -> Option<String> {
@@ -125,15 +242,27 @@ impl Gate {
         let mut told = Vec::new();
         loop {
             let mut troubles: Vec<_> = self.troubles().iter().map(Trouble::to_string).collect();
-            troubles.extend(self.warning_of_names());
+            troubles.extend(self.warning_of_names().into_iter().chain(self.warning_of_hosts()));
             troubles.iter().filter(|it| !told.contains(*it)).for_each(|why| tell(why));
             told = troubles;
             sleep(LOOK_INTERVAL).await;
-            let tls = self.tls.as_ref().filter(|it| it.has_changed());
-            let rights = self.rights.as_ref().filter(|it| it.has_changed());
-            let tls = tls.and_then(|it| it.reload(|new| self.check(new)).err());
-            let rights = rights.and_then(|it| it.reload(|_| Ok(())).err());
-            *self.file_error.lock() = tls.or(rights);
+            self.refusals.count_left_out();
+            // A large access file takes a second, which the gateway's thread does not have.
+            let gate = Arc::clone(&self);
+            let _ = spawn_blocking(move || gate.reload()).await;
+        }
+    }
+
+    fn reload(&self) {
+        // So that the old content is freed here, and not under the lock that each request takes.
+        let _old = self.access_file();
+        let tls = self.tls.as_ref().filter(|it| it.has_changed());
+        let rights = self.rights.as_ref().filter(|it| it.has_changed());
+        let tls_error = tls.and_then(|it| it.reload(|new| self.check(new)).err());
+        let rights_error = rights.and_then(|it| it.reload(|_| Ok(())).err());
+        *self.file_error.lock() = tls_error.or(rights_error);
+        if let Some(file) = rights.map(Watched::current) {
+            self.logins.lock().retain(|client, _| file.has_password(client));
         }
     }
 
@@ -148,6 +277,14 @@ impl Gate {
             true => Trouble::error("certificate_ended", "gateway", it.problem, it.cure),
             false => Trouble::warning("certificate_ends", "gateway", it.problem, it.cure),
         });
-        ending.into_iter().chain(unusable).collect()
+        let ignored = self.access_file().and_then(|it| it.ignored_password()).map(|line| {
+            let problem = format!(
+                "the password in line {line} of the access file cannot log in, since its client \
+                 has an earlier one with another salt"
+            );
+            let cure = "remove one of them, or make the new one with `loglog certs scram --keep`";
+            Trouble::warning("password_ignored", "gateway", problem, cure)
+        });
+        ending.into_iter().chain(unusable).chain(ignored).collect()
     }
 }

@@ -3,12 +3,14 @@
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use crate::setting::ARCHIVE;
+
 /// Why the store cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error(
         "{0}. Copy the folder of another gateway. Or start with an empty folder, and with the \
-         log's archive in --endpoints if the log is trimmed"
+         log's archive in {ARCHIVE} if the log is trimmed"
     )]
     Damaged(Damage),
     #[error("it has version {0}, which a later release has written: use that release")]

@@ -3,11 +3,14 @@
 //! This crate is internal and makes no promise: any version may change it.
 
 mod accept;
+pub mod audit;
 mod connections;
 pub mod console;
 pub mod counted;
 mod counters;
 mod handshake;
+pub mod hosts;
+pub mod issuer;
 pub mod jwt_key;
 pub mod limits;
 mod owner;
@@ -16,6 +19,7 @@ mod quota;
 pub mod rights;
 mod scheduler;
 pub mod scram;
+pub mod seldom;
 mod threads;
 
 pub use accept::{ConnectionTasks, Incoming};

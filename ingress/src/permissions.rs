@@ -16,20 +16,24 @@ pub enum Kind {
 }
 
 /// A permission for one name, or for all that begin with it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Grant {
     pub right: Right,
     pub kind: Kind,
-    pub name: String,
     pub is_prefix: bool,
+    pub name: String,
 }
+
+/// They are sorted, so that a check costs about the same in a list of any length.
+#[derive(Clone, Debug, Default)]
+pub struct Grants(Arc<[Grant]>);
 
 #[derive(Clone, Debug)]
 pub struct Permissions {
     /// For the log, and for everything in it. Only these count outside the gateways.
     pub rights: Rights,
     /// With such a list, even an empty one, the client sees only what it has a permission for.
-    pub grants: Option<Arc<[Grant]>>,
+    pub grants: Option<Grants>,
 }
 
 impl Kind {
@@ -63,13 +67,18 @@ impl Grant {
             (_, Kind::Topic) if !name.chars().all(is_of_topic) => {
                 Err("a topic's name has only a-z A-Z 0-9 . _ -: write each in a text of its own")
             }
+            (Right::Close, Kind::Topic | Kind::Group | Kind::Transaction) => {
+                Err("only a stream can be closed")
+            }
             (Right::Append | Right::Manage, Kind::Group) => {
                 Err("a group needs read, also to commit offsets, and trim to be deleted")
             }
             (Right::Trim | Right::Manage, Kind::Transaction) => {
-                Err("a transactional id needs append, or read to be described")
+                Err("a transactional id needs append, or describe")
             }
-            (Right::Manage, Kind::Stream) => Err("a stream needs read, append or trim"),
+            (Right::Manage, Kind::Stream) => {
+                Err("a stream needs describe, read, append, close or trim")
+            }
             (_, Kind::Stream) if name.starts_with("/v1/stream/") => {
                 Err("write a stream's name without /v1/stream/")
             }
@@ -82,11 +91,64 @@ impl Grant {
             && if self.is_prefix { name.starts_with(&self.name) } else { name == self.name }
     }
 
-    /// Whether it allows all that `other` does.
-    fn contains(&self, other: &Self) -> bool {
-        self.right == other.right
-            && (self.is_prefix || !other.is_prefix)
-            && self.covers(other.kind, &other.name)
+    /// The grants to close that its grants to append stand for, where no list `close` is written.
+    pub fn implied_closes(all: &[Self]) -> Vec<Self> {
+        let appends = all.iter().filter(|it| (it.right, it.kind) == (Right::Append, Kind::Stream));
+        appends.map(|it| Self { right: Right::Close, ..it.clone() }).collect()
+    }
+}
+
+impl FromIterator<Grant> for Grants {
+    fn from_iter<T: IntoIterator<Item = Grant>>(grants: T) -> Self {
+        let mut grants = Vec::from_iter(grants);
+        grants.sort_unstable();
+        grants.dedup();
+        Self(grants.into())
+    }
+}
+
+impl Grants {
+    /// The prefixes or the whole names for a right and a kind, in the order of their names.
+    fn of(&self, right: Right, kind: Kind, is_prefix: bool) -> &[Grant] {
+        let order = |it: &Grant| (it.right, it.kind, it.is_prefix).cmp(&(right, kind, is_prefix));
+        let rest = &self.0[self.0.partition_point(|it| order(it).is_lt())..];
+        &rest[..rest.partition_point(|it| order(it).is_eq())]
+    }
+
+    fn has_prefix_of(&self, right: Right, kind: Kind, name: &str) -> bool {
+        let (mut prefixes, mut start) = (self.of(right, kind, true), name.as_bytes());
+        loop {
+            prefixes = &prefixes[..prefixes.partition_point(|it| it.name.as_bytes() <= start)];
+            let Some(nearest) = prefixes.last() else { return false };
+            // A prefix of the name that sorts before the nearest one is a prefix of both.
+            let shared = nearest.name.bytes().zip(start).take_while(|(a, b)| a == *b).count();
+            if shared == nearest.name.len() {
+                return true;
+            }
+            start = &start[..shared];
+        }
+    }
+
+    fn covers(&self, right: Right, kind: Kind, name: &str) -> bool {
+        self.of(right, kind, false).binary_search_by(|it| it.name.as_str().cmp(name)).is_ok()
+            || self.has_prefix_of(right, kind, name)
+    }
+
+    /// Whether one of them allows all that `other` does.
+    fn contains(&self, other: &Grant) -> bool {
+        match other.is_prefix {
+            true => self.has_prefix_of(other.right, other.kind, &other.name),
+            false => self.covers(other.right, other.kind, &other.name),
+        }
+    }
+
+    /// Those that allow only a part of what `prefix` does.
+    fn below<'a>(&'a self, prefix: &'a Grant) -> impl Iterator<Item = &'a Grant> {
+        [false, true].into_iter().flat_map(move |is_prefix| {
+            let all = self.of(prefix.right, prefix.kind, is_prefix);
+            let rest = &all[all.partition_point(|it| it.name < prefix.name)..];
+            rest.iter().take_while(|it| it.name.starts_with(&prefix.name))
+        })
     }
 }
 
@@ -98,40 +160,45 @@ impl From<Rights> for Permissions {
 
 impl Permissions {
     pub fn grants(&self) -> &[Grant] {
-        self.grants.as_deref().unwrap_or_default()
+        self.grants.as_ref().map_or(&[], |it| &it.0)
     }
 
     pub const fn is_limited(&self) -> bool {
         self.grants.is_some()
     }
 
+    fn lists(&self, right: Right, kind: Kind, name: &str) -> bool {
+        self.grants.as_ref().is_some_and(|it| it.covers(right, kind, name))
+    }
+
     pub fn has(&self, right: Right, kind: Kind, name: &str) -> bool {
-        self.rights.has(right)
-            || self.grants().iter().any(|it| it.right == right && it.covers(kind, name))
+        self.rights.has(right) || right.given_by().any(|it| self.lists(it, kind, name))
     }
 
     /// Whether it has this permission for any name.
     pub fn has_some(&self, right: Right, kind: Kind) -> bool {
+        let lists = |own: &Grants, right| {
+            [false, true].into_iter().any(|is_prefix| !own.of(right, kind, is_prefix).is_empty())
+        };
         self.rights.has(right)
-            || self.grants().iter().any(|it| (it.right, it.kind) == (right, kind))
+            || self.grants.iter().any(|own| right.given_by().any(|it| lists(own, it)))
     }
 
     /// What both these permissions and `wanted` allow.
-    #[must_use]
-    pub fn narrowed_to(&self, wanted: &[Grant]) -> Self {
-        let (own, mut both) = (self.grants(), Vec::new());
-        let is_allowed =
-            |it: &&Grant| self.rights.has(it.right) || own.iter().any(|own| own.contains(it));
-        both.extend(wanted.iter().filter(is_allowed));
-        both.extend(own.iter().filter(|own| wanted.iter().any(|it| it.contains(own))));
-        Self { rights: Rights::NONE, grants: Some(both.into_iter().cloned().collect()) }
+    pub fn narrowed_to<'a>(&'a self, wanted: &'a [Grant]) -> impl Iterator<Item = &'a Grant> {
+        let is_allowed = move |it: &&Grant| {
+            self.rights.has(it.right) || self.grants.iter().any(|own| own.contains(it))
+        };
+        let too_wide = wanted.iter().filter(move |it| it.is_prefix && !is_allowed(it));
+        let parts = too_wide.flat_map(move |it| self.grants.iter().flat_map(|own| own.below(it)));
+        wanted.iter().filter(is_allowed).chain(parts)
     }
 
     /// Whether it may know if there is such a topic or stream, with its settings.
     pub fn sees(&self, kind: Kind, name: &str) -> bool {
         !self.is_limited()
             || self.rights != Rights::NONE
-            || self.grants().iter().any(|it| it.covers(kind, name))
+            || Right::ALL.into_iter().any(|right| self.lists(right, kind, name))
     }
 
     pub fn sees_topic(&self, name: &str) -> bool {
@@ -206,7 +273,8 @@ mod tests {
         let all = patterns.map(|it| limited(Rights::NONE, &[it]));
         for own in all.iter().chain(&[Rights::ALL.into(), Rights::NONE.into()]) {
             for wanted in &all {
-                let both = own.narrowed_to(wanted.grants());
+                let grants = Some(own.narrowed_to(wanted.grants()).cloned().collect());
+                let both = Permissions { rights: Rights::NONE, grants };
                 for name in ["", "a", "ab", "abc", "ac", "b"] {
                     let reads = |it: &Permissions| it.has(Right::Read, Kind::Stream, name);
                     assert_eq!(reads(&both), reads(own) && reads(wanted), "{own:?} {wanted:?}");
@@ -214,6 +282,30 @@ mod tests {
                 }
             }
         }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn the_search_finds_what_a_look_at_each_grant_finds(
+            texts in proptest::collection::vec("stream:[abä]{1,4}[*]?", 0..12),
+            name in "[abä]{0,5}",
+        ) {
+            let own = limited(Rights::NONE, &Vec::from_iter(texts.iter().map(String::as_str)));
+            let is_covered = own.grants().iter().any(|it| it.covers(Kind::Stream, &name));
+            proptest::prop_assert_eq!(own.has(Right::Read, Kind::Stream, &name), is_covered);
+        }
+    }
+
+    #[test]
+    fn read_allows_describing_but_not_the_reverse() {
+        let reader = limited(Rights::NONE, &["group:billing"]);
+        assert!(reader.has(Right::Describe, Group, "billing"));
+        assert!(reader.has_some(Right::Describe, Group));
+        let grants = Some(Grant::parse(Right::Describe, "topic:*").into_iter().collect());
+        let monitor = Permissions { rights: Rights::NONE, grants };
+        assert!(monitor.has(Right::Describe, Topic, "orders") && monitor.sees_topic("orders"));
+        assert!(!monitor.has(Right::Read, Topic, "orders"));
+        assert!(!monitor.has_some(Right::Read, Topic));
     }
 
     #[test]
@@ -232,6 +324,7 @@ mod tests {
             (Right::Read, "topic:*.eu", "at its end"),
             (Right::Read, "topic:a, topic:b", "a text of its own"),
             (Right::Append, "group:billing", "a group needs read"),
+            (Right::Close, "topic:orders", "only a stream"),
             (Right::Trim, "transaction:billing", "needs append"),
         ] {
             assert!(Grant::parse(right, text).unwrap_err().contains(cure), "{text}");

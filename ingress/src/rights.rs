@@ -1,10 +1,10 @@
-//! Which request needs which right, which client has it, and the check of a browser's `Host`.
+//! Which request needs which right, and which client has it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
-use std::net::IpAddr;
 use std::path::Path;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
@@ -15,6 +15,7 @@ use sha2::{Digest as _, Sha256};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::issuer::Issuer;
 use crate::jwt_key::JwtKey;
 use crate::permissions::{Grant, Permissions};
 use crate::scram::{Mechanism, Verifier};
@@ -22,13 +23,17 @@ use crate::scram::{Mechanism, Verifier};
 /// Limits an access file, which then has room for 100,000 clients with tokens.
 const FILE_BYTES_MAX: usize = 16 << 20;
 
-/// What a client may do. No right contains another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What a client may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Right {
     Read = 1,
     Append = 2,
     Trim = 4,
     Manage = 8,
+    /// Seeing a gateway's offsets, groups and sizes. `Read` contains it.
+    Describe = 16,
+    /// Closing a stream. `Append` contains it, unless a section or a token has a list `close`.
+    Close = 32,
 }
 
 /// The rights of a client, a bit for each [`Right`].
@@ -37,16 +42,25 @@ pub struct Rights(u8);
 
 /// The content of an access file.
 #[derive(Debug)]
-pub struct AccessFile(BTreeMap<String, Client>);
+pub struct AccessFile {
+    clients: BTreeMap<String, Client>,
+    /// The time of a search tells nothing: nobody can choose a hash byte by byte.
+    holders: HashMap<TokenHash, String>,
+    digest: u64,
+    seemingly_limited: Option<String>,
+    ignored_password: Option<usize>,
+}
 
 #[derive(Debug)]
 struct Client {
     may: Permissions,
-    token: Option<TokenHash>,
-    /// Of its password for Kafka's clients.
+    tokens: Vec<TokenHash>,
+    /// Of its passwords for Kafka's clients. Those of one mechanism share their challenge.
     verifiers: Vec<Verifier>,
-    /// Of the tokens that it signs for its own users.
-    jwt_keys: Vec<JwtKey>,
+    /// The byte at which a verifier begins that does not, and so cannot be used.
+    ignored_verifier_at: Option<usize>,
+    /// For the tokens that it signs for its own users.
+    issuer: Option<Box<Issuer>>,
     /// Its writers and cursors, beside the one of its own name.
     names: Vec<String>,
 }
@@ -65,7 +79,10 @@ pub fn writer_prefix(client: &str) -> u16 {
 }
 
 impl Right {
-    pub const ALL: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
+    pub const ALL: [Self; 6] =
+        [Self::Read, Self::Append, Self::Trim, Self::Manage, Self::Describe, Self::Close];
+    /// Those that count at a node's port.
+    const OF_THE_LOG: [Self; 4] = [Self::Read, Self::Append, Self::Trim, Self::Manage];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -73,7 +90,14 @@ impl Right {
             Self::Append => "append",
             Self::Trim => "trim",
             Self::Manage => "manage",
+            Self::Describe => "describe",
+            Self::Close => "close",
         }
+    }
+
+    /// The rights whose grants give this one.
+    pub(crate) fn given_by(self) -> impl Iterator<Item = Self> {
+        [self].into_iter().chain((self == Self::Describe).then_some(Self::Read))
     }
 
     fn named(name: &str) -> Option<Self> {
@@ -86,6 +110,8 @@ impl Right {
             Self::Append => "appending",
             Self::Trim => "trimming",
             Self::Manage => "managing",
+            Self::Describe => "describing",
+            Self::Close => "closing",
         }
     }
 }
@@ -142,15 +168,21 @@ fn needs_to_manage(manage: &Manage) -> Option<Right> {
 }
 
 impl Rights {
-    pub const ALL: Self = Self(15);
+    pub const ALL: Self = Self(63);
     pub const NONE: Self = Self(0);
 
     pub const fn has(self, right: Right) -> bool {
         self.0 & right as u8 != 0
     }
 
+    const fn with(self, right: Right) -> Self {
+        Self(self.0 | right as u8)
+    }
+
+    /// Of those that count at a node's port.
     pub fn names(self) -> Vec<String> {
-        Right::ALL.into_iter().filter(|right| self.has(*right)).map(|it| it.name().into()).collect()
+        let own = Right::OF_THE_LOG.into_iter().filter(|right| self.has(*right));
+        own.map(|it| it.name().into()).collect()
     }
 
     /// Whether a client with these rights may ask for this.
@@ -169,12 +201,14 @@ impl Rights {
 
     #[cold]
     fn refusal(self, who: &impl Display, right: Right) -> Refusal {
-        let all = if self == Self::NONE { "do nothing".into() } else { self.names().join(" and ") };
-        let message = format!(
-            "'{who}' may {all}; {} needs the permission {}",
-            right.activity(),
-            right.name()
-        );
+        let all = match &self.names()[..] {
+            [] if self.has(Right::Describe) => "only describe".to_owned(),
+            [] => "do nothing".to_owned(),
+            names => names.join(" and "),
+        };
+        let needed = if right == Right::Describe { "read or describe" } else { right.name() };
+        let message =
+            format!("'{who}' may {all}; {} needs the permission {needed}", right.activity());
         Refusal::new(Code::Forbidden, message)
     }
 }
@@ -183,63 +217,178 @@ impl Rights {
 type Mistake = (usize, &'static str);
 
 const EXPECTED: &str = "not as expected: [client], then may = [\"read\"] or lists such as read = \
-    [\"stream:NAME\"], and perhaps token, scram, jwt_secret, jwt_public_key and names";
-const TWICE: &str = "this client or key is there twice: keep one";
+    [\"stream:NAME\"], and perhaps token, scram, names, jwt_secret, jwt_public_key, jwt_audience \
+    and jwt_lifetime_max";
+const TWICE: &str = "this client or key is there twice: keep one, or write one list";
 
 impl Client {
     /// Reads the keys of the table that begins at the byte `at`.
     fn parse(table: &DeTable<'_>, at: usize) -> Result<Self, Mistake> {
-        let (mut may, mut token, mut names, mut verifiers) = (None, None, Vec::new(), Vec::new());
-        let (mut grants, mut jwt_keys) = (None::<Vec<_>>, Vec::new());
-        for (key, value) in table.iter().filter(|(_, value)| !value.get_ref().is_table()) {
-            match &**key.get_ref() {
-                "may" => {
-                    let rights = may.insert(Rights::NONE);
-                    for (at, right) in texts(value)? {
-                        let why = "no such permission; there are read, append, trim, manage";
-                        rights.0 |= Right::named(right).ok_or((at, why))? as u8;
-                    }
+        let keys = || table.iter().filter(|(_, value)| !value.get_ref().is_table());
+        let has = |name: &str| keys().any(|(key, _)| *key.get_ref() == name);
+        let signs = has("jwt_secret") || has("jwt_public_key");
+        let mut client = Self {
+            may: Rights::NONE.into(),
+            tokens: Vec::new(),
+            verifiers: Vec::new(),
+            ignored_verifier_at: None,
+            issuer: signs.then(Box::default),
+            names: Vec::new(),
+        };
+        let mut grants = None::<Vec<_>>;
+        for (key, value) in keys() {
+            let (name, at) = (&**key.get_ref(), key.span().start);
+            match Right::named(name) {
+                Some(right) => client.read_list(right, value, grants.get_or_insert_default())?,
+                None => client.read_key((name, at), value)?,
+            }
+        }
+        if !has("may") && grants.is_none() {
+            let why =
+                "this client has no permissions: add for example may = [\"read\"], or may = []";
+            return Err((at, why));
+        }
+        if !has("close") {
+            if client.may.rights.has(Right::Append) {
+                client.may.rights = client.may.rights.with(Right::Close);
+            }
+            for list in grants.iter_mut().chain(client.issuer.as_mut().map(|it| &mut it.personal)) {
+                list.extend(Grant::implied_closes(list));
+            }
+        }
+        client.may.grants = grants.map(FromIterator::from_iter);
+        Ok(client)
+    }
+
+    fn read_list(
+        &mut self,
+        right: Right,
+        list: &Spanned<DeValue<'_>>,
+        grants: &mut Vec<Grant>,
+    ) -> Result<(), Mistake> {
+        let why = "write a list such as [\"topic:NAME\"] or [\"stream:NAME\"]";
+        for (at, text) in texts(list).map_err(|(at, _)| (at, why))? {
+            if let Some(issuer) = &mut self.issuer
+                && let Some(grant) = Issuer::parse_personal(right, text).map_err(|why| (at, why))?
+            {
+                issuer.personal.push(grant);
+            } else {
+                grants.push(Grant::parse(right, text).map_err(|why| (at, why))?);
+            }
+        }
+        Ok(())
+    }
+
+    fn read_key(
+        &mut self,
+        (name, at): (&str, usize),
+        value: &Spanned<DeValue<'_>>,
+    ) -> Result<(), Mistake> {
+        match (name, &mut self.issuer) {
+            ("may", _) => {
+                for (at, text) in texts(value)? {
+                    let why = "no such permission; there are read, append, trim, manage, describe";
+                    let rights = self.may.rights;
+                    self.may.rights = match Right::named(text).ok_or((at, why))? {
+                        Right::Close => return Err((at, "write close = [\"stream:NAME\"]")),
+                        Right::Read => rights.with(Right::Read).with(Right::Describe),
+                        right => rights.with(right),
+                    };
                 }
-                "token" => {
-                    let why = "no token: `loglog certs token` prints the line";
-                    let hash = value.get_ref().as_str().and_then(from_hex);
-                    token = Some(hash.ok_or((value.span().start, why))?);
+            }
+            ("token", _) => {
+                let why = "no token: `loglog certs token` prints the line";
+                for (at, text) in one_or_more(value).map_err(|(at, _)| (at, why))? {
+                    self.tokens.push(from_hex(text).ok_or((at, why))?);
                 }
-                "scram" => {
-                    let why = "no verifier of a password: `loglog certs scram` prints the lines";
-                    for (at, text) in texts(value).map_err(|(at, _)| (at, why))? {
-                        verifiers.push(Verifier::parse(text).ok_or((at, why))?);
-                    }
-                }
-                name @ ("jwt_secret" | "jwt_public_key") => {
-                    let parse = if name == "jwt_secret" { JwtKey::secret } else { JwtKey::public };
-                    let one = value.get_ref().as_str().map(|it| vec![(value.span().start, it)]);
-                    let why = "write a text, or a list of texts";
-                    for (at, text) in
-                        one.map_or_else(|| texts(value), Ok).map_err(|it| (it.0, why))?
-                    {
-                        jwt_keys.push(parse(text).map_err(|why| (at, why))?);
-                    }
-                }
-                "names" => names.extend(texts(value)?.into_iter().map(|(_, it)| it.to_owned())),
-                other => {
-                    let right = Right::named(other).ok_or((key.span().start, EXPECTED))?;
-                    let (grants, why) = (grants.get_or_insert_default(), "write [\"topic:NAME\"]");
-                    for (at, text) in texts(value).map_err(|(at, _)| (at, why))? {
-                        grants.push(Grant::parse(right, text).map_err(|why| (at, why))?);
+            }
+            ("scram", _) => {
+                let why = "no verifier of a password: `loglog certs scram` prints the lines";
+                for (at, text) in texts(value).map_err(|(at, _)| (at, why))? {
+                    let new = Verifier::parse(text).ok_or((at, why))?;
+                    match self.verifiers.iter().find(|it| it.mechanism == new.mechanism) {
+                        Some(first) if !first.shares_challenge(&new) => {
+                            self.ignored_verifier_at.get_or_insert(at);
+                        }
+                        _ => self.verifiers.push(new),
                     }
                 }
             }
+            ("names", _) => self.names.extend(texts(value)?.into_iter().map(|it| it.1.to_owned())),
+            ("jwt_secret", Some(issuer)) => {
+                for (at, text) in one_or_more(value)? {
+                    issuer.keys.push(JwtKey::secret(text).map_err(|why| (at, why))?);
+                }
+            }
+            ("jwt_public_key", Some(issuer)) => {
+                for (at, text) in one_or_more(value)? {
+                    issuer.keys.extend(JwtKey::public(text).map_err(|why| (at, why))?);
+                }
+            }
+            ("jwt_audience", Some(issuer)) => {
+                issuer.audiences.extend(one_or_more(value)?.into_iter().map(|it| it.1.to_owned()));
+                if issuer.audiences.is_empty() || issuer.audiences.iter().any(String::is_empty) {
+                    return Err((at, "write the `aud` of your tokens, or leave this key out"));
+                }
+            }
+            ("jwt_lifetime_max", Some(issuer)) => {
+                let text = value.get_ref().as_str();
+                let time = text.and_then(|it| humantime::parse_duration(it).ok());
+                let why = "write a time with its unit, such as \"1 h\"";
+                issuer.lifetime_max = Some(time.filter(|it| it.as_secs() > 0).ok_or((at, why))?);
+            }
+            ("jwt_audience" | "jwt_lifetime_max", None) => {
+                return Err((at, "this section has no key: add jwt_secret or jwt_public_key"));
+            }
+            _ => return Err((at, EXPECTED)),
         }
-        let why = "this client has no permissions: add for example may = [\"read\"], or may = []";
-        let rights = may.or(grants.as_ref().map(|_| Rights::NONE)).ok_or((at, why))?;
-        Ok(Self {
-            may: Permissions { rights, grants: grants.map(Into::into) },
-            token,
-            verifiers,
-            jwt_keys,
-            names,
-        })
+        Ok(())
+    }
+
+    /// All that it means, as facts in a fixed order.
+    fn facts(&self) -> Vec<String> {
+        let listed = |it: &Grant| {
+            format!("{} {} {} {}", it.right.name(), it.kind.name(), it.is_prefix, it.name)
+        };
+        let mut facts = vec![format!("may {} {}", self.may.rights.0, self.may.is_limited())];
+        facts.extend(self.may.grants().iter().map(listed));
+        facts.extend(self.tokens.iter().map(|it| format!("token {}", BASE64_STANDARD.encode(it))));
+        facts.extend(self.verifiers.iter().map(|it| format!("scram {it}")));
+        facts.extend(self.names.iter().map(|it| format!("name {it}")));
+        if let Some(issuer) = &self.issuer {
+            let key = |it: &JwtKey| format!("key {it:?} {}", BASE64_STANDARD.encode(&it.bytes));
+            facts.extend(issuer.keys.iter().map(key));
+            facts.extend(issuer.audiences.iter().map(|it| format!("audience {it}")));
+            facts.extend(issuer.lifetime_max.map(|it| format!("lifetime {}", it.as_secs())));
+            facts.extend(issuer.personal.iter().map(|it| format!("personal {}", listed(it))));
+        }
+        facts.sort_unstable();
+        facts.dedup();
+        facts
+    }
+
+    /// Whether its `names` look like a limit on its streams or topics, and are none.
+    fn seems_limited(&self) -> bool {
+        self.may.rights != Rights::NONE && self.names.iter().any(|it| PartKind::of(it).is_none())
+    }
+}
+
+fn digest_of(clients: &BTreeMap<String, Client>) -> u64 {
+    let mut digest = Sha256::new();
+    for (name, client) in clients {
+        for fact in [format!("client {name}")].into_iter().chain(client.facts()) {
+            digest.update((fact.len() as u64).to_be_bytes());
+            digest.update(fact);
+        }
+    }
+    digest.finalize()[..8].iter().fold(0, |all, byte| all << 8 | u64::from(*byte))
+}
+
+/// A text, or the [`texts`] of a list.
+fn one_or_more<'a>(value: &'a Spanned<DeValue<'_>>) -> Result<Vec<(usize, &'a str)>, Mistake> {
+    match value.get_ref().as_str() {
+        Some(text) => Ok(vec![(value.span().start, text)]),
+        None => texts(value).map_err(|(at, _)| (at, "write a text, or a list of texts")),
     }
 }
 
@@ -305,27 +454,47 @@ impl AccessFile {
 
     fn parse(text: &str) -> Result<Self, Mistake> {
         let file = DeTable::parse(text).map_err(|error| syntax_mistake(text, &error))?;
-        let mut rights = Self(BTreeMap::new());
+        let mut clients = BTreeMap::new();
         for (name, value) in file.get_ref() {
-            let at = name.span().start;
-            rights.add(name.get_ref(), value.get_ref().as_table().ok_or((at, EXPECTED))?, at)?;
+            let (at, table) = (name.span().start, value.get_ref().as_table());
+            Self::add(&mut clients, name.get_ref(), table.ok_or((at, EXPECTED))?, at)?;
         }
-        Ok(rights)
+        let each = || clients.iter();
+        let holders = each().flat_map(|(name, it)| it.tokens.iter().map(|it| (*it, name.clone())));
+        let ignored_at = each().filter_map(|(_, it)| it.ignored_verifier_at).min();
+        Ok(Self {
+            holders: holders.collect(),
+            digest: digest_of(&clients),
+            seemingly_limited: each().find(|(_, it)| it.seems_limited()).map(|it| it.0.clone()),
+            ignored_password: ignored_at.map(|at| line_at(text, at)),
+            clients,
+        })
     }
 
     /// Adds the client `name` and those in the tables below it: to TOML, `[app.example]` is a table
     /// inside the table `app`. Its parser limits the depth.
-    fn add(&mut self, name: &str, table: &DeTable<'_>, at: usize) -> Result<(), Mistake> {
+    fn add(
+        clients: &mut BTreeMap<String, Client>,
+        name: &str,
+        table: &DeTable<'_>,
+        at: usize,
+    ) -> Result<(), Mistake> {
         let is_client = table.is_empty() || table.values().any(|it| !it.get_ref().is_table());
-        if is_client && self.0.insert(name.to_owned(), Client::parse(table, at)?).is_some() {
+        if is_client && clients.insert(name.to_owned(), Client::parse(table, at)?).is_some() {
             return Err((at, TWICE));
         }
         for (key, value) in table {
             if let Some(inner) = value.get_ref().as_table() {
-                self.add(&format!("{name}.{}", key.get_ref()), inner, key.span().start)?;
+                Self::add(clients, &format!("{name}.{}", key.get_ref()), inner, key.span().start)?;
             }
         }
         Ok(())
+    }
+
+    /// It is equal for files with the same meaning, whatever their comments, order and line ends,
+    /// and reveals no secret. Nodes of different releases compare it, so it must stay as it is.
+    pub const fn digest(&self) -> u64 {
+        self.digest
     }
 
     /// What a client may do. `None` if it is not known.
@@ -335,11 +504,11 @@ impl AccessFile {
 
     /// The same with what it may do to the gateways' names.
     pub fn permissions(&self, name: &str) -> Option<&Permissions> {
-        self.0.get(name).map(|client| &client.may)
+        self.clients.get(name).map(|client| &client.may)
     }
 
     pub fn clients(&self) -> impl Iterator<Item = (&str, &Permissions)> {
-        self.0.iter().map(|(name, client)| (name.as_str(), &client.may))
+        self.clients.iter().map(|(name, client)| (name.as_str(), &client.may))
     }
 
     /// The client that has this token.
@@ -349,50 +518,51 @@ impl AccessFile {
 
     /// The client whose token has this hash.
     pub fn holder(&self, hash: &TokenHash) -> Option<&str> {
-        // All are compared, and each whole, so that the time tells nothing. What is compared is a
-        // hash, which nobody can choose byte by byte.
-        let mut holder = None;
-        for (name, client) in &self.0 {
-            let known = client.token.unwrap_or_default();
-            let difference =
-                known.iter().zip(hash).fold(0, |all, (one, other)| all | (one ^ other));
-            if client.token.is_some() & (difference == 0) {
-                holder = Some(name.as_str());
-            }
-        }
-        holder
+        self.holders.get(hash).map(String::as_str)
+    }
+
+    /// Those of the client's passwords that can log in. They share their challenge.
+    pub fn verifiers(&self, client: &str, mechanism: Mechanism) -> impl Iterator<Item = &Verifier> {
+        let all = self.clients.get(client).map_or(&[][..], |it| &it.verifiers);
+        all.iter().filter(move |it| it.mechanism == mechanism)
     }
 
     pub fn verifier(&self, client: &str, mechanism: Mechanism) -> Option<&Verifier> {
-        self.0.get(client)?.verifiers.iter().find(|it| it.mechanism == mechanism)
+        self.clients.get(client)?.verifiers.iter().find(|it| it.mechanism == mechanism)
     }
 
-    pub fn jwt_keys(&self, client: &str) -> &[JwtKey] {
-        self.0.get(client).map_or(&[], |it| &it.jwt_keys)
+    pub fn has_password(&self, client: &str) -> bool {
+        self.clients.get(client).is_some_and(|it| !it.verifiers.is_empty())
+    }
+
+    /// The line of a password that cannot log in, since its salt differs from an earlier one's.
+    pub const fn ignored_password(&self) -> Option<usize> {
+        self.ignored_password
+    }
+
+    /// `None` unless the client has a key with which it signs tokens.
+    pub fn issuer(&self, client: &str) -> Option<&Issuer> {
+        self.clients.get(client)?.issuer.as_deref()
     }
 
     /// A client whose `names` look like a limit on its streams or topics, and are none.
     pub fn seemingly_limited(&self) -> Option<&str> {
-        let seems_so = |client: &Client| {
-            client.may.rights != Rights::NONE
-                && client.names.iter().any(|it| PartKind::of(it).is_none())
-        };
-        self.0.iter().find(|(_, it)| seems_so(it)).map(|(name, _)| name.as_str())
+        self.seemingly_limited.as_deref()
     }
 
     /// Whether clients may come without a certificate.
     pub fn has_tokens(&self) -> bool {
-        self.0.values().any(|client| client.token.is_some())
+        !self.holders.is_empty()
     }
 
     pub fn has_token(&self, client: &str, hash: &TokenHash) -> bool {
-        self.0.get(client).is_some_and(|client| client.token == Some(*hash))
+        self.clients.get(client).is_some_and(|client| client.tokens.contains(hash))
     }
 
     /// Whether the writer or cursor `name` belongs to `client`.
     pub fn owns(&self, client: &str, name: &str) -> bool {
         let covers = |own: &String| fits(own, name);
-        name == client || self.0.get(client).is_some_and(|it| it.names.iter().any(covers))
+        name == client || self.clients.get(client).is_some_and(|it| it.names.iter().any(covers))
     }
 }
 
@@ -408,31 +578,93 @@ fn from_hex(text: &str) -> Option<TokenHash> {
     Some(bytes)
 }
 
-/// Whether `Host` is a literal address, or `localhost`, with or without a port. (Where we listen is
-/// a literal address, too.)
-pub fn names_an_address(host: Option<impl AsRef<[u8]>>) -> bool {
-    let Some(host) = host.as_ref().and_then(|it| str::from_utf8(it.as_ref()).ok()) else {
-        return false;
-    };
-    let is_port = |port: &str| port.parse::<u16>().is_ok();
-    let name = match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-        Some((name, "")) => name,
-        Some((name, port)) if port.strip_prefix(':').is_some_and(is_port) => name,
-        Some(_) => return false,
-        None => match host.split_once(':') {
-            Some((name, port)) if is_port(port) => name,
-            Some(_) => return false,
-            None => host,
-        },
-    };
-    name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
-}
-
 #[cfg(test)]
 mod tests {
     use std::fs;
 
     use super::*;
+    use crate::permissions::Kind;
+
+    fn token_text(token: &str) -> String {
+        format!("'sha256:{}'", String::from_iter(hash(token).map(|byte| format!("{byte:02x}"))))
+    }
+
+    #[test]
+    fn a_client_has_each_token_of_its_list() {
+        let [old, new] = ["old", "new"].map(token_text);
+        let file = AccessFile::parse(&format!("[a]\nmay = []\ntoken = [{old}, {new}]")).unwrap();
+        assert_eq!(["old", "new", "a"].map(|it| file.holder_of(it)), [Some("a"), Some("a"), None]);
+        assert!(file.has_token("a", &hash("new")) && !file.has_token("b", &hash("new")));
+    }
+
+    /// A look at every client for each token would take hours.
+    #[test]
+    fn each_of_30_000_tokens_is_found() {
+        let names = Vec::from_iter((0..30_000).map(|number| format!("c{number}")));
+        let section = |name: &String| format!("[{name}]\nmay = []\ntoken = {}\n", token_text(name));
+        let file = AccessFile::parse(&String::from_iter(names.iter().map(section))).unwrap();
+        assert!(names.iter().all(|name| file.holder_of(name) == Some(name.as_str())));
+    }
+
+    #[test]
+    fn a_second_password_counts_if_it_shares_the_salt_and_is_reported_if_not() {
+        let old = Verifier::new(Mechanism::Sha256, "old", b"salt");
+        let other = Verifier::new(Mechanism::Sha256, "new", b"pepper");
+        for (new, usable, line) in [(old.for_another("new"), 2, None), (other, 1, Some(4))] {
+            let file = AccessFile::parse(&format!("[a]\nmay = []\nscram = ['{old}',\n'{new}']"));
+            let file = file.unwrap();
+            assert_eq!(file.verifiers("a", Mechanism::Sha256).count(), usable);
+            assert_eq!(file.ignored_password(), line);
+        }
+    }
+
+    #[test]
+    fn append_allows_closing_unless_the_section_has_a_list_close() {
+        for (section, closes) in [
+            ("may = ['append']", [true, true]),
+            ("may = ['append']\nclose = []", [false, false]),
+            ("may = ['read']", [false, false]),
+            ("append = ['stream:own']", [true, false]),
+            ("append = ['stream:*']\nclose = ['stream:own']", [true, false]),
+        ] {
+            let file = AccessFile::parse(&format!("[a]\n{section}")).unwrap();
+            let has = |name| file.permissions("a").unwrap().has(Right::Close, Kind::Stream, name);
+            assert_eq!(["own", "chat"].map(has), closes, "{section}");
+        }
+    }
+
+    #[test]
+    fn the_digest_changes_with_the_meaning_and_with_nothing_else() {
+        let digest = |text: &str| AccessFile::parse(text).unwrap().digest();
+        let [one, other] = ["one", "other"].map(token_text);
+        let secret = "jwt_secret = 'a made-up secret of enough characters'";
+        let scram = Verifier::new(Mechanism::Sha256, "password", b"salt");
+        let text = format!(
+            "[a]\nmay = ['read', 'trim']\ntoken = [{one}, {other}]\nnames = ['x']\n\
+             scram = ['{scram}']\n[b]\nread = ['topic:t', 'group:g', 'stream:{{sub}}']\n{secret}\n\
+             jwt_audience = 'app'\njwt_lifetime_max = '1 h'"
+        );
+        let same = format!(
+            "# Users\r\n['b']\r\njwt_lifetime_max = '60min'\njwt_audience = ['app']\n{secret}\n\
+             read = ['stream:{{sub}}', 'group:g', 'topic:t', 'topic:t']\n\n[a] # Ours\n\
+             scram = ['{scram}']\nnames = ['x']\ntoken = [{other}, {one}]\nmay = ['trim', 'read']"
+        );
+        assert_eq!(digest(&text), digest(&same));
+        for (old, new) in [
+            ("[b]", "[c]"),
+            ("'trim'", "'manage'"),
+            (&*one, &*other),
+            ("'x'", "'y'"),
+            ("$4096:", "$4097:"),
+            ("topic:t", "topic:t*"),
+            ("{sub}", "{sub}/*"),
+            ("made-up", "changed"),
+            ("'app'", "'other'"),
+            ("1 h", "2 h"),
+        ] {
+            assert_ne!(digest(&text), digest(&text.replace(old, new)), "{old}");
+        }
+    }
 
     #[test]
     fn s42_a_client_owns_its_own_name_and_those_that_are_listed() {
@@ -466,7 +698,7 @@ mod tests {
         let rights = AccessFile::parse(text).unwrap();
         assert_eq!(
             ["app.example.org", "app.example", "app", "a.b"].map(|name| rights.of(name)),
-            [Some(Rights(1)), None, Some(Rights(4)), Some(Rights::NONE)]
+            [Some(Rights(17)), None, Some(Rights(4)), Some(Rights::NONE)]
         );
     }
 
@@ -477,7 +709,7 @@ mod tests {
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.as_bytes(), &utf16] {
             fs::write(file.path(), bytes).unwrap();
-            assert_eq!(AccessFile::read(file.path()).unwrap().of("orders"), Some(Rights(2)));
+            assert_eq!(AccessFile::read(file.path()).unwrap().of("orders"), Some(Rights(34)));
         }
         file.as_file().set_len(FILE_BYTES_MAX as u64 + 1).unwrap();
         let why = AccessFile::read(file.path()).unwrap_err().why;
@@ -493,7 +725,7 @@ mod tests {
             "[orders]\nmay = [\"append\"]\n[reports]\nmay = [\"read\"]\ntoken = \"sha256:{hash}\"\n"
         );
         let rights = AccessFile::parse(&good).unwrap();
-        assert_eq!((rights.of("orders"), rights.of("other")), (Some(Rights(2)), None));
+        assert_eq!((rights.of("orders"), rights.of("other")), (Some(Rights(34)), None));
         assert_eq!(
             (rights.holder(&super::hash(token)), rights.holder(&super::hash("other"))),
             (Some("reports"), None)
@@ -507,6 +739,11 @@ mod tests {
             ),
             ("[a]\nmay = []\ntoken = \"hidden\"", "line 3: no token"),
             ("[a]\nmay = []\njwt_public_key = 'hidden'", "line 3: no public key"),
+            ("[a]\nmay = []\njwt_audience = 'hidden'", "line 3: this section has no key"),
+            ("[a]\nmay = []\njwt_secret = []\njwt_lifetime_max = 60", "line 4: write a time"),
+            ("[a]\nmay = []\njwt_secret = []\njwt_audience = []", "line 4: write the `aud`"),
+            ("[a]\njwt_secret = []\nread = ['stream:{sub}*']", "line 3: this prefix of user 17"),
+            ("[a]\nmay = ['close']", "line 2: write close = ["),
             ("[a]\nmay = []\nhe = 1", "line 3: not as expected"),
             ("[a]\nmay = 'read'", "line 2: write a list"),
             ("[a]\nmay = []\n[b.c]", "line 3: this client has no permissions"),

@@ -62,12 +62,29 @@ impl Mechanism {
 impl Verifier {
     /// Like Kafka, it takes the password's bytes as they are, without SASLprep.
     pub fn new(mechanism: Mechanism, password: &str, salt: &[u8]) -> Self {
+        Self::derive(mechanism, password, salt, ITERATIONS)
+    }
+
+    /// The verifier of another password that can log in [beside](Self::shares_challenge) this one.
+    #[must_use]
+    pub fn for_another(&self, password: &str) -> Self {
+        Self::derive(self.mechanism, password, &self.salt, self.iterations)
+    }
+
+    /// The server names one salt before it learns which password the client has. So only verifiers
+    /// with the same salt can both be in use.
+    pub fn shares_challenge(&self, other: &Self) -> bool {
+        (self.mechanism, self.iterations, &self.salt)
+            == (other.mechanism, other.iterations, &other.salt)
+    }
+
+    fn derive(mechanism: Mechanism, password: &str, salt: &[u8], iterations: NonZeroU32) -> Self {
         let mut salted = vec![0; mechanism.key_bytes()];
         let algorithm = mechanism.algorithms().1;
-        pbkdf2::derive(algorithm, ITERATIONS, salt, password.as_bytes(), &mut salted);
+        pbkdf2::derive(algorithm, iterations, salt, password.as_bytes(), &mut salted);
         Self {
             mechanism,
-            iterations: ITERATIONS,
+            iterations,
             salt: salt.to_vec(),
             stored_key: mechanism.hash(&mechanism.sign(&salted, b"Client Key")),
             server_key: mechanism.sign(&salted, b"Server Key"),

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync, sign as signBytes } from "node:crypto";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -21,6 +21,10 @@ const makeKeys = () => ({
 });
 const keys = makeKeys();
 const pems = Object.values(keys).map((it) => it.publicKey.export({ type: "spki", format: "pem" }));
+const jwks = Object.values(keys).map((it) => it.publicKey.export({ format: "jwk" }));
+const [certificate, certifiedKey] = ["crt", "key"].map((it) =>
+  readFileSync(`${folder}/certs/gateway/tls.${it}`, "utf8"),
+);
 const session = connect();
 const now = () => Date.now() / 1000;
 const encode = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
@@ -42,7 +46,14 @@ async function allow(secrets) {
     jwt_secret = ${JSON.stringify(secrets)}
     jwt_public_key = [${pems.map((it) => `"""\n${it}"""`)}]
     read = ["stream:app/*", "topic:news"]
-    append = ["stream:app/*"]`;
+    append = ["stream:app/*"]
+    ["https://login.example/"]
+    jwt_public_key = ['''${JSON.stringify({ keys: jwks })}''', '''${certificate}''']
+    jwt_audience = "authenticated"
+    jwt_lifetime_max = "1 h"
+    read = ["stream:users/{sub}/*", "stream:chat"]
+    append = ["stream:users/{sub}/*", "stream:chat"]
+    close = ["stream:users/{sub}/*"]`;
   writeFileSync(`${folder}/access`, file.replaceAll("\n", "\r\n  "));
   const expected = secrets.includes(older) ? 200 : 401;
   while ((await code(sign({}, older), "GET", "/streams")) !== expected) await pause(50);
@@ -66,6 +77,7 @@ await test("a mistaken token gets 401 with its cause", async () => {
   for (const [mistaken, cause] of [
     [sign({ exp: now() - 1 }), /expired/],
     [sign({ exp: undefined }), /needs `exp`/],
+    [sign({ exp: Date.now() }), /not milliseconds/],
     [sign({ nbf: now() + 300 }), /nbf/],
     [sign({ aud: "billing" }), /aud/],
     [sign({ read: "stream:app/s" }), /a list/],
@@ -95,6 +107,35 @@ await test("a token grants no more than it names, and than its section has", asy
   const [forker, source] = [sign({ append: ["stream:app/f"] }), "/v1/stream/app/s"];
   const fork = begin(session, forker, "PUT", "app/f", {}, { "stream-forked-from": source });
   assert.equal(await status(fork.end().resume()), 403);
+});
+
+const closing = (closer, method, name) =>
+  status(begin(session, closer, method, name, {}, { "stream-closed": "true" }).end().resume());
+
+await test("a token with a list `close` closes only what that names", async () => {
+  const guest = sign({ close: ["stream:app/own"] });
+  for (const name of ["app/chat", "app/own"]) await code(token, "PUT", name);
+  assert.equal(await closing(guest, "POST", "app/chat"), 403);
+  assert.equal(await closing(guest, "PUT", "app/next-chat"), 403);
+  assert.equal(await code(guest, "POST", "app/chat", "hello"), 204);
+  assert.equal(await closing(guest, "POST", "app/own"), 204);
+  assert.equal(await closing(token, "POST", "app/chat"), 204);
+});
+
+await test("a login service's token gets its user's names, by a JWK or certificate", async () => {
+  const bare = { read: undefined, append: undefined, trim: undefined };
+  const claims = { ...bare, iss: "https://login.example/", aud: "authenticated", sub: "17" };
+  const signers = Object.entries(keys).map(([algorithm, it]) => [it.privateKey, algorithm]);
+  for (const [number, signer] of [...signers, [certifiedKey, "ES256"]].entries()) {
+    const user = sign(claims, ...signer);
+    assert.equal(await code(user, "PUT", `users/17/${number}`), 201, signer[1]);
+    assert.equal(await closing(user, "POST", `users/17/${number}`), 204);
+    assert.equal(await code(user, "GET", "users/170/0"), 403);
+    assert.equal(await closing(user, "PUT", "chat"), 403);
+  }
+  for (const wrong of [{ aud: "loglog" }, { exp: now() + 7200 }, { sub: undefined }]) {
+    assert.equal(await code(sign({ ...claims, ...wrong }, ...signers[0]), "PUT", "chat"), 401);
+  }
 });
 
 await test("a live read ends with its token, or with that token's key", async () => {

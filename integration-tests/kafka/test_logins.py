@@ -27,10 +27,14 @@ def say(connection, message):
 
 
 class Logins(Secure):
-    def set_password(self, password):
-        lines = run(PROGRAMS / "loglog", "certs", "scram", input=password).stdout
+    def set_password(self, password, *flags):
+        lines = run(PROGRAMS / "loglog", "certs", "scram", *flags, input=password).stdout
+        self.set_section(lines)
+        return lines
+
+    def set_section(self, lines):
         self.cluster.callers["app"] = f'may = ["read", "append"]\n{lines}'
-        self.cluster.save_callers()
+        return self.cluster.save_callers()
 
     def start_with_password(self):
         self.start_with({})
@@ -74,12 +78,40 @@ class QuickLogins(Logins):
 
         self.set_password("another")
         until("the new file", lambda: self.log_in(password="another"))
-        self.assertIsNone(exchange(connection, *ALL_TOPICS))
+        self.assertIsNone(self.log_in())
         self.assertIn("see `loglog certs scram`", self.gateway.output())
         self.assertNotIn("horse", self.gateway.output())
         for wrong in "", "\n", "one\ntwo\n", "x" * 4097:
             refused = run(PROGRAMS / "loglog", "certs", "scram", input=wrong, check=False)
             self.assertEqual((refused.stdout, "one line" in refused.stderr), ("", True))
+
+    def test_a_password_is_replaced_without_an_outage_and_a_removal_ends_its_logins(self):
+        self.start_with_password()
+        running, idle = self.log_in(), self.log_in()
+        keep = "--keep=app", f"--access={self.cluster.save_callers()}"
+        lines = self.set_password("new", *keep)
+        until("the new password", lambda: self.log_in(password="new"))
+        self.assertIsNotNone(self.log_in())
+
+        self.set_section("scram = [" + lines.split("# new")[1])
+        until("the old password's end", lambda: not self.log_in())
+        self.assertIn(b"secret", exchange(running, *ALL_TOPICS))
+
+        self.set_section("")
+        until("the removal", lambda: not self.log_in(password="new"))
+        self.assertIsNone(exchange(running, *ALL_TOPICS))
+        refused = run(PROGRAMS / "loglog", "certs", "scram", *keep, input="x", check=False)
+        self.assertIn("'app' has no password", refused.stderr)
+        self.set_password("third")
+        until("the third password", lambda: self.log_in(password="third"))
+        self.assertIsNone(exchange(idle, *ALL_TOPICS))
+
+    def test_a_second_password_that_cannot_log_in_is_reported(self):
+        self.start_with({})
+        first, second = (self.set_password(it) for it in ("first", "second"))
+        self.set_section(first.replace("]", "").strip() + second.split("[")[1])
+        until("the warning", lambda: "certs scram --keep" in self.gateway.output())
+        self.assertIsNotNone(self.log_in(password="first"))
 
     def test_tls_1_2_admits_by_token_or_certificate_and_resumes_nothing(self):
         self.start_with({})

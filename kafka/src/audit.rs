@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use loglog_ingress::AUDIT_TAG;
+use loglog_ingress::audit::escaped;
 use slog::info;
 
 use crate::command::{Command, Tenure};
@@ -10,8 +11,8 @@ use crate::error::Verdict;
 use crate::gateway::{Gateway, timed_out};
 use crate::state::Outcome;
 
-/// A line names at most so many characters of what was asked.
-const LOGGED_CHARS_MAX: usize = 1000;
+/// A line names at most so many bytes of what was asked.
+const LOGGED_BYTES_MAX: usize = 1000;
 
 /// What a command does, if that gets a record.
 pub(crate) fn describe(command: &Command) -> Option<String> {
@@ -50,7 +51,8 @@ pub(crate) async fn submit(
         let answer = outcome.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
         info!(gateway.logger, #AUDIT_TAG, "a change was asked for";
             "audit" => true, "who" => who, "from" => from,
-            "what" => format!("{what:.LOGGED_CHARS_MAX$}"), "answer" => answer,
+            "what" => escaped(what, LOGGED_BYTES_MAX),
+            "answer" => escaped(answer, LOGGED_BYTES_MAX),
             "offset" => outcome.as_ref().ok().map(|it| it.at));
         outcome
     });

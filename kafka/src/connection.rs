@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::poll_immediate;
-use loglog_gateway::SocketThread;
+use loglog_gateway::{SocketThread, setting};
 use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::client::FRAME_SILENCE_MAX;
 use loglog_ingress::limits::gateway::IDLE_MAX;
@@ -115,7 +115,10 @@ async fn choose_protocol(
             scheduler.in_turns(owner, Box::pin(serving)).await;
             Ok(())
         }
-        TLS => Err(Close::because("the client speaks TLS: start the gateway with --serve-tls")),
+        TLS => Err(Close::because(format!(
+            "the client speaks TLS, but this listener does not: give the gateway {}",
+            setting::TLS
+        ))),
         _ => {
             let mut current = current.unwrap_or_else(|| service.gateway.subscribe());
             let (shared, host) = (Arc::clone(service), host.to_owned());

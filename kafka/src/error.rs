@@ -8,6 +8,9 @@ pub(crate) use kafka_protocol::ResponseError as Code;
 use loglog_client::{AppendError, Offset};
 use loglog_gateway::StoreError;
 use loglog_gateway::runner::{Fault, Remedy};
+use loglog_gateway::setting::{
+    ADVERTISE, ARCHIVE, DATA, ID, KAFKA_LISTEN, NO_TOPICS_TRIMMED, OPEN, TLS,
+};
 
 /// Why a gateway does not start, or cannot continue. The log loses nothing by it.
 #[derive(Debug, thiserror::Error)]
@@ -15,41 +18,41 @@ use loglog_gateway::runner::{Fault, Remedy};
 pub enum GatewayError {
     #[error("{0}")]
     Options(String),
-    #[error("cannot listen at {address} ({source}): choose another address with --listen")]
+    #[error("cannot listen at {address} ({source}): choose another address with {KAFKA_LISTEN}")]
     Listen { address: SocketAddr, source: io::Error },
     #[error(
-        "other machines could reach {address} without encryption: use --serve-tls, or --open in \
+        "other machines could reach {address} without encryption: use {TLS}, or {OPEN} in \
          a network of your own"
     )]
     Unprotected { address: SocketAddr },
-    #[error("clients cannot connect to {address}: name this machine with --advertise HOST:PORT")]
+    #[error("clients cannot connect to {address}: name this machine with {ADVERTISE} HOST:PORT")]
     NotAdvertised { address: SocketAddr },
-    #[error("the gateway at {address} has the id {id}, too: give each gateway its own --id")]
+    #[error("the gateway at {address} has the id {id}, too: give each gateway its own {ID}")]
     IdInUse { id: i32, address: String },
     #[error(transparent)]
     File(#[from] loglog_platform::FileError),
-    #[error("the store in --data cannot be used: {0}")]
+    #[error("the store in {DATA} cannot be used: {0}")]
     Store(#[from] StoreError),
     #[error(
-        "the store in --data was made from another log, or the log was put back from a copy: \
+        "the store in {DATA} was made from another log, or the log was put back from a copy: \
          check --endpoints, or start with an empty folder"
     )]
     OtherLog,
     #[error(
         "the log is trimmed up to offset {start}, and has no checkpoint left. Start a gateway that \
-         still has its store, which writes one, or name the log's archive in --endpoints. To give \
+         still has its store, which writes one, or name the log's archive in {ARCHIVE}. To give \
          up all topics instead, run `loglog names release kafka/checkpoint --accept-loss`, and \
-         start loglog-kafka with an empty folder and --no-topics-trimmed"
+         start the gateway with an empty folder and {NO_TOPICS_TRIMMED}"
     )]
     CheckpointsLost { start: Offset },
     #[error(
         "the log is trimmed up to offset {start}, and has no checkpoint behind that. If it has \
-         never had topics, start loglog-kafka once with --no-topics-trimmed. Otherwise name the \
-         log's archive in --endpoints"
+         never had topics, start the gateway once with {NO_TOPICS_TRIMMED}. Otherwise name the \
+         log's archive in {ARCHIVE}"
     )]
     NoCheckpoint { start: Offset },
     #[error(
-        "records before offset {start} lie only in the log's archive: name it in --endpoints. If \
+        "records before offset {start} lie only in the log's archive: name it in {ARCHIVE}. If \
          it is lost, name the log's new archive"
     )]
     NeedsArchive { start: Offset },

@@ -9,14 +9,15 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_gateway::{Gate, bearer_token, metrics};
+use loglog_gateway::setting::ACCESS_FILE;
+use loglog_gateway::{Gate, Secret, bearer_token, metrics};
 use loglog_ingress::Slot;
 use loglog_ingress::console::{Caller, Console, Question, Refused};
 use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::gateway::BUFFER_BYTES_MAX;
 use loglog_ingress::limits::kafka::OWN_BYTES;
-use loglog_ingress::rights::{Right, names_an_address};
+use loglog_ingress::rights::Right;
 use loglog_platform::tls::Certificate;
 use loglog_proto::crc32c_append;
 use parking_lot::Mutex;
@@ -68,7 +69,11 @@ pub(crate) async fn serve(
 ) {
     let (permit, slot) = (Mutex::new(None), client.slot);
     let answer = service_fn(|request: Request<_>| async {
-        let routed = route(service, &request.into_parts().0, &client).await;
+        let head = request.into_parts().0;
+        let routed = route(service, &head, &client).await;
+        if let Err(Failure(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, why)) = &routed {
+            note_refusal(&head, &client, why);
+        }
         Ok::<_, Infallible>(respond(routed.and_then(|content| {
             let taken = service
                 .quotas
@@ -106,13 +111,13 @@ fn respond(routed: Result<Content, Failure>) -> Response<String> {
 }
 
 async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<Content, Failure> {
-    let permit = |needs| permit(service, head, client, needs);
+    let permit = |needs| permit(head, client, needs);
     let json = |value: Value| Ok((JSON, format!("{value}\n")));
     let ready = async || health::ready(service).await.map_err(unavailable);
     match (head.method.as_str(), head.uri.path()) {
         ("GET" | "HEAD", "/health/live") => Ok((TEXT, "live\n".to_owned())),
         ("GET" | "HEAD", "/health/ready") => {
-            let health = health::check(service, permit(Some(Right::Read)).is_ok()).await;
+            let health = health::check(service, permit(Some(Right::Describe)).is_ok()).await;
             Ok((TEXT, health.map_err(|why| unavailable(&why))?.text() + "\n"))
         }
         ("GET" | "HEAD", "/metrics") => {
@@ -151,30 +156,31 @@ async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<C
     }
 }
 
-fn permit(
-    service: &Service,
-    head: &Parts,
-    client: &Client<'_>,
-    needs: Option<Right>,
-) -> Result<Caller, Failure> {
-    let (gate, forbidden) =
-        (client.gate, |why: &str| Failure(StatusCode::FORBIDDEN, why.to_owned()));
+fn token(head: &Parts) -> Option<Secret> {
+    bearer_token(head.headers.get("authorization")?.to_str().ok()?)
+}
+
+fn note_refusal(head: &Parts, client: &Client<'_>, why: &str) {
+    let token = token(head);
+    let caller = client.gate.identify(client.certificate.as_ref(), token.as_ref());
+    let who = caller.as_ref().map(|(name, _)| (name.as_str(), token.is_some()));
+    let what = format!("{} {}", head.method, head.uri.path());
+    client.gate.note_refusal(who, client.host, what, why);
+}
+
+fn permit(head: &Parts, client: &Client<'_>, needs: Option<Right>) -> Result<Caller, Failure> {
+    let (gate, forbidden) = (client.gate, |why| Failure(StatusCode::FORBIDDEN, why));
     if head.headers.contains_key("origin") {
-        return Err(forbidden("web pages may not use this port"));
+        return Err(forbidden("web pages may not use this port".to_owned()));
     }
     // A page whose name is made to point at this machine sends no origin.
-    if gate.admits_all() && !service.is_open && !names_an_address(head.headers.get("host")) {
-        return Err(forbidden("use an IP address or localhost, or start with --open"));
-    }
-    let token = head.headers.get("authorization").and_then(|it| bearer_token(it.to_str().ok()?));
+    gate.check_host(head.headers.get("host")).map_err(forbidden)?;
     let unknown = || {
-        Failure(
-            StatusCode::UNAUTHORIZED,
-            "send a token or certificate that --access knows".to_owned(),
-        )
+        let why = format!("send a token or certificate that {ACCESS_FILE} knows");
+        Failure(StatusCode::UNAUTHORIZED, why)
     };
     let (name, permissions) =
-        gate.identify(client.certificate.as_ref(), token.as_ref()).ok_or_else(unknown)?;
+        gate.identify(client.certificate.as_ref(), token(head).as_ref()).ok_or_else(unknown)?;
     let caller =
         Caller { name, permissions, owner: client.slot.owner(), from: client.host.to_owned() };
     needs.map_or(Ok(()), |right| caller.may(right))?;

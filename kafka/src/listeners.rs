@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use loglog_gateway::Gate;
-use loglog_platform::tls::Oldest;
+use slog::Logger;
 
 use crate::error::GatewayError;
 use crate::options::{Address, Listener, Options};
@@ -22,7 +22,10 @@ pub(crate) struct Entrance {
 }
 
 /// The listeners that the options ask for, each with its entrance. There is at least one.
-pub(crate) fn plan(options: &Options) -> Result<Vec<(Listener, Entrance)>, GatewayError> {
+pub(crate) fn plan(
+    options: &Options,
+    logger: &Logger,
+) -> Result<Vec<(Listener, Entrance)>, GatewayError> {
     let listeners = match &options.listeners[..] {
         [] => from_flags(options)?,
         listeners => listeners.to_vec(),
@@ -30,6 +33,10 @@ pub(crate) fn plan(options: &Options) -> Result<Vec<(Listener, Entrance)>, Gatew
     if listeners.len() > LISTENERS_MAX {
         return Err(GatewayError::Options(format!("give at most {LISTENERS_MAX} listeners")));
     }
+    // `loglog topics` finds a gateway under the host that it advertises.
+    let own = listeners.iter().filter_map(|it| it.advertise.as_ref()?.host.parse().ok());
+    let mut hosts = options.allow_host.clone();
+    hosts.extend(own.filter(|_| !options.allow_host.is_empty()));
     let mut planned = Vec::<(Listener, Entrance)>::new();
     for (number, listener) in listeners.into_iter().enumerate() {
         let address = listener.listen;
@@ -45,7 +52,10 @@ pub(crate) fn plan(options: &Options) -> Result<Vec<(Listener, Entrance)>, Gatew
         let mut gates = planned.iter().map(|(_, it)| &it.gate);
         let gate = match gates.find(|it| it.tls().is_some() == tls.is_some()) {
             Some(gate) => Arc::clone(gate),
-            None => Arc::new(Gate::open(tls, Oldest::Tls12, options.access.as_deref())?),
+            None => {
+                let gate = Gate::open(tls, options.access.as_deref())?;
+                Arc::new(gate.with_hosts(hosts.clone(), options.open).with_audit(logger))
+            }
         };
         planned.push((listener, Entrance { number, gate }));
     }

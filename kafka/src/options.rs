@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use loglog_gateway::topics::TopicLink;
+use loglog_ingress::hosts::HostPattern;
 use serde::{Deserialize, Serialize};
 
 use crate::error::GatewayError;
@@ -78,6 +79,11 @@ pub struct Options {
     /// Allow other machines without TLS, in a network of your own
     #[arg(long)]
     pub open: bool,
+
+    /// A name under which it answers HTTP, beside IP addresses and localhost. Web pages under other
+    /// names are then refused, also with --open. May be repeated
+    #[arg(long, value_name = "HOST")]
+    pub allow_host: Vec<HostPattern>,
 
     /// Confirm that the trimmed part of the log had no topics, so that the first gateway can start
     /// without a checkpoint. If it had topics, this gateway will disagree with the others

@@ -11,6 +11,7 @@ use crate::error::Code::{
     self, GroupAuthorizationFailed as Group, TopicAuthorizationFailed as Topic,
     TransactionalIdAuthorizationFailed as Transaction,
 };
+use crate::testing::hex;
 use crate::testing::scene::{Scene, offered};
 use crate::testing::served::{Served, answer, until};
 use crate::testing::wire::{
@@ -169,10 +170,65 @@ fn own_names_in_a_request_open_no_way_to_others() {
     );
 }
 
-/// The status and the whole answer.
+#[test]
+fn describe_shows_offsets_and_groups_but_reads_and_changes_nothing() {
+    let served = Served::start();
+    let (mut owner, gate) = (served.connect("all"), &served.service.port.gate);
+    let offered = offered(&mut owner);
+    let scene = Scene::set_up(&mut owner, "shop").with_consumer(&mut owner);
+    let token = |name| format!("token = 'sha256:{}'", hex(&loglog_ingress::rights::hash(name)));
+    let file = format!(
+        "[any]\nmay = ['describe']\n{}\n[listed]\n\
+         describe = ['topic:shop', 'group:shop*', 'transaction:shop*']\n{}",
+        token("any"),
+        token("listed")
+    );
+    std::fs::write(gate.access_path().unwrap(), file).unwrap();
+    until("the monitors are known", || gate.access_file().unwrap().of("any").is_some());
+    let before = served.commands();
+    for monitor in ["any", "listed"] {
+        for &(key, version) in &offered {
+            let answer = answer(&mut served.connect(monitor), &scene, (key, version));
+            let shown = match key {
+                ListOffsets => "timestamp: 1000, offset: 1",
+                OffsetFetch => "committed_offset: 2",
+                DescribeGroups => "share",
+                ConsumerGroupDescribe => "partitions: [0, 1]",
+                DescribeTransactions => "Ongoing",
+                ListGroups | ListTransactions | Metadata | DescribeTopicPartitions => "shop",
+                DescribeConfigs => "cleanup.policy",
+                ElectLeaders | SaslAuthenticate => continue,
+                _ => {
+                    let is_refused = !errors(&answer).is_empty();
+                    assert_eq!(is_refused, refusal((key, version)).is_some(), "{answer}");
+                    continue;
+                }
+            };
+            assert!(errors(&answer).is_empty() && answer.contains(shown), "{version}: {answer}");
+        }
+        for (route, status) in [
+            ("GET /groups", 200),
+            ("GET /group?name=shop", 200),
+            ("GET /topic?name=shop", 200),
+            ("GET /metrics", 200),
+            ("GET /records?topic=shop", 403),
+            ("POST /groups/reset?name=shop-other&to=end", 403),
+        ] {
+            let (got, answer) = http_as(monitor, &served, route);
+            assert!(got == status && (got == 403 || answer.contains("shop")), "{route}: {answer}");
+        }
+    }
+    assert_eq!(served.commands(), before);
+}
+
 fn http(served: &Served, request: &str) -> (u16, String) {
+    http_as("limited", served, request)
+}
+
+/// The status and the whole answer.
+fn http_as(token: &str, served: &Served, request: &str) -> (u16, String) {
     let (Connection(mut socket), mut answer) = (Connection::open(&served.address), String::new());
-    write!(socket, "{request} HTTP/1.1\r\nAuthorization: Bearer limited\r\n\r\n").unwrap();
+    write!(socket, "{request} HTTP/1.1\r\nAuthorization: Bearer {token}\r\n\r\n").unwrap();
     socket.read_to_string(&mut answer).unwrap();
     (answer[9..12].parse().unwrap(), answer.split_once("\r\n\r\n").unwrap().1.to_owned())
 }

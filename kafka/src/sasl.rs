@@ -28,7 +28,8 @@ pub(crate) enum Awaited {
 
 pub(crate) struct Challenge {
     client: String,
-    verifier: Verifier,
+    /// One for each of its passwords.
+    verifiers: Vec<Verifier>,
     /// The start of the client's first message, in base64, which its second one repeats.
     binding: String,
     nonce: String,
@@ -88,11 +89,10 @@ impl Awaited {
             }
             Self::Name(mechanism) => {
                 let hello = message.and_then(Hello::parse).ok_or_else(malformed)?;
-                let verifier = gate.verifier(&hello.client, mechanism);
-                let verifier = verifier.ok_or_else(|| no_password(&hello.client))?;
-                Ok(hello.challenge(verifier))
+                let verifiers = gate.verifiers(&hello.client, mechanism);
+                hello.challenge(verifiers)
             }
-            Self::Proof(challenge) => challenge.check(message.ok_or_else(malformed)?),
+            Self::Proof(challenge) => challenge.check(message.ok_or_else(malformed)?, gate),
         }
     }
 }
@@ -121,28 +121,31 @@ impl<'a> Hello<'a> {
         })
     }
 
-    fn challenge(self, verifier: Verifier) -> (String, Next) {
+    fn challenge(self, verifiers: Vec<Verifier>) -> Verdict<(String, Next)> {
+        let verifier = verifiers.first().ok_or_else(|| no_password(&self.client))?;
         let nonce = format!("{}{:032x}", self.nonce, rand::random::<u128>());
         let salt = BASE64_STANDARD.encode(&verifier.salt);
         let answer = format!("r={nonce},s={salt},i={}", verifier.iterations);
         let challenge = Challenge {
             client: self.client,
-            verifier,
+            verifiers,
             binding: BASE64_STANDARD.encode(self.header),
             nonce,
             exchange: format!("{},{answer}", self.rest),
         };
-        (answer, Next::Awaits(Awaited::Proof(Box::new(challenge))))
+        Ok((answer, Next::Awaits(Awaited::Proof(Box::new(challenge)))))
     }
 }
 
 impl Challenge {
-    fn check(self, message: &str) -> Verdict<(String, Next)> {
+    fn check(self, message: &str, gate: &Gate) -> Verdict<(String, Next)> {
         let (signed, proof) = self.split(message).ok_or_else(malformed)?;
-        let signature = self.verifier.verify(&format!("{},{signed}", self.exchange), &proof);
-        let signature = BASE64_STANDARD.encode(signature.ok_or_else(|| no_password(&self.client))?);
-        let secret = Secret::Password { client: self.client, verifier: self.verifier };
-        Ok((format!("v={signature}"), Next::Shown(secret)))
+        let exchange = format!("{},{signed}", self.exchange);
+        let shown = self.verifiers.iter().find_map(|verifier| {
+            Some((verifier.verify(&exchange, &proof)?, gate.log_in(&self.client, verifier)?))
+        });
+        let (signature, secret) = shown.ok_or_else(|| no_password(&self.client))?;
+        Ok((format!("v={}", BASE64_STANDARD.encode(signature)), Next::Shown(secret)))
     }
 
     /// The signed part of the client's second message, and its proof.

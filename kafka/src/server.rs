@@ -66,7 +66,7 @@ impl Server {
     /// # Errors
     /// [`GatewayError`] says what to change.
     pub fn new(log: Client, options: Options, logger: Logger) -> Result<Self, GatewayError> {
-        let planned = listeners::plan(&options)?;
+        let planned = listeners::plan(&options, &logger)?;
         let gates = planned.iter().map(|(_, it)| &it.gate);
         let main = gates.min_by_key(|it| it.tls().is_none()).expect("there is a listener");
         let port = Port::new(Arc::clone(main));
@@ -142,6 +142,7 @@ impl Server {
         gates.sort_by_key(Arc::as_ptr);
         gates.dedup_by_key(|it| Arc::as_ptr(it));
         for (gate, logger) in gates.into_iter().zip(std::iter::repeat(logger)) {
+            helpers.spawn(Arc::clone(&gate).follow_members(runner.log.clone()));
             helpers.spawn(gate.watch(move |why| warn!(logger, "{}", why)));
         }
         let offering = crate::web::offer(Arc::clone(service), runner.options.topics.clone());

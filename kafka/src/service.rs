@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use loglog_gateway::Port;
+use loglog_gateway::setting::TOPIC_DEFAULTS;
 use loglog_ingress::Quota;
 use loglog_ingress::counted::gateway as counted;
 use loglog_ingress::limits::kafka as limits;
@@ -38,7 +39,6 @@ pub(crate) struct Service {
     /// `None` while it catches up, and after the drain. Each change ends Kafka's connections.
     pub(crate) gateway: watch::Sender<Option<Arc<Gateway>>>,
     pub(crate) new_topics: NewTopics,
-    pub(crate) is_open: bool,
     /// When the present second began, and its refusals.
     refusals: Mutex<(Instant, u32)>,
 }
@@ -56,7 +56,7 @@ impl NewTopics {
     pub(crate) fn of(options: &Options) -> Result<Self, GatewayError> {
         let mut settings = Settings::of_new_topic();
         for default in &options.topic_default {
-            let wrong = |why| GatewayError::Options(format!("--topic-default: {why}"));
+            let wrong = |why| GatewayError::Options(format!("{TOPIC_DEFAULTS}: {why}"));
             settings.assign(default).map_err(wrong)?;
         }
         Ok(Self { partitions: options.partitions, settings, on_first_use: !options.no_auto_create })
@@ -97,7 +97,6 @@ impl Service {
             logger,
             gateway: watch::Sender::new(None),
             new_topics: NewTopics::of(options)?,
-            is_open: options.open,
             refusals: Mutex::new((Instant::now(), 0)),
         })
     }

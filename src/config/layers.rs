@@ -21,7 +21,8 @@ const PREFIX: &str = "LOGLOGD";
 /// Between section and key in a variable's name, since keys contain single underscores.
 const SEPARATOR: &str = "__";
 /// The keys whose values are lists, each with an example.
-const LISTS: [(&str, &str); 4] = [
+const LISTS: [(&str, &str); 5] = [
+    ("access.allow_hosts", r#"["log.example.com"]"#),
     ("cluster.nodes", r#"[{ id = 1, peer = "host:19195", client = "host:19194" }]"#),
     (
         "kafka.more_listeners",
@@ -31,7 +32,8 @@ const LISTS: [(&str, &str); 4] = [
     ("streams.allow_origins", r#"["https://app.example"]"#),
 ];
 /// Of these, a flag or a variable may give the texts without brackets, with blanks in between.
-const TEXT_LISTS: [&str; 2] = ["kafka.topic_defaults", "streams.allow_origins"];
+const TEXT_LISTS: [&str; 3] =
+    ["access.allow_hosts", "kafka.topic_defaults", "streams.allow_origins"];
 /// The default file has some thousand bytes.
 const FILE_BYTES_MAX: usize = 1 << 20;
 /// The keys whose values are paths.
@@ -154,6 +156,7 @@ impl Effective {
     #[must_use]
     pub fn options(&self, logging: Option<&Logging>) -> NodeOptions {
         NodeOptions {
+            allowed_hosts: self.parts.allowed_hosts(&self.config.settings),
             config: self.entries().map(|(key, value, _)| (key, value)).collect(),
             shared_settings: self.shared_settings(),
             log_control: logging.map(Logging::control),
@@ -371,7 +374,9 @@ impl Effective {
                 .and_then(|(section, name)| of_parts.get(section)?.get(name))
                 .is_some()
         };
-        match self.origins.iter().find(|(key, _)| is_of_parts(key)) {
+        // The admin endpoint has the allowed hosts, too.
+        match self.origins.iter().find(|(key, _)| is_of_parts(key) && *key != "access.allow_hosts")
+        {
             Some((key, layer)) => {
                 let hint = "only loglogd runs gateways and an archiver".to_owned();
                 Err(ConfigError::UnknownKey { key: key.clone(), layer: layer.clone(), hint })

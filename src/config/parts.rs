@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use loglog_actors::HostPattern;
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::settings::written::{MaybeAddress, MaybeListen, Span, Whole, Written as _};
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,17 @@ pub struct PartsConfig {
     pub kafka: KafkaConfig,
     pub streams: StreamsConfig,
     pub archive: ArchiveConfig,
+    pub access: HostsConfig,
     pub debug: PartsDebugConfig,
+}
+
+/// What `access.*` says about the ports that speak HTTP: the gateways' and the admin endpoint.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct HostsConfig {
+    /// Their names, beside IP addresses and `localhost`.
+    pub allow_hosts: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +148,14 @@ pub fn host_of(node: &NodeSettings) -> Option<String> {
 }
 
 impl PartsConfig {
+    /// Those of `access.allow_hosts`. If there are any, the node's own host is among them, since
+    /// `loglog` finds gateways under it.
+    pub(super) fn allowed_hosts(&self, node: &NodeSettings) -> Vec<HostPattern> {
+        let listed = &self.access.allow_hosts;
+        let own = host_of(node).filter(|_| !listed.is_empty());
+        listed.iter().chain(&own).filter_map(|it| it.parse().ok()).collect()
+    }
+
     /// Checks the values against the node's. The error is a key, and what is wrong with it.
     pub(super) fn check(&self, node: &NodeSettings) -> Result<(), (&'static str, String)> {
         let (has_tls, is_open) = (node.tls.dir.is_some(), node.access.open);
@@ -151,6 +170,10 @@ impl PartsConfig {
                 .then_some(())
                 .ok_or((key, problem))
         };
+        for host in &self.access.allow_hosts {
+            let wrong = |why| ("access.allow_hosts", format!("{host:?} can never match: {why}"));
+            host.parse::<HostPattern>().map_err(wrong)?;
+        }
         if let Some(address) = self.streams.listen {
             check_protected("streams.listen", address, has_tls)?;
         }

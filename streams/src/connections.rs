@@ -115,8 +115,7 @@ mod tests {
 
     #[tokio::test]
     async fn credit_outlasts_its_connection_and_holds_up_only_its_address_and_direction() {
-        let oldest = loglog_platform::tls::Oldest::Tls13;
-        let gate = loglog_gateway::Gate::open(None, oldest, None).unwrap();
+        let gate = loglog_gateway::Gate::open(None, None).unwrap();
         let all = Connections::new(Port::new(Arc::new(gate)));
         let take = |address: u8, direction| {
             let slot = all.port.table.admit(Owner::address([127, 0, 0, address].into())).unwrap();

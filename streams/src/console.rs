@@ -23,13 +23,13 @@ const TAIL_BYTES: u64 = 32 << 10;
 /// A stream without lines is shown in rows of this size.
 const BINARY_ROW_BYTES: usize = 256;
 
-/// The gateway once it has caught up, for a caller that may read some streams.
+/// The gateway once it has caught up, for a caller that may describe some streams.
 pub(crate) async fn prepare(
     gateway: Result<Arc<Gateway>, Failure>,
     question: &Question,
 ) -> Result<Arc<Gateway>, Refused> {
-    if !question.caller.permissions.has_some(Right::Read, Kind::Stream) {
-        question.caller.may_use(Right::Read, Kind::Stream, "NAME")?;
+    if !question.caller.permissions.has_some(Right::Describe, Kind::Stream) {
+        question.caller.may_use(Right::Describe, Kind::Stream, "NAME")?;
     }
     let gateway = gateway?;
     question.check_cluster(gateway.log.cluster()).await?;
@@ -42,7 +42,8 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
     let found = match question.path.as_str() {
         "/streams" => list::page(&gateway, question).await?.0,
         "/stream" => {
-            let (stream, lost) = (find(&gateway, question)?, gateway.lost_stream());
+            let (stream, lost) =
+                (find(&gateway, question, Right::Describe)?, gateway.lost_stream());
             let permissions = &question.caller.permissions;
             gateway
                 .store
@@ -55,10 +56,10 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
     Ok(format!("{found}\n"))
 }
 
-fn find(gateway: &Gateway, question: &Question) -> Result<Stream, Refused> {
+fn find(gateway: &Gateway, question: &Question, right: Right) -> Result<Stream, Refused> {
     let name: String = question.required("name")?;
     let path = format!("{ROOT}{name}");
-    question.caller.may_use(Right::Read, Kind::Stream, &paths::name(&path))?;
+    question.caller.may_use(right, Kind::Stream, &paths::name(&path))?;
     let path = paths::stored(gateway, &path)?;
     let found = gateway.store.read(|view| view.at_path(&path)).map_err(Failure::from)?;
     let why = || format!("there is no stream {name:?}: `loglog streams list` shows all");
@@ -67,7 +68,7 @@ fn find(gateway: &Gateway, question: &Question) -> Result<Stream, Refused> {
 
 /// A page from the first message at the byte position `from` or behind it.
 async fn messages(gateway: &Arc<Gateway>, question: &Question) -> Result<Value, Refused> {
-    let (stream, from) = (find(gateway, question)?, question.optional::<u64>("from")?);
+    let (stream, from) = (find(gateway, question, Right::Read)?, question.optional::<u64>("from")?);
     let begin = from.unwrap_or(stream.tail.saturating_sub(TAIL_BYTES)).min(stream.tail);
     let (mut at, bytes) = read(gateway, question.caller.owner, &stream, begin).await?;
     let mut rows: Vec<&[u8]> = match stream.format() {

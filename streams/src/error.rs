@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use loglog_client::Offset;
+use loglog_gateway::setting::{ARCHIVE, DATA, NO_STREAMS_TRIMMED, OPEN, STREAMS_LISTEN, TLS};
 pub use loglog_gateway::{Damage, StoreError};
 
 /// Why a gateway does not start, or cannot continue. The log loses nothing by it.
@@ -12,42 +13,42 @@ pub use loglog_gateway::{Damage, StoreError};
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages explain the variants")]
 pub enum GatewayError {
-    #[error("cannot listen at {address} ({source}): choose another address with --listen")]
+    #[error("cannot listen at {address} ({source}): choose another address with {STREAMS_LISTEN}")]
     Listen { address: SocketAddr, source: io::Error },
     #[error(
-        "other machines could reach {address} without encryption: use --serve-tls, or --open in \
+        "other machines could reach {address} without encryption: use {TLS}, or {OPEN} in \
          a network of your own"
     )]
     Unprotected { address: SocketAddr },
     #[error(transparent)]
     File(#[from] loglog_platform::FileError),
-    #[error("the store in --data cannot be used: {0}")]
+    #[error("the store in {DATA} cannot be used: {0}")]
     Store(#[from] StoreError),
     #[error("{} has no store: name the folder of a gateway with --data", dir.display())]
     NoStore { dir: PathBuf },
     #[error(
         "the store has damaged data in {}. Start the gateway and read these streams: it mends them \
-         if the log, or an archive in --endpoints, has their entries. Otherwise copy the folder of \
+         if the log, or an archive in {ARCHIVE}, has their entries. Otherwise copy the folder of \
          another gateway, or delete these streams",
         paths.join(", ")
     )]
     DamagedStreams { paths: Vec<String> },
     #[error(
-        "the store in --data was made from another log, or the log was put back from a copy: \
+        "the store in {DATA} was made from another log, or the log was put back from a copy: \
          check --endpoints, or start with an empty folder"
     )]
     OtherLog,
     #[error(
         "the log is trimmed up to offset {start}, and has no checkpoint of streams: name the log's \
-         archive in --endpoints, or copy the folder of another gateway. If the trimmed part had no \
-         streams, use --no-streams-trimmed"
+         archive in {ARCHIVE}, or copy the folder of another gateway. If the trimmed part had no \
+         streams, use {NO_STREAMS_TRIMMED}"
     )]
     Trimmed { start: Offset },
     #[error(
-        "the store in --data is damaged or lags, and the log is trimmed up to offset {start} \
-         without a checkpoint of streams: name the log's archive in --endpoints, or copy the folder \
+        "the store in {DATA} is damaged or lags, and the log is trimmed up to offset {start} \
+         without a checkpoint of streams: name the log's archive in {ARCHIVE}, or copy the folder \
          of another gateway. To give up all streams instead, start with an empty folder and \
-         --no-streams-trimmed"
+         {NO_STREAMS_TRIMMED}"
     )]
     Lost { start: Offset },
     #[error(

@@ -10,6 +10,7 @@ use hyper::StatusCode;
 use loglog_client::{AppendError, Client, Entry, Error, Offset, Trouble};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, Purpose, STREAMS};
+use loglog_gateway::setting::ARCHIVE;
 use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;
@@ -194,7 +195,7 @@ impl Gateway {
         let which =
             if self.admits_all { &path } else { "a stream, which `loglog streams list` marks," };
         let problem = format!("{which} has lost data to a trim while its hold was released");
-        let cure = "delete it, or name the log's archive in --endpoints";
+        let cure = format!("delete it, or name the log's archive in {ARCHIVE}");
         Some(Trouble::error("stream_data_lost", "streams", problem, cure))
     }
 

@@ -1,4 +1,4 @@
-//! Lists the streams that a caller may read. A page looks only at their rows and their sources'.
+//! Lists the streams that a caller may describe. A page reads only their and their sources' rows.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -25,8 +25,9 @@ pub(crate) fn describe(
     permissions: &Permissions,
     lost: Option<u64>,
 ) -> Result<Value, StoreError> {
-    let may_read = |path: &&String| permissions.has(Right::Read, Kind::Stream, &paths::name(path));
-    let source = stream.config.fork.as_ref().map(|it| &it.source).filter(may_read);
+    let is_seen =
+        |path: &&String| permissions.has(Right::Describe, Kind::Stream, &paths::name(path));
+    let source = stream.config.fork.as_ref().map(|it| &it.source).filter(is_seen);
     Ok(json!({
         "name": stream.path.strip_prefix(ROOT), "content_type": stream.config.content_type,
         "bytes": stream.tail, "is_closed": stream.config.is_closed, "forks": stream.forks,
@@ -84,11 +85,12 @@ fn span(path: String, is_prefix: bool) -> Range<String> {
 }
 
 /// They are sorted by their starts, and may overlap.
-fn readable(permissions: &Permissions) -> Vec<Range<String>> {
+fn visible(permissions: &Permissions) -> Vec<Range<String>> {
     let grants = permissions.grants().iter();
-    let grants = grants.filter(|it| (it.right, it.kind) == (Right::Read, Kind::Stream));
+    let grants = grants
+        .filter(|it| matches!((it.right, it.kind), (Right::Read | Right::Describe, Kind::Stream)));
     let mut spans: Vec<_> = grants.map(|it| span(paths::of_name(&it.name), it.is_prefix)).collect();
-    spans.extend(permissions.rights.has(Right::Read).then(|| span(ROOT.to_owned(), true)));
+    spans.extend(permissions.rights.has(Right::Describe).then(|| span(ROOT.to_owned(), true)));
     spans.sort_by(|a, b| a.start.cmp(&b.start));
     spans
 }
@@ -100,7 +102,7 @@ fn first(
     count: usize,
 ) -> Result<Vec<Stream>, StoreError> {
     let (mut found, now_ms) = (Vec::new(), now_ms());
-    for Range { start, end } in readable(permissions) {
+    for Range { start, end } in visible(permissions) {
         for row in view.paths.starting_at((&start).max(&wanted.start))? {
             let (path, id) = row?;
             if found.len() == count || path >= wanted.end {

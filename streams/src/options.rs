@@ -5,6 +5,9 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use loglog_gateway::topics::TopicLink;
+use loglog_ingress::hosts::HostPattern;
+
+use crate::origins::Origin;
 
 /// The settings of a gateway.
 #[derive(Clone, Debug, Parser)]
@@ -39,9 +42,15 @@ pub struct Options {
     #[arg(long, conflicts_with = "serve_tls")]
     pub open: bool,
 
-    /// Let pages of this origin use the streams (CORS), or those of all with '*'. May be repeated
+    /// A name under which it answers HTTP, beside IP addresses and localhost. Web pages under other
+    /// names are then refused, also with --open. May be repeated
+    #[arg(long, value_name = "HOST")]
+    pub allow_host: Vec<HostPattern>,
+
+    /// Let pages of this origin use the streams (CORS), or those of all with '*'. Its host may
+    /// begin with '*.'. May be repeated
     #[arg(long, value_name = "ORIGIN")]
-    pub allow_origin: Vec<String>,
+    pub allow_origin: Vec<Origin>,
 
     /// A cursor that delays retention until this gateway has read the entries. Each gateway needs
     /// its own. Not needed from cluster level 4 on

@@ -127,6 +127,12 @@ impl Failure {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, message)
     }
 
+    /// Whether the caller is unknown, or lacks a permission.
+    pub(crate) fn is_about_access(&self) -> bool {
+        matches!(self.status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
+            && self.refusal.is_none()
+    }
+
     pub(crate) fn reply(self) -> Reply {
         let reply = Reply::new(self.status).text(self.message);
         match (self.refusal, self.status) {

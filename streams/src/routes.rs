@@ -11,6 +11,7 @@ use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use loglog_gateway::metrics;
 use loglog_gateway::reporting::Health;
+use loglog_gateway::setting::ARCHIVE;
 use loglog_gateway::topics::TopicLink;
 use loglog_ingress::console::{Answer, Console, Question};
 use loglog_ingress::permissions::Permissions;
@@ -87,10 +88,10 @@ impl Routes {
             return Err(Failure::unavailable("the gateway stops"));
         }
         if !gateway.store.damage().is_empty() {
-            return Err(Failure::unavailable(
+            return Err(Failure::unavailable(format!(
                 "the store is damaged. The gateway mends it from a checkpoint, the log, or an \
-                 archive in --endpoints. Without these, copy the folder of another gateway",
-            ));
+                 archive in {ARCHIVE}. Without these, copy the folder of another gateway"
+            )));
         }
         let Ok(Ok(())) = timeout(READY_WAIT, gateway.settled().then(|()| gateway.catch_up())).await
         else {
@@ -132,16 +133,23 @@ impl Routes {
             Err(_) if head.method == "OPTIONS" => Ok(None),
             origin => origin,
         };
+        let refuse = |failure: Failure| {
+            if failure.is_about_access() {
+                let why = failure.to_string();
+                self.access.note_refusal((head, certificate.clone()), connection, &why);
+            }
+            failure.reply()
+        };
         let mut reply = match origin {
             Ok(origin) => match admitted {
-                Ok(()) => self.route(head, body, certificate, connection).await,
+                Ok(()) => self.route(head, body, certificate.clone(), connection).await,
                 Err(failure) => Err(failure),
             }
             .and_then(|reply| version::judge_read(head, reply))
-            .unwrap_or_else(Failure::reply)
+            .unwrap_or_else(refuse)
             .with_some("access-control-allow-origin", origin)
             .with_some("access-control-expose-headers", origin.and(Some("*"))),
-            Err(failure) => failure.reply(),
+            Err(failure) => refuse(failure),
         };
         if !self.access.gate.admits_all() {
             reply = reply.with("vary", "origin, authorization");

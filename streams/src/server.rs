@@ -159,6 +159,7 @@ impl Server {
         let mut helpers = JoinSet::new();
         port.limits.warn_with(move |warning| tell(&warning.to_string()));
         helpers.spawn(Arc::clone(&port.gate).watch(tell));
+        helpers.spawn(Arc::clone(&port.gate).follow_members(log.clone()));
         let (current, is_stopping) = (&routes.gateway, routes.is_stopping.subscribe());
         let life = Runner { log, folder, options, current, is_stopping, opened: None.into() };
         tokio::select! {
@@ -193,9 +194,11 @@ async fn serve(
     // client has hung up behind its request, and an abandoned write would be carried out.
     yield_now().await;
     let (port, terms) = (&routes.connections.port, (&*routes.access.gate, HTTP_2));
-    let mut socket = port.prepare((socket, &slot), terms, &thread.scheduler).await?;
+    let from = socket.peer_addr();
+    let prepared = port.prepare((socket, &slot), terms, &thread.scheduler).await;
+    let mut socket = prepared.inspect_err(|it| routes.access.note_failed_handshake(from, it))?;
     let owner = slot.owner();
-    let connection = routes.connections.connection(slot, thread, socket.peer_addr());
+    let connection = routes.connections.connection(slot, thread, from);
     let mut is_stopping = routes.is_stopping.subscribe();
     let stopped = async {
         // The sender outlives the connection.

@@ -9,7 +9,7 @@ use hyper::http::request::Parts;
 use hyper::{StatusCode, Version};
 use tokio::time::timeout;
 
-use crate::access::Permit;
+use crate::access::{Permit, Sender};
 use crate::appender::HOLD_MAX;
 use crate::body::Cutter;
 use crate::command::{
@@ -96,11 +96,8 @@ async fn settled(gateway: &Gateway) -> Result<(), Failure> {
 
 /// `None` if callers need not say who they are.
 fn subject(permit: &Permit) -> Result<Option<Subject>, Failure> {
-    let name = permit.caller()?.name;
-    let (client, user) = name
-        .split_once(" for ")
-        .map_or((&*name, None), |(a, b)| (a, Some(b.trim_matches('"').to_owned())));
-    Ok((!client.is_empty()).then(|| Subject { client: client.to_owned(), user }))
+    let Sender { client, subject: user } = permit.sender()?;
+    Ok((!client.is_empty()).then_some(Subject { client, user }))
 }
 
 /// Whether the messages of `command` must name their sender. If the stream is created anew before

@@ -13,7 +13,6 @@ pub mod histogram;
 pub mod portions;
 pub mod registry;
 pub mod report;
-pub mod seldom;
 pub mod stats;
 pub mod supervisor;
 pub mod thread;

@@ -1,6 +1,6 @@
 //! Finds out who a client is, and what it may do now.
 
-use loglog_ingress::permissions::Permissions;
+use loglog_ingress::permissions::{Grants, Permissions};
 use loglog_ingress::rights::{Rights, hash};
 use loglog_platform::Socket;
 use loglog_proto::certificates::{Token, is_of_a_node, member_of, owner};
@@ -98,7 +98,7 @@ impl Access {
     /// The same for what gateways show. A client that is not known sees nothing of it.
     pub(crate) fn permissions_of(&self, who: &Who) -> Permissions {
         let Some(rights) = self.rights_of(who) else {
-            return Permissions { rights: Rights::NONE, grants: Some([].into()) };
+            return Permissions { rights: Rights::NONE, grants: Some(Grants::default()) };
         };
         let listed = self.name(who).zip(self.access_file());
         let grants = listed.and_then(|(name, file)| file.permissions(&name)?.grants.clone());

@@ -15,6 +15,7 @@ mod who;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use loglog_ingress::hosts::HostPattern;
 use loglog_ingress::{LimitCounters, counted};
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
@@ -39,6 +40,8 @@ pub(crate) struct Access {
     pub(crate) limits: LimitCounters,
     /// Connections of clients that only `access.open` lets in.
     pub(crate) plain_connections: AtomicU64,
+    /// The names under which the admin endpoint answers, if the operator has listed them.
+    pub(crate) hosts: Vec<HostPattern>,
     /// `None`: no connection is encrypted.
     tls: Option<CredentialsDir>,
     /// `None`: every known client may do everything.
@@ -72,6 +75,7 @@ impl Access {
             audit: Audit::new(&log),
             limits: LimitCounters::new(&counted::node::ALL),
             plain_connections: AtomicU64::new(0),
+            hosts: Vec::new(),
             tls: None,
             rights: None,
             door: None,

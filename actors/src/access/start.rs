@@ -8,26 +8,32 @@ use loglog_ingress::rights::AccessFile;
 use loglog_platform::Watched;
 use loglog_runtime::thread::Thread;
 use slog::{Logger, warn};
-use tokio::sync::watch;
 
 use super::audit::Audit;
 use super::{Access, AccessError, door, files};
+use crate::NodeOptions;
 use crate::settings::NodeSettings;
 
 impl Access {
-    /// `reloads` is [`NodeOptions::reloads`](crate::NodeOptions::reloads). Also returns the door's
-    /// thread, if one is needed. With TLS that thread holds the ports: it must end with the node.
+    /// Also returns the door's thread, if one is needed. With TLS that thread holds the ports: it
+    /// must end with the node.
     ///
     /// # Errors
     /// The files cannot be used, or a port would be open to everybody.
     pub(crate) fn new(
-        settings: &NodeSettings,
-        reloads: Option<watch::Receiver<NodeSettings>>,
+        NodeOptions { settings, reloads, allowed_hosts, .. }: &NodeOptions,
         log: &Logger,
     ) -> Result<(Arc<Self>, Option<Thread>), AccessError> {
         let is_open = settings.access.open;
         if is_open {
             warn!(log, "access.open: connections without TLS are taken, and may do everything");
+            if allowed_hosts.is_empty() && settings.listen.admin.is_some() {
+                warn!(
+                    log,
+                    "access.open: any web page can ask this node through a browser that \
+                    reaches it. Name its hosts in access.allow_hosts, or only localhost"
+                );
+            }
         } else if settings.tls.dir.is_none() {
             check_listens_here(settings)?;
         }
@@ -40,6 +46,7 @@ impl Access {
         let door = door.map_err(|error| AccessError(format!("no thread for access: {error}")))?;
         let access = Arc::new(Self {
             audit: Audit::new(log),
+            hosts: allowed_hosts.clone(),
             tls,
             rights,
             door: door.as_ref().map(Thread::handle),
@@ -54,7 +61,7 @@ impl Access {
         });
         access.set_members(vec![settings.node.id]);
         if let Some(door) = &access.door {
-            door.spawn(files::watch(Arc::downgrade(&access), reloads));
+            door.spawn(files::watch(Arc::downgrade(&access), reloads.clone()));
         }
         Ok((access, door))
     }

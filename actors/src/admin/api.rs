@@ -15,8 +15,8 @@ use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
 use loglog_ingress::console::{self, Question};
+use loglog_ingress::hosts;
 use loglog_ingress::limits::admin::{BODY_BYTES_MAX, TIMEOUT};
-use loglog_ingress::rights::names_an_address;
 use loglog_ingress::{Owner, Permit, Quota};
 use loglog_proto::Offset;
 use loglog_proto::certificates::Token;
@@ -72,14 +72,25 @@ impl Api {
     ) -> Reply {
         let (head, body) = request.into_parts();
         let caller = Caller { who: who.clone(), from: from.to_string() };
-        let checked = guard::check(self.address, &head);
+        let checked = guard::check(self.address, &self.state.access.hosts, &head);
+        let checked = checked.inspect_err(|it| self.audit_refusal(&caller, &head, it));
         let answer = match checked.and_then(|()| self.check_rights(caller, &head)) {
-            Ok(caller) => self.route(from, &caller, &head, body).await,
+            Ok(caller) => {
+                let routed = self.route(from, &caller, &head, body).await;
+                routed.inspect_err(|it| self.audit_refusal(&caller, &head, it))
+            }
             Err(refused) => Err(refused),
         };
         let mut reply = answer.unwrap_or_else(Reply::from);
         guard::add_headers(&mut reply);
         reply
+    }
+
+    fn audit_refusal(&self, caller: &Caller, head: &Parts, refused: &Refused) {
+        if refused.status == StatusCode::FORBIDDEN {
+            let what = format!("{} {}", head.method, head.uri.path());
+            self.state.access.audit.refused(caller, what, &refused.words);
+        }
     }
 
     /// Everybody gets the node's health, and the files of the page, which asks for a token. What
@@ -203,11 +214,12 @@ impl Api {
         })
     }
 
-    /// Answers only requests by IP address. Otherwise a web page whose name is made to point here
-    /// could read the log through a browser that reaches this port.
+    /// Answers only requests by IP address or by a listed name. Otherwise a web page whose name is
+    /// made to point here could read the log through a browser that reaches this port.
     fn check_may_see_data(&self, from: SocketAddr, head: &Parts) -> Result<(), Refused> {
-        if !names_an_address(head.headers.get(HOST)) {
-            let message = "entries are shown only if you open this endpoint by its IP address";
+        if !hosts::is_allowed(head.headers.get(HOST), &self.state.access.hosts) {
+            let message = "entries are shown only if you open this endpoint by its IP address, \
+                or by a name in access.allow_hosts";
             return Err(Refused::forbidden(message));
         }
         if !guard::may_read(from, self.state.clients) {
@@ -351,7 +363,6 @@ struct FaultRequest {
 async fn inject(state: &NodeState, caller: &Caller, body: Incoming) -> Answer {
     if !state.are_faults_allowed {
         let message = "faults are not allowed on this node: start it with debug.faults = true";
-        state.access.audit.refused(caller, "make an actor fail", message);
         return Err(Refused::forbidden(message));
     }
     let FaultRequest { actor, how, ms } = read(body).await?;

@@ -5,7 +5,8 @@
 //!   whatever changes something must say that.
 //! - A page whose name is made to point at this machine (DNS rebinding) is no other site to the
 //!   browser, but its name stands in `Host`. So whatever changes something, and everything where we
-//!   listen on loopback only, must name an address.
+//!   listen on loopback only, must name an address or a host in `access.allow_hosts`. With that
+//!   list, every request must.
 //!
 //! Owns:   the checks of `Host` and `Content-Type`; the headers that every answer carries.
 //! Never:  trusts a certificate in place of them: a browser sends it for any page.
@@ -15,7 +16,7 @@ use std::net::SocketAddr;
 use hyper::header::{CONTENT_TYPE, HOST, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
-use loglog_ingress::rights::names_an_address;
+use loglog_ingress::hosts::{self, HostPattern};
 
 use super::reply::{Refused, Reply};
 
@@ -29,17 +30,23 @@ const HEADERS: [(&str, &str); 5] = [
 ];
 
 /// Refuses a request to an endpoint that listens at `admin` if it may come from such a page.
-pub(super) fn check(admin: SocketAddr, request: &Parts) -> Result<(), Refused> {
-    let mut hosts = request.headers.get_all(HOST).iter();
-    let host = hosts.next();
-    if hosts.next().is_some() || (host.is_none() && request.version >= Version::HTTP_11) {
+pub(super) fn check(
+    admin: SocketAddr,
+    listed: &[HostPattern],
+    request: &Parts,
+) -> Result<(), Refused> {
+    let mut all = request.headers.get_all(HOST).iter();
+    let host = all.next();
+    if all.next().is_some() || (host.is_none() && request.version >= Version::HTTP_11) {
         return Err(Refused::bad("a request needs one Host header"));
     }
     let is_change = !matches!(request.method, Method::GET | Method::HEAD);
-    if (is_change || is_here(admin)) && !names_an_address(host) {
+    // Some load balancers send no host in their checks, but every browser does.
+    let is_checked = is_change || is_here(admin) || (host.is_some() && !listed.is_empty());
+    if is_checked && !hosts::is_allowed(host, listed) {
         return Err(Refused::forbidden(
             "the Host header must be an IP address or localhost: reach this node by its address, \
-             not by a name",
+             or add this name to access.allow_hosts",
         ));
     }
     if is_change && !is_json(request.headers.get(CONTENT_TYPE)) {
@@ -85,7 +92,7 @@ mod tests {
             }
         }
         let (head, ()) = request.body(()).unwrap().into_parts();
-        check(listen.parse().unwrap(), &head).map_or_else(|it| it.status.as_u16(), |()| 200)
+        check(listen.parse().unwrap(), &[], &head).map_or_else(|it| it.status.as_u16(), |()| 200)
     }
 
     #[test]
@@ -127,7 +134,7 @@ mod tests {
         assert_eq!(status("127.0.0.1:1", &Method::GET, None, None), 400);
         let two = Request::builder().header(HOST, "127.0.0.1").header(HOST, "evil.example");
         let (two, ()) = two.body(()).unwrap().into_parts();
-        assert!(check("0.0.0.0:1".parse().unwrap(), &two).is_err());
+        assert!(check("0.0.0.0:1".parse().unwrap(), &[], &two).is_err());
     }
 
     #[test]

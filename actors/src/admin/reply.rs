@@ -25,7 +25,7 @@ pub(super) fn json(status: StatusCode, content: &impl Serialize) -> Reply {
 #[derive(Debug)]
 pub(super) struct Refused {
     pub(super) status: StatusCode,
-    words: String,
+    pub(super) words: String,
     /// The methods there are, where it was another.
     allow: Option<&'static str>,
 }

@@ -14,6 +14,7 @@ use loglog_core::consensus::{AdminRequest, MemberRole};
 use loglog_core::log::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
 use loglog_ingress::Owner;
+use loglog_ingress::seldom::Seldom;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
@@ -22,7 +23,6 @@ use loglog_proto::response::{
     ActorStatus, MemberAddress, ResponseBody, Status, Welcome, WireLimits,
 };
 use loglog_runtime::handle::Handle;
-use loglog_runtime::seldom::Seldom;
 use loglog_runtime::workers;
 use loglog_storage::Member;
 use parking_lot::Mutex;

@@ -28,6 +28,7 @@ use loglog_core::cluster::membership::Reached;
 use loglog_core::payloads::upload::UploadLimits;
 use loglog_ingress::limits::BACKLOG;
 use loglog_ingress::limits::client::DISK_JOBS_QUOTA;
+use loglog_ingress::seldom::Seldom;
 use loglog_platform::Listener;
 use loglog_proto::{Index, Offset, RaftId};
 use loglog_runtime::backoff::Restart;
@@ -35,7 +36,6 @@ use loglog_runtime::family::{Failure, Family, Verdict};
 use loglog_runtime::faults::Faults;
 use loglog_runtime::handle::{ChildEvent, Handle};
 use loglog_runtime::registry::Registry;
-use loglog_runtime::seldom::Seldom;
 use loglog_runtime::stats::{ActorStats, State};
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::{Thread, spawn_here};
@@ -553,7 +553,7 @@ impl Node {
     ) -> Result<Self, NodeError> {
         let began = Instant::now();
         let consensus = options.consensus();
-        let (access, door) = Access::new(&options.settings, options.reloads.clone(), &log)?;
+        let (access, door) = Access::new(&options, &log)?;
         let mut settings = options.settings.clone();
         // A certificate is for one cluster, so a new log is that cluster's.
         settings.cluster.id =

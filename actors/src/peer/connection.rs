@@ -17,6 +17,7 @@ use bytes::{Bytes, BytesMut};
 use loglog_core::consensus::Flow;
 use loglog_core::replication::copies;
 use loglog_core::replication::turns::Turns;
+use loglog_ingress::seldom::Seldom;
 use loglog_ingress::{Owner, Slot};
 use loglog_platform::{ReceiveHalf, SendHalf, Socket};
 use loglog_proto::error::{Code, Refusal};
@@ -28,7 +29,6 @@ use loglog_proto::peer::{
 use loglog_proto::{Index, LogId, NodeId, RaftId};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::handle::Handle;
-use loglog_runtime::seldom::Seldom;
 use loglog_runtime::thread::spawn_here;
 use loglog_runtime::workers;
 use loglog_storage::NewBatch;

@@ -5,9 +5,9 @@ use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
 use loglog_core::replication::turns::Turns;
+use loglog_ingress::seldom::Seldom;
 use loglog_runtime::faults::Faults;
 use loglog_runtime::handle::Handle;
-use loglog_runtime::seldom::Seldom;
 use loglog_runtime::supervisor::Supervisor;
 use loglog_runtime::thread::ThreadHandle;
 use parking_lot::Mutex;

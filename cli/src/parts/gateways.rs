@@ -8,22 +8,9 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog::config::{KafkaListener, PartsConfig, host_of};
 use loglog_actors::settings::NodeSettings;
-use loglog_actors::{Host, Part};
+use loglog_actors::{Host, HostPattern, Part};
 use loglog_client::Client;
 use slog::info;
-
-/// The gateways' messages name the flags of their own programs. These are a daemon's keys for them.
-const KEYS: [(&str, &str); 9] = [
-    ("name the log's archive in --endpoints", "set archive.url and archive.serve"),
-    ("name it in --endpoints", "set archive.url and archive.serve"),
-    ("start loglog-kafka", "start loglogd"),
-    ("--no-topics-trimmed", "kafka.no_topics_trimmed = true"),
-    ("--no-streams-trimmed", "streams.no_streams_trimmed = true"),
-    ("--topic-default", "kafka.topic_defaults"),
-    ("its own --id", "its own id, which in a daemon is node.id"),
-    ("--access", "access.file"),
-    ("in --data", "in data.dir"),
-];
 
 /// How a gateway reaches the log.
 #[derive(Debug)]
@@ -39,7 +26,12 @@ struct Kafka(Way, loglog_kafka::Options);
 #[derive(Debug)]
 struct Streams(Way, loglog_streams::Options);
 
-pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dyn Part>>, String> {
+pub(super) fn of(
+    node: &NodeSettings,
+    config: &PartsConfig,
+    hosts: &[HostPattern],
+) -> Result<Vec<Arc<dyn Part>>, String> {
+    loglog_gateway::setting::name_keys();
     let archive =
         config.archive.serve.then(|| super::archive::url_of(&config.archive)).transpose()?;
     let way = || Way { node: node.clone(), archive: archive.clone() };
@@ -64,16 +56,21 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
             open: node.access.open,
+            allow_host: hosts.to_vec(),
             no_topics_trimmed: config.kafka.no_topics_trimmed,
             threads: node.network.threads,
             cleaner_unit,
             topics: topics.clone(),
             ..Default::default()
         };
-        options.check().map_err(|error| with_keys("kafka", error))?;
+        options.check().map_err(|error| error.to_string())?;
         parts.push(Arc::new(Kafka(way(), options)));
     }
     if let Some(listen) = config.streams.listen {
+        let origins = config.streams.allow_origins.iter().map(|it| {
+            it.parse()
+                .map_err(|why| format!("streams.allow_origins: {it:?} can never match: {why}"))
+        });
         let options = loglog_streams::Options {
             listen,
             host: host_of(node),
@@ -82,7 +79,8 @@ pub(super) fn of(node: &NodeSettings, config: &PartsConfig) -> Result<Vec<Arc<dy
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
             open: node.access.open,
-            allow_origin: config.streams.allow_origins.clone(),
+            allow_host: hosts.to_vec(),
+            allow_origin: origins.collect::<Result<_, _>>()?,
             cursor: None,
             no_streams_trimmed: config.streams.no_streams_trimmed,
             threads: node.network.threads,
@@ -102,11 +100,6 @@ fn listener(wanted: &KafkaListener) -> Result<loglog_kafka::Listener, String> {
         advertise,
         is_plain: wanted.tls == Some(false),
     })
-}
-
-fn with_keys(section: &str, error: impl Display) -> String {
-    let text = error.to_string().replace("with --listen", &format!("as {section}.listen"));
-    KEYS.iter().fold(text, |text, (flag, key)| text.replace(flag, key))
 }
 
 fn unusable(dir: &Path, error: impl Display) -> String {
@@ -162,7 +155,7 @@ impl Part for Kafka {
         let failed = |error| match error {
             GatewayError::OtherLog => set_aside(&options.data),
             GatewayError::Store(error) => unusable(&options.data, error),
-            error => with_keys("kafka", error),
+            error => error.to_string(),
         };
         Box::pin(async move {
             let log = way.connect(&host).await?;
@@ -195,7 +188,7 @@ impl Part for Streams {
         let failed = |error| match error {
             GatewayError::OtherLog => set_aside(&options.data),
             GatewayError::Store(error) => unusable(&options.data, error),
-            error => with_keys("streams", error),
+            error => error.to_string(),
         };
         Box::pin(async move {
             loglog_streams::log_to(host.log.clone());

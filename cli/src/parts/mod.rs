@@ -27,7 +27,7 @@ pub fn of(effective: &Effective) -> Result<Vec<Arc<dyn Part>>, String> {
         parts.push(Arc::new(archive::Archiving::new(node, &config.archive)?));
     }
     #[cfg(feature = "gateways")]
-    parts.extend(gateways::of(node, config)?);
+    parts.extend(gateways::of(node, config, &effective.options(None).allowed_hosts)?);
     if !cfg!(feature = "gateways") && config.kafka.listen.or(config.streams.listen).is_some() {
         let why = "this build has no gateways: build without --no-default-features, or remove \
             'kafka.listen' and 'streams.listen'";

@@ -7,7 +7,7 @@ use kafka_protocol::messages::delete_acls_response::DeleteAclsFilterResult;
 use kafka_protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use kafka_protocol::messages::*;
 use loglog_ingress::permissions::{Grant, Kind, Permissions};
-use loglog_ingress::rights::Right;
+use loglog_ingress::rights::{AccessFile, Right};
 
 use super::{Call, text, why};
 use crate::error::{Code, Refusal, Verdict, require};
@@ -50,9 +50,10 @@ const fn operations(right: Right, kind: Kind) -> &'static [i8] {
         (Kind::Topic, Right::Trim) => &[DELETE, DESCRIBE, DESCRIBE_CONFIGS],
         (Kind::Topic, Right::Manage) => &[ALTER_CONFIGS, DESCRIBE, DESCRIBE_CONFIGS],
         (Kind::Group, Right::Read) => &[READ, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS],
+        (Kind::Topic | Kind::Group, Right::Describe) => &[DESCRIBE, DESCRIBE_CONFIGS],
         (Kind::Group, Right::Trim) => &[DELETE],
         (Kind::Transaction, Right::Append) => &[WRITE, DESCRIBE],
-        (Kind::Transaction, Right::Read) => &[DESCRIBE],
+        (Kind::Transaction, Right::Read | Right::Describe) => &[DESCRIBE],
         _ => &[],
     }
 }
@@ -111,7 +112,16 @@ fn no_file() -> Refusal {
     Refusal::new(Code::SecurityDisabled, "there is no access file, so callers may do everything")
 }
 
-/// A caller without `manage` gets only its own.
+/// The sections that a caller may see. Without `manage` that is its own, which costs no search.
+pub(super) fn shown_clients<'a>(
+    call: &'a Call<'_>,
+    file: &'a AccessFile,
+) -> impl Iterator<Item = (&'a str, &'a Permissions)> {
+    let manages = call.permissions.rights.has(Right::Manage);
+    let own = file.permissions(&call.name).filter(|_| !manages).map(|it| (call.name.as_str(), it));
+    manages.then(|| file.clients()).into_iter().flatten().chain(own)
+}
+
 pub(super) async fn describe(call: &Call<'_>, filter: DescribeAclsRequest) -> DescribeAclsResponse {
     let Some(file) = call.session.gate().access_file() else {
         let verdict: Verdict = Err(no_file());
@@ -123,11 +133,11 @@ pub(super) async fn describe(call: &Call<'_>, filter: DescribeAclsRequest) -> De
     };
     let is_wanted = |client: &str| {
         let principal = filter.principal_filter.as_deref();
-        (call.permissions.rights.has(Right::Manage) || client == call.name)
-            && principal.is_none_or(|it| it.strip_prefix("User:") == Some(client))
+        principal.is_none_or(|it| it.strip_prefix("User:") == Some(client))
     };
     let mut found = BTreeMap::<_, BTreeSet<_>>::new();
-    for (client, permissions) in file.clients().filter(|(client, _)| is_wanted(client)) {
+    for (client, permissions) in shown_clients(call, &file).filter(|(client, _)| is_wanted(client))
+    {
         for grant in grants(permissions).filter(|it| fits(&filter, it)) {
             let (kind, name) = pattern(&grant);
             for &operation in operations(grant.right, grant.kind) {

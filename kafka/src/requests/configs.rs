@@ -77,7 +77,7 @@ fn describe_one(
             state.topics.get(name)?.settings.all().map(describe).collect()
         }
         GROUP => {
-            call.may(Right::Read, Kind::Group, name)?;
+            call.may(Right::Describe, Kind::Group, name)?;
             let all = state.groups.timing(name).all();
             all.iter().map(|(name, value, is_set)| describe((name, value, *is_set))).collect()
         }
@@ -106,7 +106,8 @@ pub(super) async fn list(
     let fresh = call.session.gateway.catch_up().await;
     let (state, own) = (&call.session.gateway.replica().state, &call.permissions);
     let topics = state.topics.all().keys().filter(|it| own.sees_topic(it));
-    let groups = state.groups.timings().keys().filter(|it| own.has(Right::Read, Kind::Group, it));
+    let groups =
+        state.groups.timings().keys().filter(|it| own.has(Right::Describe, Kind::Group, it));
     let brokers = state.brokers.all().keys().map(|id| (BROKER, id.to_string()));
     let named = topics.map(|it| (TOPIC, it.clone())).chain(groups.map(|it| (GROUP, it.clone())));
     let kinds: HashSet<_> = request.resource_types.into_iter().collect();

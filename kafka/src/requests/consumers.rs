@@ -203,7 +203,7 @@ pub(super) async fn describe(
 ) -> ConsumerGroupDescribeResponse {
     let fresh = call.session.gateway.catch_up().await;
     let groups = distinct(request.group_ids, GroupId::clone).into_iter().map(|name| {
-        let prepared = call.may(Right::Read, Kind::Group, &name).and(fresh.clone());
+        let prepared = call.may(Right::Describe, Kind::Group, &name).and(fresh.clone());
         let state = &call.session.gateway.replica().state;
         let found = prepared.and_then(|()| describe_group(call, state, &name));
         let (code, why) = (call.code(&found), why(&found));

@@ -26,7 +26,7 @@ pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGro
     // A caller with a list of names gets those that it may see, even if there are none.
     let prepared = match call.permissions.is_limited() {
         true => gateway.catch_up().await,
-        false => call.prepare(Right::Read, Kind::Group, "").await,
+        false => call.prepare(Right::Describe, Kind::Group, "").await,
     };
     let state = &gateway.replica().state;
     let [states, types] = [&request.states_filter, &request.types_filter]
@@ -35,7 +35,7 @@ pub(super) async fn list(call: &Call<'_>, request: ListGroupsRequest) -> ListGro
     // Clients ask every gateway, and join the lists.
     let own = state.groups.all().iter().filter(|(name, group)| {
         prepared.is_ok()
-            && call.permissions.has(Right::Read, Kind::Group, name)
+            && call.permissions.has(Right::Describe, Kind::Group, name)
             && (states.is_empty() || states.contains(&group.phase().kafka_name().to_lowercase()))
             && (types.is_empty() || types.contains(type_of(group)))
             && state.brokers.coordinates(gateway.presence.id, name)
@@ -57,7 +57,7 @@ pub(super) async fn describe(
 ) -> DescribeGroupsResponse {
     let fresh = call.session.gateway.catch_up().await;
     let groups = distinct(request.groups, GroupId::clone).into_iter().map(|name| {
-        let prepared = call.may(Right::Read, Kind::Group, &name).and(fresh.clone());
+        let prepared = call.may(Right::Describe, Kind::Group, &name).and(fresh.clone());
         let mut described = match call.session.gateway.replica().state.groups.get(&name) {
             _ if prepared.is_err() => message!(DescribedGroup { error_code: call.code(&prepared) }),
             Some(group) if group.consumers().is_none() => describe_group(group),

@@ -121,7 +121,7 @@ fn time_of(state: &State, at: Option<u64>) -> i64 {
 fn may_describe(call: &Call<'_>, name: &str) -> Verdict {
     match call.permissions.has(Right::Append, Kind::Transaction, name) {
         true => Ok(()),
-        false => call.may(Right::Read, Kind::Transaction, name),
+        false => call.may(Right::Describe, Kind::Transaction, name),
     }
 }
 
@@ -171,7 +171,7 @@ fn own_transactions(
         request.duration_filter < 0
             || open.is_some_and(|(at, _)| time_of(state, Some(at)) < began_before)
     };
-    let rights = [Right::Read, Right::Append];
+    let rights = [Right::Describe, Right::Append];
     let own = state.transactions.all().filter(|(producer, holder)| {
         rights.iter().any(|it| call.permissions.has(*it, Kind::Transaction, &holder.name))
             && state.brokers.coordinates(gateway.presence.id, &holder.name)

@@ -35,7 +35,7 @@ type Found = (i64, i64);
 pub(super) async fn list(call: &Call<'_>, request: ListOffsetsRequest) -> ListOffsetsResponse {
     let (fresh, mut topics) = (call.session.gateway.catch_up().await, Vec::new());
     for topic in request.topics {
-        let prepared = call.may(Right::Read, Kind::Topic, &topic.name).and(fresh.clone());
+        let prepared = call.may(Right::Describe, Kind::Topic, &topic.name).and(fresh.clone());
         let mut partitions = Vec::new();
         for wanted in &topic.partitions {
             let found = match prepared.clone() {

@@ -12,6 +12,7 @@ use kafka_protocol::messages::*;
 use loglog_ingress::rights::Right;
 use loglog_ingress::scram::Mechanism;
 
+use super::acls::shown_clients;
 use super::{Answer, Call, OFFERED, text, why};
 use crate::error::{Code, require};
 use crate::sasl::{Awaited, MECHANISMS};
@@ -110,7 +111,7 @@ pub(super) async fn describe_passwords(
     let mut users: BTreeSet<_> =
         request.users.iter().flatten().map(|it| it.name.as_str()).collect();
     if users.is_empty() {
-        let all = file.iter().flat_map(|it| it.clients()).map(|(name, _)| name);
+        let all = file.iter().flat_map(|it| shown_clients(call, it)).map(|(name, _)| name);
         users.extend(all.filter(|it| describe(it).is_ok()));
     }
     let results = users.into_iter().map(|user| {

@@ -178,7 +178,7 @@ fn fetch_group(
     waits: bool,
 ) -> OffsetFetchResponseGroup {
     let (state, group) = (&call.session.gateway.replica().state, wanted.group_id.as_str());
-    let prepared = call.may(Right::Read, Kind::Group, group).and(fresh.clone());
+    let prepared = call.may(Right::Describe, Kind::Group, group).and(fresh.clone());
     let prepared = prepared.and_then(|()| check_reader(state, &wanted));
     let committed: BTreeMap<_, _> = state.offsets.of(group).collect();
     let pending = if waits { state.offsets.pending_of(group) } else { BTreeSet::new() };

@@ -1,6 +1,6 @@
 //! TLS under a connection: whoever uses a [`Socket`] sees no difference, but for the certificate of
-//! the other side. TLS 1.3 only, except for Kafka's clients. Each port has a protocol name (ALPN)
-//! of its own, so that a connection cannot be led to another port.
+//! the other side. TLS 1.3 only, except at the gateways. Each port has a protocol name (ALPN) of
+//! its own, so that a connection cannot be led to another port.
 
 pub(crate) mod certificate;
 mod credentials;

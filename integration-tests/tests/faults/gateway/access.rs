@@ -8,6 +8,8 @@ use std::process::{Command, Stdio};
 
 use loglog_integration_tests::until;
 
+use crate::kit::access::admin::https;
+use crate::kit::access::{Secured, loglog_as};
 use crate::kit::gateway::{DEADLINE, Gateway, Process, loglog, node, run};
 
 #[test]
@@ -63,4 +65,20 @@ fn callers_may_do_what_the_access_file_says_for_as_long_as_it_does() {
             .unwrap()
             .contains("event: data")
     );
+}
+
+#[test]
+fn a_nodes_certificate_ends_at_a_running_gateway_when_the_node_is_removed() {
+    let secured = Secured::start("");
+    let (endpoints, certs) = (secured.endpoints(), &secured.certs);
+    let leader = secured.leader();
+    let options = &format!("--serve-tls node-{leader} --tls node-{leader}");
+    let gateway = Gateway::start(certs.0.path(), &endpoints, options).unwrap();
+    let status = |id| https(gateway.address(), &secured.folder(id), "GET /streams", &[]).status;
+    let removed = leader % 3 + 1;
+    until("the member is known", DEADLINE, || status(removed) == 200);
+    let mut operator = loglog_as(&endpoints, &secured.folder(leader));
+    run(operator.args(["members", "remove", &removed.to_string()]));
+    until("the removed node is refused", DEADLINE, || status(removed) == 401);
+    assert_eq!(status(leader), 200);
 }

@@ -9,7 +9,7 @@ use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::until;
 
-use crate::kit::gateway::{DEADLINE, Gateway, Http, Process, TEXT, node};
+use crate::kit::gateway::{DEADLINE, Gateway, Http, Process, TEXT, node, secured};
 
 const READERS: usize = 60;
 /// What the `http` block of Debian's nginx.conf sets for a proxy's responses.
@@ -114,4 +114,17 @@ fn the_manuals_nginx_passes_pages_long_bodies_and_events() {
     assert_eq!(events.head().unwrap().status, 200);
     assert_eq!(connect().ask("POST", "a/b", &page, "news").unwrap().status, 204);
     until("the event arrives", DEADLINE, || events.line().unwrap() == "data:news\n");
+}
+
+#[test]
+fn an_nginx_that_offers_only_tls_1_2_reaches_a_gateway_with_tls() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, node) = (dir.path(), node(dir.path()));
+    let gateway = secured(dir, &node, "");
+    // That is the default before nginx 1.23.4.
+    let directives =
+        format!("location / {{ proxy_pass {}; proxy_ssl_protocols TLSv1.2; }}", gateway.url);
+    let Some((_nginx, proxy)) = nginx(dir, &directives) else { return };
+    let status = |path| Http::connect(&proxy).unwrap().get(path, "").unwrap().status;
+    assert_eq!(["/health/live", "/streams"].map(status), [200, 401]);
 }

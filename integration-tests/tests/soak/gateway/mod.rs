@@ -5,3 +5,4 @@ mod others;
 mod restarts;
 mod scale;
 mod sharing;
+mod tokens;
