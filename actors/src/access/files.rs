@@ -111,7 +111,7 @@ impl Access {
 
     /// Tells access files apart by what they allow. It is 0 without one.
     pub(crate) fn file_digest(&self) -> u64 {
-        self.access_file().is_some().into()
+        self.access_file().map_or(0, |file| file.digest())
     }
 
     /// When the first of the node's certificates and authorities ends, and when the node begins to
