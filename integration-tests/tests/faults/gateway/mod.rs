@@ -4,6 +4,7 @@ mod access;
 mod cleaning;
 mod conditions;
 mod crowds;
+mod libraries;
 mod life_cycle;
 mod manual;
 mod nginx;
