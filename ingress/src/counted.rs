@@ -95,6 +95,8 @@ pub mod gateway {
     // Only the HTTP gateway has these.
     pub const TO_LOG: Limit = fixed("to_log", "its writes wait for earlier ones");
     pub const MULTIPLEXED: Limit = fixed("multiplexed", "its further requests in HTTP/2 get 503");
+    pub const UNFINISHED: Limit =
+        fixed("unfinished", "its larger reads and writes wait for memory, or get 503");
     pub const FROM_STORE: Limit = fixed("from_store", "its reads wait for earlier ones");
 
     // Only the Kafka gateway has these.

@@ -202,10 +202,17 @@ pub mod gateway {
     /// Those of all connections, beside one for each. A request can hold as much memory as a
     /// connection of HTTP/1, so there are no more than of these.
     pub const MULTIPLEXED_QUOTA: usize = 20_000;
-    /// Bytes of bodies that a connection of HTTP/2 may send ahead.
-    pub const WINDOW_BYTES: u32 = 1 << 20;
-    /// The same for one request. h2 closes a connection that fills a larger one with short lines.
-    pub const REQUEST_WINDOW_BYTES: u32 = 64 << 10;
+    /// Bytes of its body that a request in HTTP/2 may send ahead: 5 MB a second at a distance of
+    /// 100 ms. They count for [`UNFINISHED_QUOTA`].
+    pub const REQUEST_WINDOW_BYTES: u32 = 512 << 10;
+    /// The same for a connection. With less, h2 closes one that fills a request's window with short
+    /// lines.
+    pub const WINDOW_BYTES: u32 = 16 * REQUEST_WINDOW_BYTES;
+    /// Bytes of answers that clients have not read, and of bodies that they have not finished. One
+    /// user's half holds some fifty of the largest messages.
+    pub const UNFINISHED_QUOTA: usize = 128 << 20;
+    /// An answer or a body of this size needs none of that.
+    pub const OWN_BYTES: usize = 8 << 10;
     /// Bytes in flight to the log, and as many from the store. A request waits behind no more.
     pub const IN_FLIGHT_QUOTA: usize = 4 << 20;
     /// What even the smallest request takes of that.

@@ -48,6 +48,12 @@ impl Owner {
         Self { id: hashed(("handshakes", self)), ..self }
     }
 
+    /// Counts the bodies that this owner sends, so that its slow readers do not stop its writers.
+    #[must_use]
+    pub fn uploads(self) -> Self {
+        Self { id: hashed(("uploads", self)), ..self }
+    }
+
     /// A number that tells owners apart.
     #[must_use]
     pub const fn get(self) -> u64 {

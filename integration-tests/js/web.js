@@ -161,6 +161,17 @@ await test("a long body passes whole, beside a response that is not read", async
   assert.deepEqual(await ask(session, token, "HEAD", "app/missing"), [404, ""]);
 });
 
+await test("a request may send half a mebibyte ahead, also in short lines", async () => {
+  assert.equal(session.remoteSettings.initialWindowSize, 512 << 10);
+  const line = `${"x".repeat(39)}\n`;
+  const request = begin(session, token, "PUT", "app/lines");
+  for (let count = 0; count < 20_000; count++) {
+    await new Promise((sent) => request.write(line, sent));
+  }
+  assert.equal(await status(request.end().resume()), 201);
+  assert.ok((await ask(session, token, "GET", "app/lines"))[1] === line.repeat(20_000));
+});
+
 await test("a body that its client resets is not appended", async () => {
   await code(token, "PUT", "app/cut");
   for (const reason of [0, 8]) {

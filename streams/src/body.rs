@@ -8,9 +8,9 @@ use crate::command::{DATA_BYTES_MAX, Format};
 use crate::reply::Failure;
 
 /// Just below a power of two, in which the store allocates.
-const PIECE_BYTES: usize = 62 << 10;
+pub(crate) const PIECE_BYTES: usize = 62 << 10;
 /// A JSON message is checked and read as a whole.
-const MESSAGE_BYTES_MAX: usize = 1 << 20;
+pub(crate) const MESSAGE_BYTES_MAX: usize = 1 << 20;
 // Gateways ignore larger entries. The other half is for the bytes that arrive with a message.
 const _: () = assert!(MESSAGE_BYTES_MAX <= DATA_BYTES_MAX / 2);
 
@@ -35,6 +35,11 @@ impl Cutter {
         }
         self.ready.extend_from_slice(bytes);
         Ok(())
+    }
+
+    /// The bytes that are in no piece yet.
+    pub(crate) const fn held(&self) -> usize {
+        self.ready.len() + self.json.message.len()
     }
 
     /// The next piece, if enough has arrived.

@@ -5,21 +5,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use hyper::http::request::Parts;
 use loglog_gateway::{Port, SocketThread};
-use loglog_ingress::counted::gateway::{FROM_STORE, MULTIPLEXED, TO_LOG};
+use loglog_ingress::counted::gateway::{FROM_STORE, MULTIPLEXED, TO_LOG, UNFINISHED};
 use loglog_ingress::limits::gateway::{
-    IN_FLIGHT_QUOTA, MULTIPLEXED_QUOTA, QUOTA_WAIT, REQUEST_COST,
+    IN_FLIGHT_QUOTA, MULTIPLEXED_QUOTA, QUOTA_WAIT, REQUEST_COST, UNFINISHED_QUOTA,
 };
 use loglog_ingress::{Owner, Permit, Quota, Slot};
 use loglog_platform::clock::now_us;
 use tokio::time::timeout;
 
+use crate::memory::Memory;
 use crate::reply::Failure;
 
 pub(crate) struct Connections {
     pub(crate) port: Port,
     quotas: [Quota; 2],
     multiplexed: Quota,
+    unfinished: Quota,
 }
 
 /// Each has its own quota, so that reads go on while the log takes no appends.
@@ -42,7 +45,9 @@ pub(crate) struct Connection {
 impl Connections {
     pub(crate) fn new(port: Port) -> Arc<Self> {
         let quotas = [TO_LOG, FROM_STORE].map(|limit| port.quota(limit, IN_FLIGHT_QUOTA));
-        Arc::new(Self { multiplexed: port.quota(MULTIPLEXED, MULTIPLEXED_QUOTA), port, quotas })
+        let multiplexed = port.quota(MULTIPLEXED, MULTIPLEXED_QUOTA);
+        let unfinished = port.quota(UNFINISHED, UNFINISHED_QUOTA);
+        Arc::new(Self { port, quotas, multiplexed, unfinished })
     }
 
     pub(crate) fn connection(
@@ -89,6 +94,11 @@ impl Connection {
 
     pub(crate) fn silent_for(&self) -> Duration {
         Duration::from_micros(now_us().saturating_sub(self.moved_us.load(Relaxed)))
+    }
+
+    /// The account of a request that has just arrived.
+    pub(crate) fn memory(&self, head: &Parts) -> Arc<Memory> {
+        Memory::new(&self.among.unfinished, self.owner(), head)
     }
 
     /// Pays for a request beside another one on this connection.

@@ -2,7 +2,7 @@
 //! with the connection.
 
 use std::convert::Infallible;
-use std::io;
+use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -24,6 +24,7 @@ use loglog_ingress::limits::gateway::{
     BUFFER_BYTES_MAX, IDLE_MAX, MULTIPLEXED_MAX, REQUEST_WINDOW_BYTES, WINDOW_BYTES,
 };
 use loglog_platform::Socket;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -34,6 +35,8 @@ use crate::routes::Routes;
 
 /// A body is sent in slices of this size, by which a slow reader shows that it still reads.
 const SLICE_BYTES: usize = 16 << 10;
+/// After so many bytes from its socket, a connection lets its requests run.
+const TURN_BYTES: usize = 128 << 10;
 /// How long a client has to end a refused body, or to confirm that its silent connection ends.
 const FAREWELL: Duration = Duration::from_secs(5);
 
@@ -118,6 +121,61 @@ impl Body for Sliced {
     }
 }
 
+/// A socket that is read in turns. h2 would take a whole window from it before any request has paid
+/// for its body, or has been refused.
+struct Rationed<'a> {
+    socket: &'a mut Socket,
+    read: usize,
+}
+
+impl AsyncRead for Rationed<'_> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        to: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.read >= TURN_BYTES {
+            self.read = 0;
+            task.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        let before = to.filled().len();
+        ready!(Pin::new(&mut *self.socket).poll_read(task, to))?;
+        self.read += to.filled().len() - before;
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Rationed<'_> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut *self.socket).poll_write(task, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        task: &mut Context<'_>,
+        pieces: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut *self.socket).poll_write_vectored(task, pieces)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.socket.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut *self.socket).poll_flush(task)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut *self.socket).poll_shutdown(task)
+    }
+}
+
 /// Dropping an unread body resets its request, and curl then shows no status.
 async fn discard(mut body: Incoming) {
     let _ = timeout(FAREWELL, async { while let Some(Ok(_)) = body.frame().await {} }).await;
@@ -169,7 +227,7 @@ pub(crate) async fn serve(
             .initial_stream_window_size(REQUEST_WINDOW_BYTES)
             .max_header_list_size(BUFFER_BYTES_MAX.try_into().expect("a head is small"))
             .max_send_buf_size(BUFFER_BYTES_MAX)
-            .serve_connection(TokioIo::new(socket), service)
+            .serve_connection(TokioIo::new(Rationed { socket, read: 0 }), service)
     );
     let (mut stop, mut idle) = (pin!(stop.fuse()), pin!(silence(connection, IDLE_MAX).fuse()));
     let mut dead = pin!(silence(connection, IDLE_MAX + FAREWELL));

@@ -34,6 +34,7 @@ mod legacy;
 mod life;
 mod list;
 mod live;
+mod memory;
 mod metrics;
 mod notices;
 mod old_gateways;

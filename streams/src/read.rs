@@ -11,10 +11,12 @@ use hyper::http::request::Parts;
 use tokio::time::{Instant, timeout_at};
 
 use crate::access::Permit;
+use crate::body::MESSAGE_BYTES_MAX;
 use crate::command::{Action, Format, Lifetime};
 use crate::connections::Direction;
 use crate::gateway::{Gateway, command, now_ms};
 use crate::live::{self, Control, next_cursor};
+use crate::memory::Memory;
 use crate::pages::PAGE_BYTES;
 use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
@@ -56,6 +58,7 @@ pub(crate) async fn get(
     gateway: &Arc<Gateway>,
     head: &Parts,
     permit: Permit,
+    memory: &Arc<Memory>,
 ) -> Result<Reply, Failure> {
     let Query { start, before, live, cursor, cached } = Query::of(head)?;
     gateway.catch_up().await?;
@@ -70,7 +73,8 @@ pub(crate) async fn get(
     if !gateway.is_boundary(permit.connection.owner(), &stream, at).await? {
         return Err(Rejection::Position.into());
     }
-    let mut reader = Reader { gateway: Arc::clone(gateway), stream, at, held: 0, permit };
+    let (gateway, memory) = (Arc::clone(gateway), Arc::clone(memory));
+    let mut reader = Reader { gateway, stream, at, held: 0, permit, memory };
     reader.touch().await;
     let mut previous = None;
     if let Start::Last(count) = start {
@@ -131,6 +135,7 @@ struct Reader {
     /// Bytes after `at` that begin a character, and wait for its rest.
     held: u64,
     permit: Permit,
+    memory: Arc<Memory>,
 }
 
 impl Reader {
@@ -202,6 +207,10 @@ impl Reader {
         if self.stream.tail - from < PAGE_BYTES / 16 {
             return Ok(gateway.page(owner, id, from..to).await?);
         }
+        // A page ends with a whole chunk, which in JSON ends with a whole message.
+        let message = if self.stream.format() == Format::Json { MESSAGE_BYTES_MAX } else { 0 };
+        let longest = (to - from).min(2 * PAGE_BYTES + message as u64);
+        self.memory.reserve_page(longest.try_into().expect("a page is small")).await?;
         // The work holds the credit, also if its client hangs up.
         let credit = connection.credit(Direction::FromStore, PAGE_BYTES).await?;
         let reading = tokio::spawn(async move {

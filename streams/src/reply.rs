@@ -133,6 +133,13 @@ impl Failure {
             && self.refusal.is_none()
     }
 
+    /// To a producer, 403 means a stale epoch: the protocol's client would raise its epoch, and try
+    /// again without end.
+    pub(crate) fn for_producer(self) -> Self {
+        let status = if self.is_about_access() { StatusCode::UNAUTHORIZED } else { self.status };
+        Self { status, ..self }
+    }
+
     pub(crate) fn reply(self) -> Reply {
         let reply = Reply::new(self.status).text(self.message);
         match (self.refusal, self.status) {

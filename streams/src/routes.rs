@@ -25,6 +25,7 @@ use crate::appender::HOLD_MAX;
 use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::gateway::Gateway;
+use crate::memory::{Memory, left_of};
 use crate::metrics::Metrics;
 use crate::reply::{Failure, Reply};
 use crate::{console, headers, list, paths, read, topics, version, write};
@@ -33,9 +34,11 @@ use crate::{console, headers, list, paths, read, topics, version, write};
 const READY_WAIT: Duration = Duration::from_secs(2);
 
 const METHODS: &str = "GET, HEAD, PUT, POST, DELETE, OPTIONS";
+/// The headers of the protocol. A browser that remembers them saves later preflights.
 const REQUEST_HEADERS: &str = "authorization, content-type, if-match, if-none-match, \
     last-event-id, producer-epoch, producer-id, producer-seq, stream-closed, stream-expires-at, \
-    stream-fork-offset, stream-fork-sub-offset, stream-forked-from, stream-seq, stream-ttl";
+    stream-fork-offset, stream-fork-sub-offset, stream-forked-from, stream-senders, stream-seq, \
+    stream-ttl";
 /// On every response that does not set them itself. A stream of HTML must not run as our page.
 const DEFAULT_HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
@@ -53,6 +56,14 @@ pub(crate) struct Routes {
     pub(crate) access: Arc<Access>,
     pub(crate) metrics: Metrics,
     pub(crate) is_stopping: watch::Sender<bool>,
+}
+
+/// Libraries add headers of their own, such as those of tracing, and the gateway ignores all that it
+/// does not know. Whether the page may ask at all is decided by its origin.
+fn allowed_headers(preflight: &Parts) -> String {
+    let asked = preflight.headers.get_all("access-control-request-headers").iter();
+    let asked = asked.filter_map(|it| it.to_str().ok());
+    [REQUEST_HEADERS].into_iter().chain(asked).collect::<Vec<_>>().join(", ")
 }
 
 impl Console for Routes {
@@ -138,17 +149,23 @@ impl Routes {
                 let why = failure.to_string();
                 self.access.note_refusal((head, certificate.clone()), connection, &why);
             }
-            failure.reply()
+            match head.headers.contains_key("producer-id") {
+                true => failure.for_producer().reply(),
+                false => failure.reply(),
+            }
+        };
+        let memory = connection.memory(head);
+        let answer = async {
+            admitted?;
+            let reply = self.route(head, body, certificate.clone(), connection, &memory).await?;
+            Arc::clone(&memory).charge(version::judge_read(head, reply)?).await
         };
         let mut reply = match origin {
-            Ok(origin) => match admitted {
-                Ok(()) => self.route(head, body, certificate.clone(), connection).await,
-                Err(failure) => Err(failure),
-            }
-            .and_then(|reply| version::judge_read(head, reply))
-            .unwrap_or_else(refuse)
-            .with_some("access-control-allow-origin", origin)
-            .with_some("access-control-expose-headers", origin.and(Some("*"))),
+            Ok(origin) => answer
+                .await
+                .unwrap_or_else(refuse)
+                .with_some("access-control-allow-origin", origin)
+                .with_some("access-control-expose-headers", origin.and(Some("*"))),
             Err(failure) => refuse(failure),
         };
         if !self.access.gate.admits_all() {
@@ -170,9 +187,13 @@ impl Routes {
         body: &mut Incoming,
         certificate: Option<Arc<Certificate>>,
         connection: &Arc<Connection>,
+        memory: &Arc<Memory>,
     ) -> Result<Reply, Failure> {
-        let path = head.uri.path();
-        let known = || self.access.permit(certificate.clone(), &head.headers, connection);
+        let (path, left) = (head.uri.path(), left_of(body));
+        let known = || {
+            let permit = self.access.permit(certificate.clone(), &head.headers, connection)?;
+            memory.admit(permit.user(), left).map(|()| permit)
+        };
         let permit = |right| known()?.for_stream(right, path);
         let question =
             || known()?.caller().map(|it| Question::new(it, false, path, head.uri.query()));
@@ -180,7 +201,7 @@ impl Routes {
         match (head.method.as_str(), path) {
             ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
                 .with("access-control-allow-methods", METHODS)
-                .with("access-control-allow-headers", REQUEST_HEADERS)
+                .with("access-control-allow-headers", allowed_headers(head))
                 .with("access-control-max-age", 600)),
             ("GET" | "HEAD", "/") => Ok(ok
                 .with("content-type", "text/html; charset=utf-8")
@@ -207,8 +228,8 @@ impl Routes {
                 Ok(ok.with("content-type", "application/json").body(answer))
             }
             ("GET" | "HEAD", _) if path.starts_with(topics::ROOT) => {
-                topics::get(self.topics.as_ref(), self.is_stopping.subscribe(), head, known()?)
-                    .await
+                let is_stopping = self.is_stopping.subscribe();
+                topics::get(self.topics.as_ref(), is_stopping, head, known()?, memory).await
             }
             _ if path.starts_with(topics::ROOT) => Ok(Reply::new(StatusCode::METHOD_NOT_ALLOWED)
                 .with("allow", "GET, HEAD, OPTIONS")
@@ -220,7 +241,7 @@ impl Routes {
             }
             ("GET", _) => {
                 let permit = permit(Some(Right::Read))?;
-                read::get(&self.started().await?, head, permit).await
+                read::get(&self.started().await?, head, permit, memory).await
             }
             ("HEAD", _) => {
                 let permit = permit(None)?;
@@ -232,13 +253,14 @@ impl Routes {
                     permit = permit.for_fork_of(source)?;
                 }
                 let location = headers::location(head, self.access.scheme())?;
-                let reply = write::create(&self.started().await?, head, permit, body).await?;
+                let reply =
+                    write::create(&self.started().await?, head, permit, body, memory).await?;
                 let is_new = reply.0.status() == StatusCode::CREATED;
                 Ok(reply.with_some("location", is_new.then_some(location)))
             }
             ("POST", _) => {
                 let (began, permit) = (Instant::now(), permit(Some(Right::Append))?);
-                let reply = write::append(&self.started().await?, head, permit, body).await;
+                let reply = write::append(&self.started().await?, head, permit, body, memory).await;
                 self.metrics.append_seconds.observe(began.elapsed().as_secs_f64());
                 reply
             }

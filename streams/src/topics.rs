@@ -1,6 +1,7 @@
 //! Answers GET and HEAD for a topic's partition, which is a stream of JSON that is never closed.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use futures_util::stream::{empty, unfold};
 use hyper::StatusCode;
@@ -13,12 +14,15 @@ use tokio::time::{Instant, sleep_until, timeout};
 use crate::access::Permit;
 use crate::appender::HOLD_MAX;
 use crate::live::{self, Control, next_cursor};
+use crate::memory::Memory;
 use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::Rejection;
 
 pub(crate) const ROOT: &str = "/v1/topic/";
 const JSON: &str = "application/json";
+/// A page of the Kafka gateway that ends with the largest record.
+const PAGE_BYTES_MAX: usize = 1280 << 10;
 
 /// A partition by its name.
 struct Named {
@@ -33,6 +37,7 @@ struct Follower {
     id: SequenceId,
     at: i64,
     permit: Permit,
+    memory: Arc<Memory>,
     is_stopping: watch::Receiver<bool>,
 }
 
@@ -41,6 +46,7 @@ pub(crate) async fn get(
     mut is_stopping: watch::Receiver<bool>,
     head: &Parts,
     permit: Permit,
+    memory: &Arc<Memory>,
 ) -> Result<Reply, Failure> {
     let missing = |why| Failure::new(StatusCode::NOT_FOUND, why);
     let names = head.uri.path().strip_prefix(ROOT).and_then(|it| it.split_once('/'));
@@ -61,7 +67,8 @@ pub(crate) async fn get(
     }
     let named = Named { link: link.clone(), topic, index };
     let (id, offsets) = named.find().await?;
-    let mut follower = Follower { named, id, at: offsets.end, permit, is_stopping };
+    let memory = Arc::clone(memory);
+    let mut follower = Follower { named, id, at: offsets.end, permit, memory, is_stopping };
     if head.method == "HEAD" {
         let reply = Reply::new(StatusCode::OK).ending_at(follower.offset(), false);
         return Ok(reply.with("content-type", JSON));
@@ -163,6 +170,7 @@ impl Follower {
     }
 
     async fn read_before(&mut self, end: i64) -> Result<Messages, Failure> {
+        self.memory.reserve_page(PAGE_BYTES_MAX).await?;
         self.permit.check()?;
         let (owner, id, offsets) = (self.permit.connection.owner(), self.id, self.at..end);
         let page =

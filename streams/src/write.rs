@@ -16,6 +16,7 @@ use crate::command::{
     Action, Author, Command, Create, Format, Progress, SUBJECT_BYTES_MAX, Subject,
 };
 use crate::gateway::{Gateway, command, now_ms};
+use crate::memory::{Memory, left_of};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
 use crate::senders::{self, Envelope};
@@ -32,6 +33,7 @@ pub(crate) async fn create(
     head: &Parts,
     permit: Permit,
     body: &mut Incoming,
+    memory: &Memory,
 ) -> Result<Reply, Failure> {
     paths::check_unreserved(head.uri.path())?;
     if head.headers.contains_key("if-match") {
@@ -59,7 +61,7 @@ pub(crate) async fn create(
     }
     let format = Format::of(&create.content_type);
     let mut upload = Upload::new(gateway, head, permit, Action::Create(create)).await?;
-    let rest = upload.receive(head, body, format).await;
+    let rest = upload.receive(head, body, format, memory).await;
     upload.finish(rest.map(Option::unwrap_or_default)).await
 }
 
@@ -68,11 +70,12 @@ pub(crate) async fn append(
     head: &Parts,
     permit: Permit,
     body: &mut Incoming,
+    memory: &Memory,
 ) -> Result<Reply, Failure> {
     let append = headers::append(&head.headers)?;
     let (format, closes) = (Format::of(&append.content_type), append.closes);
     let mut upload = Upload::new(gateway, head, permit, Action::Append(append)).await?;
-    let rest = upload.receive(head, body, format).await.and_then(|rest| match rest {
+    let rest = upload.receive(head, body, format, memory).await.and_then(|rest| match rest {
         None if closes => Ok(Vec::new()),
         Some(rest) if !rest.is_empty() || upload.command.pieces > 0 => Ok(rest),
         _ => Err(Failure::bad("the body has nothing to append")),
@@ -270,6 +273,7 @@ impl<'a> Upload<'a> {
         head: &Parts,
         body: &mut Incoming,
         format: Format,
+        memory: &Memory,
     ) -> Result<Option<Vec<u8>>, Failure> {
         let (mut cutter, mut received) = (Cutter::new(format), 0);
         let mut verdict = match body.is_end_stream() {
@@ -284,6 +288,7 @@ impl<'a> Upload<'a> {
                 self.foresee().await?;
             }
         }
+        memory.hold_body(0, 0).await?;
         let silent =
             |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "the body has stalled: send it again");
         while body.size_hint().lower().saturating_add(received) <= BODY_BYTES_MAX {
@@ -302,6 +307,7 @@ impl<'a> Upload<'a> {
                 continue;
             }
             cutter.feed(&bytes)?;
+            memory.hold_body(cutter.held(), left_of(body)).await?;
             while let Some(piece) = cutter.piece() {
                 if self.command.pieces == 0 {
                     verdict = self.foresee().await;

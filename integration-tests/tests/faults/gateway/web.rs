@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::manual::serve;
 use crate::kit::LOGLOGD;
-use crate::kit::gateway::others::javascript;
+use crate::kit::gateway::others::{assert_outlasts_a_hoarder, javascript};
 use crate::kit::gateway::{DEADLINE, Http, node, run, secured};
 use crate::kit::kafka::scene::Scene;
 use crate::kit::kafka::wire::{Connection, batch, record};
@@ -105,6 +105,11 @@ fn nodes_client_of_http2_passes_with_signed_tokens() {
     let gateway = secured(dir.path(), &node, "");
     let process = gateway.process.0.id().to_string();
     run(script.arg("web.js").arg(dir.path()).args([&gateway.url, &process]));
+}
+
+#[test]
+fn unread_answers_and_unfinished_bodies_of_one_user_share_a_quota() {
+    assert_outlasts_a_hoarder(2, 120, 250);
 }
 
 /// Writes a record of a transaction into the first partition of `news`, and aborts it.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use loglog_integration_tests::daemon::peak_resident_bytes;
 use serde_json::Value;
 
-use crate::kit::gateway::others::javascript;
+use crate::kit::gateway::others::{assert_outlasts_a_hoarder, javascript};
 use crate::kit::gateway::{Gateway, Http, JSON, node, run, secured};
 
 /// Each thousandth stream has 200 messages, and the others have one.
@@ -70,4 +70,9 @@ fn ten_thousand_live_readers_stay_within_the_stated_memory() {
         println!("{each} on each connection: {bytes} bytes for each reader");
         assert!(bytes <= 64 << 10);
     }
+}
+
+#[test]
+fn two_hundred_connections_of_one_user_take_less_than_a_gibibyte() {
+    assert_outlasts_a_hoarder(200, 10, 900);
 }
