@@ -11,7 +11,7 @@ use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use tempfile::TempDir;
 
-use crate::kit::gateway::users::{listed, write_users};
+use crate::kit::gateway::users::{listed, producing, signed, write_users};
 use crate::kit::gateway::{DEADLINE, Gateway, Http, JSON, TEXT, program, withhold};
 
 const UNIT: u64 = 256 << 10;
@@ -293,4 +293,29 @@ fn users_neither_see_commands_nor_can_append_one_and_their_entries_stay() {
         http::get(gateway.address(), "/health/ready").body.contains(&told)
     });
     assert!(block_on(site.log.ends()).unwrap().start <= own.offset);
+}
+
+#[test]
+fn senders_and_the_producers_and_forks_of_subjects_outlive_trims_and_all_folders() {
+    let site = Site::new();
+    write_users(site.dir.path());
+    let guarded = |data: &str| site.start_with(&format!("--data {data} --access access"));
+    let (blue, anna) = (listed("blue"), signed("anna"));
+    let post = |gateway: &Gateway, user: &str| {
+        gateway.ask("POST", "room", &producing(user, 0, 0), "1").status
+    };
+    let first = guarded("a");
+    first.ask("PUT", "room", &format!("{blue}stream-senders: true\r\n"), "");
+    assert_eq!(post(&first, &anna), 200);
+    first.ask("PUT", "prices", &blue, "");
+    first.ask("PUT", "draft", &format!("{blue}stream-forked-from: /v1/stream/prices\r\n"), "");
+    first.ask("DELETE", "prices", &blue, "");
+    drop(first);
+    site.turn_over(&site.start("b"));
+
+    let rebuilt = guarded("c");
+    assert_eq!([post(&rebuilt, &anna), post(&rebuilt, &signed("bert"))], [204, 200]);
+    let room: Vec<serde_json::Value> = rebuilt.ask("GET", "room", &blue, "").json();
+    assert_eq!(room.iter().map(|it| it["sender"].clone()).collect::<Vec<_>>(), ["anna", "bert"]);
+    assert_eq!([&blue, &anna].map(|it| rebuilt.ask("PUT", "prices", it, "").status), [409, 201]);
 }
