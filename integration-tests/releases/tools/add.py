@@ -28,7 +28,9 @@ def record_python(programs: Programs, to: Path) -> None:
     """The package's interface, and a program that has run with the release's own package."""
     to.mkdir()
     shutil.copy(TOOLS / "python_program.py", to / "program.py")
-    environment = {**programs.environment, "PYTHONPATH": str(programs.folder / "python")}
+    if programs.has_services():
+        shutil.copy(TOOLS / "python_service.py", to / "service.py")
+    environment = programs.python_environment()
     python = [sys.executable, "-B"]
     with (to / "interface.json").open("w") as file:
         describe = [*python, str(TOOLS / "python_interface.py")]

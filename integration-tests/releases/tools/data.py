@@ -4,6 +4,9 @@ import hashlib
 import json
 import signal
 import struct
+import subprocess
+import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +31,8 @@ SEALING = {"keep.age_max": "1000 d"}
 # As in `write_objects.rs`: whether a pack has checksums and compression, and how many events.
 PACKS = [(False, False, 3), (True, False, 3), (False, True, 3), (True, True, 3), (True, False, 1)]
 PACK_EVENTS = ["hi", "", "x" * 130]
+# With it, a few entries of dead data make a gateway's cleaner copy and trim.
+SMALL_CLEANER = ["--cleaner-unit", "65536"]
 
 
 class Log:
@@ -235,7 +240,18 @@ def archive(programs: Programs, to: Path) -> None:
         save(place, ["1", "archive"], to / "archive", expected)
 
 
-def gateway(programs: Programs, to: Path) -> None:
+def turn_over(node: Node, make_dead_data: Callable[[], object]) -> None:
+    """Returns once a cleaner has trimmed all that the log has now, whose data is then in blocks."""
+    end = node.json("end --linearizable")["end"]
+
+    def is_trimmed() -> bool:
+        make_dead_data()
+        return bool(node.json("end")["start"] >= end)
+
+    until("the cleaner trims", is_trimmed)
+
+
+def gateway(programs: Programs, to: Path, is_cleaned: bool = False) -> None:
     """A gateway's folder and its log, with streams of every kind."""
     text, objects = {"content-type": "text/plain"}, {"content-type": "application/json"}
     producer = {**text, "producer-id": "p", "producer-epoch": "1", "producer-seq": "0"}
@@ -252,14 +268,20 @@ def gateway(programs: Programs, to: Path) -> None:
         ("PUT", "deleted", text, "gone"),
         ("DELETE", "deleted", {}, ""),
     ]
+    if programs.has_services():
+        writes += [
+            ("PUT", "guarded", text, ""),
+            ("POST", "guarded", {**text, "if-match": "*"}, "conditional"),
+            ("PUT", "long", text, "." * (70_000 if is_cleaned else 5000)),
+        ]
     # None of these changes a stream: the writes are repeats, or are refused.
-    streams = ("text", "json", "fork", "closed", "deleted")
+    streams = dict.fromkeys(name for _, name, _, _ in writes)
     questions: list[tuple[str, str, dict[str, str], str]] = [("GET", it, {}, "") for it in streams]
     questions += [writes[1], writes[2], ("POST", "closed", text, "more")]
     with programs.workplace() as place:
         node, address = Node(place, 1).start().ready(), free_address()
         line = ["loglog-streams", "--endpoints", node.client, "--listen", address]
-        place.start("gateway", [*line, "--data", "gateway"])
+        place.start("gateway", [*line, "--data", "gateway", *SMALL_CLEANER * is_cleaned])
         until("the gateway", lambda: request(address, "GET", "/health/ready").status == 200)
 
         def ask(method: str, name: str, headers: dict[str, str], body: str) -> dict[str, Any]:
@@ -275,14 +297,20 @@ def gateway(programs: Programs, to: Path) -> None:
 
         written = [ask(*write) for write in writes]
         assert all(it["answer"]["status"] < 300 for it in written), json.dumps(written)
+        if is_cleaned:
+            dead = ("PUT", "dead", text, "." * 30_000), ("DELETE", "dead", {}, "")
+            turn_over(node, lambda: [ask(*write) for write in dead])
         asked = [ask(*question) for question in questions]
         place.stop("gateway")
         expected = {"nodes": [1], **Log().content(node), "writes": written, "questions": asked}
+        if programs.has_services() and not is_cleaned:
+            printed = node.loglog("read --json --service-entries").splitlines()
+            expected["commands"] = [json.loads(line) for line in printed]
         place.stop(node.name)
-        save(place, ["1", "gateway"], to / "gateway", expected)
+        save(place, ["1", "gateway"], to / ("gateway" + "-blocks" * is_cleaned), expected)
 
 
-def kafka(programs: Programs, to: Path) -> None:
+def kafka(programs: Programs, to: Path, is_cleaned: bool = False) -> None:
     """A Kafka gateway's folder, and its log with a checkpoint in the second segment."""
     values = {"kept": ["committed", "aborted", "open"], "plain": ["small", "." * 4100]}
     with programs.workplace() as place:
@@ -291,7 +319,7 @@ def kafka(programs: Programs, to: Path) -> None:
 
         def start() -> None:
             line = ["loglog-kafka", "--endpoints", node.start().ready().client, "--listen", address]
-            place.start("kafka", [*line, "--data", "kafka"])
+            place.start("kafka", [*line, "--data", "kafka", *SMALL_CLEANER * is_cleaned])
             until("the gateway", lambda: request(address, "GET", "/health/ready").status == 200)
 
         start()
@@ -302,12 +330,22 @@ def kafka(programs: Programs, to: Path) -> None:
         checkpoint = int(place.output(["loglog-kafka", "checkpoint", "--gateway", address]))
         for value in values["plain"]:
             client.produce("plain", value)
+        if is_cleaned:
+            at = ["--gateway", address]
+
+            def make_dead_data() -> None:
+                place.output(["loglog", "topics", *at, "create", "dead"])
+                client.produce("dead", "." * 30_000)
+                place.output(["loglog", "topics", *at, "delete", "dead", "--yes"])
+
+            turn_over(node, make_dead_data)
         place.stop("kafka")
         expected = {"nodes": [1], **Log().content(node), "mark": checkpoint, "values": values}
         place.stop(node.name)
-        images.pack(place.folder, ["1", "kafka"], to / "kafka.hex")
+        name = "kafka" + "-blocks" * is_cleaned
+        images.pack(place.folder, ["1", "kafka"], to / f"{name}.hex")
         start()
-        write_json(to / "kafka.json", {**expected, "questions": client.questions(producer)})
+        write_json(to / f"{name}.json", {**expected, "questions": client.questions(producer)})
 
 
 def replica(programs: Programs, to: Path) -> None:
@@ -324,6 +362,22 @@ def replica(programs: Programs, to: Path) -> None:
         save(place, ["1", "snapshot"], to / "replica", expected)
 
 
+def services(programs: Programs, to: Path) -> None:
+    """The services of `write_service.rs` and `python_service.py` in the log of a killed node."""
+    with programs.workplace() as place:
+        log, node = Log(), Node(place, 1).start().ready()
+        place.output(["write_service", node.client])
+        log.append(node)
+        script = [sys.executable, "-B", str(Path(__file__).with_name("python_service.py"))]
+        subprocess.run([*script, node.client], env=programs.python_environment(), check=True)
+        expected = {"nodes": [1], **log.content(node)}
+        expected["commands"] = {
+            name: node.loglog(f"read --service {name}").decode() for name in ("seats", "accounts")
+        }
+        place.kill(node.name)
+        save(place, ["1"], to / "services", expected)
+
+
 def record(programs: Programs, to: Path) -> None:
     single_node(programs, to)
     if programs.has("names"):
@@ -338,3 +392,7 @@ def record(programs: Programs, to: Path) -> None:
         kafka(programs, to)
     if (programs.folder / "write_objects").exists():
         replica(programs, to)
+    if programs.has_services():
+        gateway(programs, to, is_cleaned=True)
+        kafka(programs, to, is_cleaned=True)
+        services(programs, to)

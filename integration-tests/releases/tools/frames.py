@@ -21,6 +21,7 @@ import msgpack  # type: ignore[import-untyped]
 from programs import CLUSTER, DEADLINE_S, Node, Programs, write_json
 
 HELLO, UPLOAD, APPEND, READ, END, STATUS, FAULT, MANAGE, CHECK = range(1, 10)
+OPEN_CURSOR, HOLDS, PARTS = range(10, 13)
 REFUSED = 127
 WRITER, OTHER_WRITER = 0x1122334455667788, 0x99AABBCCDDEEFF00
 
@@ -204,6 +205,23 @@ def manage(talk: Conversation, start: int, has_names: bool) -> None:
     talk.ask("a fault", [FAULT, "read-waiters", "stall:1"])
 
 
+def serve(talk: Conversation, start: int) -> None:
+    """What gateways and services ask."""
+    talk.ask("a new cursor", [OPEN_CURSOR, "opened", start])
+    held = {"name": "own/snapshot", "hold": start, "cursor": start, "live_bytes": 7}
+    keeps = ["holds", "start", "level", "segment_bytes_max"]
+    talk.ask("a hold", [HOLDS, {"set": held}], keeps=keeps)
+    talk.ask("the holds", [HOLDS, "list"], keeps=keeps)
+    talk.ask("a trimmed hold", [HOLDS, {"set": held | {"name": "late", "hold": 0}}], refusal=7)
+    talk.ask("the release of a hold", [HOLDS, {"release": held["name"]}], keeps=keeps)
+    report = {
+        "cursor": "archive/a", "instance": "a", "url": None, "offset": start, "summary": "some",
+        "trouble": "no bucket", "is_last": False,
+    }
+    talk.ask("a part's report", [PARTS, {"report": report}])
+    talk.ask("the parts", [PARTS, "list"], varies=["/2/0/host", "/2/0/lag_bytes"])
+
+
 def record(programs: Programs, image: Path, to: Path) -> None:
     with programs.workplace() as place:
         images.unpack(image, place.folder)
@@ -216,4 +234,6 @@ def record(programs: Programs, image: Path, to: Path) -> None:
         write(talk, is_first_form)
         read(talk, start)
         manage(talk, start, programs.has("names"))
+        if programs.has_services():
+            serve(talk, start)
         write_json(to, {"data": image.stem, "exchanges": talk.exchanges})

@@ -106,6 +106,13 @@ class Programs:
         text = self.help("loglog", *command.split())
         return text is not None and flag in text
 
+    def has_services(self) -> bool:
+        """Whether it has level 4: holds, services, and gateways in the daemon."""
+        return self.has("read", "--service-entries")
+
+    def python_environment(self) -> dict[str, str]:
+        return {**self.environment, "PYTHONPATH": str(self.folder / "python")}
+
     @contextmanager
     def workplace(self) -> Iterator["Workplace"]:
         with tempfile.TemporaryDirectory() as folder:

@@ -5,6 +5,7 @@ it when the package grows.
 """
 
 import asyncio
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
@@ -102,6 +103,57 @@ async def asynchronous(log: loglog.aio.Log) -> None:
     assert await log.trim(0) == await log.start()
 
 
+class Sum:
+    def __init__(self) -> None:
+        self.total = 0
+
+    def apply(self, number: int) -> int:
+        self.total += number
+        return self.total
+
+    def snapshot(self) -> bytes:
+        return json.dumps(self.total).encode()
+
+    def restore(self, data: bytes) -> None:
+        self.total = json.loads(data)
+
+
+class Count(Sum):
+    def apply(self, entry: Any) -> int:
+        return super().apply(1)
+
+
+def state_machines(log: loglog.Log) -> None:
+    options: dict[str, Any] = {"trim": False, "snapshot_every": 1 << 20, "timeout": 600}
+    with log.replicated("sum", Sum, **options) as here, log.replicated("sum", Sum) as there:
+        assert (here.propose(40), there.propose(2)) == (40, 42)
+        here.wait_until(lambda it: it.total == 42, timeout=600)
+        assert here.read(lambda it: it.total) == here.read_local(lambda it: it.total) == 42
+        assert here.snapshot() > 0 and here.trouble is None
+    with raises(loglog.Error):
+        here.propose(1)
+    assert list(log.read()) == [] and list(log.read(service_entries=True)) != []
+
+    with log.replica(Count(), snapshot="count") as replica:
+        assert replica.decide(lambda it: b"first" if it.total == 0 else None) is not None
+        log.append(b"second")
+        assert replica.catch_up() == replica.at and replica.state.total == 2
+        replica.snapshot()
+    with log.replica(Count(), snapshot="count") as replica:
+        assert replica.state.total == 2
+
+
+async def asynchronous_state_machines() -> None:
+    async with loglog.aio.MemoryLog() as log:
+        async with log.replicated("sum", Sum) as service:
+            assert await service.propose(7) == 7
+            await service.wait_until(lambda it: it.total == 7, timeout=600)
+            assert await service.read(lambda it: it.total) == 7 and await service.snapshot() > 0
+        async with log.replica(Count()) as replica:
+            await replica.decide(lambda _: b"first")
+            assert await replica.catch_up() > 0 and replica.state.total == 1
+
+
 async def connected(address: str) -> None:
     async with loglog.aio.connect(address, tls=None, token_file=None, append_timeout=None) as log:
         await asynchronous(log)
@@ -144,6 +196,11 @@ def main() -> None:
         memory.break_connections()
         assert [entry.payload for entry in memory.read()] == [b"hello"]
     asyncio.run(in_memory())
+
+    if hasattr(loglog, "Replicated"):
+        with loglog.Node("services", SETTINGS) as node:
+            state_machines(node.log)
+        asyncio.run(asynchronous_state_machines())
 
 
 if __name__ == "__main__":

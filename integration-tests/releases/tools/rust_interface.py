@@ -38,6 +38,8 @@ Key = tuple[str, ...]
 
 # The crates with a promise. An item with several paths is named by the first crate that has it.
 PUBLIC = ["loglog", "loglog_client", "loglog_archive", "loglog_sim"]
+# Modules whose documentation in the release says that any version may change them.
+UNPROMISED = {"untyped"}
 # The version of rustdoc's JSON that this script reads: that of Rust 1.95.
 FORMAT = 57
 # Traits that rustdoc lists, and that stable Rust cannot name.
@@ -190,7 +192,7 @@ class Interface:
     def exports(self, crate: Crate, module: Json, prefix: str) -> Iterator[tuple[str, Key]]:
         for item in map(crate.item, module["inner"]["module"]["items"]):
             kind, inner = variant(item["inner"])
-            if item["visibility"] != "public" or kind == "impl":
+            if item["visibility"] != "public" or kind == "impl" or item["name"] in UNPROMISED:
                 continue
             id = inner["id"] if kind == "use" else item["id"]
             if kind == "use" and inner["is_glob"]:
@@ -514,6 +516,12 @@ class Checks:
             own = printer.type(block["for"])
             printer = printer.but(self_type=own)
             generics = printer.generics(block["generics"])
+            if block["is_synthetic"]:
+                # rustdoc leaves out the bounds that the type itself has.
+                _, type = variant(printer.crate.item(block["for"]["resolved_path"]["id"])["inner"])
+                declared = printer.generics(type["generics"])
+                bounded = [it for it in declared.declared if re.match(r"\w+: ", it)]
+                generics.predicates += bounded + declared.predicates
             trait = block["trait"] and self.implemented(printer, block)
         except Unnamed:
             # A conversion from an internal type, or an internal trait: no user can ask for it.

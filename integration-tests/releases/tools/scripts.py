@@ -286,6 +286,60 @@ def kafka() -> Iterator[Step]:
     yield stop("kafka")
 
 
+def daemon() -> Iterator[Step]:
+    """A daemon with both gateways and an archiver: their commands and routes."""
+    admin, web, text = ["{admin1}"], ["{gateway}"], {"content-type": "text/plain"}
+    parts = {"kafka.listen": "{kafka}", "streams.listen": "{gateway}", "archive.url": "./archive"}
+    yield node(1, parts)
+    yield http(["{admin1}", "{kafka}", "{gateway}"], "GET /health/ready", form=None)
+    yield loglog("status --check")
+    for name, asked in kafka_client.traffic().items():
+        yield {"name": name, "do": "kafka", "at": ["{kafka}"], "request": asked.hex()}
+    yield loglog("topics list --json", wait_for={"json []": "object"})
+    yield loglog("groups list --json", wait_for={"json []": "object"})
+    yield http(web, "PUT /v1/stream/a", 201, headers=JSON, body="[1, 2]", form=None, repeat=False)
+    yield http(web, "GET /v1/stream/a?last=1", form="text")
+    stale, present = ({**JSON, "if-match": it} for it in ('"stale"', "*"))
+    yield http(web, "POST /v1/stream/a", 412, headers=stale, body="3", form=None)
+    yield http(web, "POST /v1/stream/a", 204, headers=present, body="3", form=None, repeat=False)
+    yield http(web, "PUT /v1/stream/a", 412, headers={**JSON, "if-none-match": "*"}, form=None)
+    yield http(web, "PUT /v1/stream/b", 201, headers=text, form=None, repeat=False)
+    for path in ("streams", "streams?limit=1", "v1/topic/kept/0?offset=-1"):
+        yield http(web, f"GET /{path}")
+    yield loglog("append -m plain", repeat=False)
+    for path in (
+        "retention", "entries/page", "kafka/topics", "kafka/topic?name=kept",
+        "kafka/records?topic=kept", "kafka/groups", "kafka/group?name=group", "streams/streams",
+        "streams/stream?name=a", "streams/messages?name=a",
+    ):
+        yield http(admin, f"GET /api/{path}")
+    yield http(admin, "GET /api/parts")
+    yield http(admin, "GET /metrics", form="metrics")
+    for words in (
+        "status", "names list", "topics describe kept", "groups describe group", "streams list",
+    ):
+        yield loglog(f"{words} --json")
+    yield loglog("read --service-entries --json -n 1")
+    yield loglog("topics describe missing", 6)
+    yield loglog("names release kafka/checkpoint", 1)
+    for words in (
+        "topics create made retention.ms=86400000 --partitions 2",
+        "topics set made retention.ms=3600000 --yes",
+        "topics delete made --yes",
+        "groups reset group --to end --yes",
+        "groups delete group --yes",
+        "streams delete b --yes",
+    ):
+        yield loglog(f"{words} --json", repeat=False)
+    yield run("loglog-kafka clean --gateway {kafka} --json")
+    for lines in ("a\n", "a\nb\n"):
+        yield loglog("append --writer rows -q", stdin=lines, form="text")
+    yield loglog("tail -n 3", form="text")
+    yield stop("node 1")
+    yield run("loglog restore ./archive restored --from hold --json", repeat=False)
+    yield run("loglog setup 127.0.0.1 --kafka --streams", repeat=False)
+
+
 def bench() -> Iterator[Step]:
     """The shortest run of each benchmark, for the fields of its report."""
     brief = "--duration '100 ms'"
@@ -310,4 +364,6 @@ def all_for(programs: Programs) -> dict[str, list[Step]]:
         found["gateway"] = gateway(programs)
     if programs.help("loglog-kafka"):
         found["kafka"] = kafka()
+    if programs.has_services():
+        found["daemon"] = daemon()
     return {name: list(steps) for name, steps in found.items()}

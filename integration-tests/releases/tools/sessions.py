@@ -37,7 +37,9 @@ def shape(value: object, path: str = "") -> Iterator[tuple[str, str]]:
     yield f"json {path or '.'}", TYPES[type(value)]
     if isinstance(value, dict):
         for key, inner in value.items():
-            yield from shape(inner, f"{path}.{key}")
+            # The cursor of an archive in a folder has that folder's path, a new one each run.
+            if not key.startswith("archive/"):
+                yield from shape(inner, f"{path}.{key}")
     elif isinstance(value, list):
         for inner in value:
             yield from shape(inner, f"{path}[]")

@@ -145,15 +145,28 @@ fn a_gateway_has_its_streams_from_the_log_or_from_its_folder() {
         let stored = Stored::unpack(release, "gateway");
         assert_streams(&stored, &stored.start(), "new");
 
-        // Only the folder has the streams once their commands are trimmed.
         let stored = Stored::unpack(release, "gateway");
         let running = stored.start();
+        if release.has("data/gateway-blocks.hex") {
+            return assert_streams(&stored, &running, "gateway");
+        }
+        // Before the switch, only the folder has the streams once their commands are trimmed.
         for words in ["append -m foreign", "trim --before end"] {
             stored.loglog(&format!("--endpoints {} {words}", running.endpoints()));
         }
         let log = block_on(Client::connect(running.endpoints())).unwrap();
         assert_eq!(entries(&log).len(), 1);
         assert_streams(&stored, &running, "gateway");
+    });
+}
+
+#[test]
+fn a_gateway_has_the_streams_that_a_cleaner_has_copied() {
+    check_each(&Release::with("data/gateway-blocks.hex"), |release| {
+        for folder in ["new", "gateway"] {
+            let stored = Stored::unpack(release, "gateway-blocks");
+            assert_streams(&stored, &stored.start(), folder);
+        }
     });
 }
 

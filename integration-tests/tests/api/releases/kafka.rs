@@ -46,7 +46,9 @@ fn assert_opens(folder: &str, is_trimmed: bool) {
         let (status, _) = within("the end", DEADLINE, || gateway.process.0.try_wait().unwrap());
         let said = gateway.output();
         assert!(status.code() == Some(1) && said.contains("version 99, which a later"), "{said}");
-        assert_eq!(said.contains("loading a checkpoint"), is_trimmed && folder == "new", "{said}");
+        // From version 2 on, a new gateway begins at the newest checkpoint also in a whole log.
+        let loads = folder == "new" && (is_trimmed || release.has("data/kafka-blocks.hex"));
+        assert_eq!(said.contains("loading a checkpoint"), loads, "{said}");
     });
 }
 
@@ -63,4 +65,17 @@ fn a_new_gateway_loads_the_checkpoint() {
 #[test]
 fn a_gateway_continues_its_store() {
     assert_opens("kafka", true);
+}
+
+#[test]
+fn a_gateway_has_the_records_that_a_cleaner_has_copied() {
+    check_each(&Release::with("data/kafka-blocks.hex"), |release| {
+        for folder in ["new", "kafka"] {
+            let stored = Stored::unpack(release, "kafka-blocks");
+            let running = stored.start();
+            let gateway =
+                Kafka::start(program("loglog-kafka"), running.endpoints(), &stored.path(folder));
+            assert_answers(&stored, &gateway);
+        }
+    });
 }

@@ -171,11 +171,14 @@ fn a_gateway_writes_the_same_commands() {
         let written = entries(&log.with_service_entries());
         let commands = written.iter().filter(|entry| Named::of(entry).is_none());
         let now: Vec<_> = commands.filter_map(|entry| timeless(&entry.payload)).collect();
-        let then = elements(&expected["entries"]).iter();
-        let then = then.filter_map(|entry| timeless(&from_hex(text(&entry["payload_hex"]))));
-        assert_eq!(now.len(), writes.len());
-        for ((then, now), asked) in then.zip(now).zip(writes) {
-            assert_same(&format!("the command for {asked}"), &then, &now, VERSION_OF_COMMANDS);
+        let then = elements(expected.get("commands").unwrap_or(&expected["entries"])).iter();
+        let then = then.map(|entry| from_hex(text(&entry["payload_hex"])));
+        let then: Vec<_> =
+            then.filter(|it| it.starts_with(b"LLs")).filter_map(|it| timeless(&it)).collect();
+        // The record also has the commands of its questions.
+        assert!(now.len() == writes.len() && then.len() >= writes.len());
+        for (number, (then, now)) in then.iter().zip(&now).enumerate() {
+            assert_same(&format!("command {number}"), then, now, VERSION_OF_COMMANDS);
         }
     });
 }

@@ -13,6 +13,7 @@ mod layout;
 mod legacy;
 mod levels;
 mod message_pack;
+mod services;
 mod sessions;
 mod stored;
 mod usage;
