@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { json } from "node:stream/consumers";
 import kafkajs from "kafkajs";
 
-const { CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = kafkajs;
+const { CompressionCodecs, CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = kafkajs;
 const { bootstrap, authority, sasl, epoch, step, values } = await json(process.stdin);
 const kafka = new Kafka({
   brokers: bootstrap.split(","),
@@ -28,6 +28,18 @@ const messages = (records) =>
     value,
     timestamp: epoch + 10 * n,
   }));
+
+// kafkajs itself has only gzip.
+async function addDecoders() {
+  const decoders = {
+    [CompressionTypes.Snappy]: (await import("snappyjs")).default.uncompress,
+    [CompressionTypes.LZ4]: (await import("lz4js")).default.decompress,
+    [CompressionTypes.ZSTD]: (await import("fzstd")).decompress,
+  };
+  for (const [type, decode] of Object.entries(decoders)) {
+    CompressionCodecs[type] = () => ({ decompress: async (bytes) => Buffer.from(decode(bytes)) });
+  }
+}
 
 const steps = {
   async write(topic, records, codec) {
@@ -54,6 +66,30 @@ const steps = {
     });
     await consumer.commitOffsets([...next.values()]);
     return found;
+  },
+
+  // The offsets that it reads from each start, up to the record at `last`.
+  async seek(topic, starts, last) {
+    await addDecoders();
+    // Each seek waits for the Fetch that is open.
+    const consumer = await connected(kafka.consumer({ groupId: topic, maxWaitTimeInMs: 20 }));
+    await consumer.subscribe({ topic });
+    const reads = [];
+    await new Promise((resolve, reject) => {
+      const seekNext = () => {
+        if (reads.length === starts.length) return resolve();
+        consumer.seek({ topic, partition: 0, offset: String(starts[reads.length]) });
+        reads.push([]);
+      };
+      const eachMessage = async ({ message: { offset } }) => {
+        reads.at(-1).push(Number(offset));
+        if (Number(offset) === last) seekNext();
+      };
+      consumer.on(consumer.events.CRASH, (event) => reject(event.payload.error));
+      consumer.run({ autoCommit: false, eachMessage }).catch(reject);
+      seekNext();
+    });
+    return reads;
   },
 
   async search(topic, time) {

@@ -39,6 +39,7 @@ public final class Steps {
                 values.get(1).asText(),
                 values.get(2).asInt(),
                 values.path(3).asText("read_committed"));
+            case "seek" -> result = steps.seek(values.get(1), values.get(2).asLong());
             case "search" -> result = steps.search(values.get(1).asLong());
             case "transact" -> steps.transact(values.get(1));
             default -> throw new IllegalArgumentException("no step is called " + order.get("step"));
@@ -96,6 +97,25 @@ public final class Steps {
             consumer.commitSync();
         }
         return found;
+    }
+
+    /** The offsets that it reads from each start, up to the record at {@code last}. */
+    private List<List<Long>> seek(JsonNode starts, long last) {
+        var first = new TopicPartition(topic, 0);
+        var reads = new ArrayList<List<Long>>();
+        // Each seek waits for the Fetch that is open.
+        try (var consumer = consumer(bootstrap, Map.of("fetch.max.wait.ms", "20"))) {
+            consumer.assign(List.of(first));
+            for (var start : starts) {
+                var offsets = new ArrayList<Long>();
+                consumer.seek(first, start.asLong());
+                while (!offsets.contains(last)) {
+                    consumer.poll(Duration.ofSeconds(1)).forEach(it -> offsets.add(it.offset()));
+                }
+                reads.add(offsets);
+            }
+        }
+        return reads;
     }
 
     private Long search(long time) {
