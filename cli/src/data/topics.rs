@@ -1,6 +1,7 @@
 //! `loglog topics`: lists, describes, creates, changes and deletes Kafka's topics.
 
-use loglog::units::about_bytes;
+use loglog::units::{about_bytes, parse_bytes};
+use loglog_actors::settings::units::parse_age;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::output::after_change;
@@ -50,13 +51,33 @@ struct Wanted {
     /// The topic
     name: String,
 
-    /// Under Kafka's names, such as retention.ms=86400000. With no value, a setting gets its default
-    #[arg(value_name = "SETTING=VALUE")]
+    /// Under Kafka's names, such as retention.ms=30d or retention.bytes=5GiB. With no value, a setting gets its default
+    #[arg(value_name = "SETTING=VALUE", value_parser = without_unit)]
     settings: Vec<String>,
 
     /// The number of its partitions
     #[arg(long, value_name = "NUMBER")]
     partitions: Option<u32>,
+}
+
+/// Turns a setting such as `retention.ms=30d` or `retention.bytes=5 GiB` into the plain number that
+/// Kafka has. It leaves all others as they are, for the gateway to judge.
+///
+/// # Errors
+/// A duration or size is malformed.
+pub fn without_unit(setting: &str) -> Result<String, String> {
+    let Some((name, value)) = setting.split_once('=') else { return Ok(setting.to_owned()) };
+    let (name, value) = (name.trim(), value.trim());
+    let is_plain = value.trim_start_matches(['-', '+']).bytes().all(|it| it.is_ascii_digit());
+    let number = match name.rsplit('.').next() {
+        Some("ms") if !is_plain => parse_age(value).and_then(|age| {
+            let is_whole = age.as_micros().is_multiple_of(1000);
+            is_whole.then_some(age.as_millis()).ok_or_else(|| "write whole milliseconds".to_owned())
+        }),
+        Some("bytes") if !is_plain => parse_bytes(value).map(u128::from),
+        _ => return Ok(setting.to_owned()),
+    };
+    number.map(|it| format!("{name}={it}")).map_err(|why| format!("{name} is {value:?}: {why}"))
 }
 
 impl Wanted {
@@ -131,4 +152,37 @@ fn describe(topic: &Value) -> String {
         ("settings", set.unwrap_or_else(|| "all defaults".to_owned())),
     ]);
     format!("{about}\n{}", fields(&topic["ranges"], &["partition", "start", "end"]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_unit;
+
+    #[test]
+    fn durations_and_sizes_become_plain_numbers() {
+        for (given, sent) in [
+            ("retention.ms=30d", "retention.ms=2592000000"),
+            ("min.compaction.lag.ms = 1h 30min", "min.compaction.lag.ms=5400000"),
+            ("retention.bytes=1.5 GiB", "retention.bytes=1610612736"),
+            ("max.message.bytes=2MB", "max.message.bytes=2000000"),
+        ] {
+            assert_eq!(without_unit(given).as_deref(), Ok(sent));
+        }
+        for same in ["retention.ms=-1", "retention.ms=5", "retention.ms=", "cleanup.policy=1d", "x"]
+        {
+            assert_eq!(without_unit(same).as_deref(), Ok(same));
+        }
+    }
+
+    #[test]
+    fn a_doubtful_unit_is_refused_with_its_cure() {
+        for (given, cure) in [
+            ("retention.ms=6m", "6 months"),
+            ("retention.ms=1us", "whole milliseconds"),
+            ("retention.ms=5GiB", "expected a duration"),
+            ("retention.bytes=5gib", "did you mean 'GiB'"),
+        ] {
+            assert!(without_unit(given).unwrap_err().contains(cure), "{given}");
+        }
+    }
 }

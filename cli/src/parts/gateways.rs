@@ -50,7 +50,7 @@ pub(super) fn of(
             id: node.node.id.get().try_into().map_err(too_high)?,
             data: node.data.dir.join("kafka"),
             partitions: config.kafka.partitions.cast_signed(),
-            topic_default: config.kafka.topic_defaults.clone(),
+            topic_default: topic_defaults(&config.kafka.topic_defaults)?,
             no_auto_create: !config.kafka.auto_create,
             group_delay: config.kafka.group_delay,
             serve_tls: node.tls.dir.clone(),
@@ -89,6 +89,11 @@ pub(super) fn of(
         parts.push(Arc::new(Streams(way(), options)));
     }
     Ok(parts)
+}
+
+fn topic_defaults(settings: &[String]) -> Result<Vec<String>, String> {
+    let plain = settings.iter().map(|it| crate::data::topics::without_unit(it));
+    plain.collect::<Result<_, _>>().map_err(|why| format!("kafka.topic_defaults: {why}"))
 }
 
 fn listener(wanted: &KafkaListener) -> Result<loglog_kafka::Listener, String> {

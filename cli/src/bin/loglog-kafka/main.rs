@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use loglog::logging::{LevelSpec, LogFormat, Logging};
+use loglog_cli::data::topics::without_unit;
 use loglog_cli_common::gateway::{self, LogArgs};
 use loglog_cli_common::{signals, tell};
 use loglog_kafka::{Options, Server};
@@ -50,9 +51,12 @@ fn main() -> ExitCode {
     gateway::run("loglog-kafka", run(cli))
 }
 
-async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
+async fn run(mut cli: Cli) -> Result<(), Box<dyn Error>> {
     if let Some(command) = cli.command {
         return command.run().await;
+    }
+    for setting in &mut cli.options.topic_default {
+        *setting = without_unit(setting).map_err(|why| format!("--topic-default: {why}"))?;
     }
     let logging = Logging::start(LogFormat::Auto, &cli.log);
     let log =
