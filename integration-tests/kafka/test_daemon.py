@@ -140,18 +140,19 @@ class QuickCommands(Case):
         self.assertIn(offset, range(before, self.end()))
         self.assert_audited(what, offset)
 
-    def test_lag_counts_a_partition_without_a_commit(self):
+    def test_lag_counts_a_partition_from_its_first_commit_on(self):
         self.user.create("jobs", 2)
         records = [[0, "k", "done"], *[[1, "k", "waits"]] * 7]
         clients.Confluent(self.cluster.bootstrap).write("jobs", records)
         self.user.commit("workers", "jobs", 1)
         with self.user.consumer("workers") as member:
             member.subscribe(["jobs"])
-            self.assertEqual(member.poll(SECONDS).partition(), 1)
-            self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 7})
-        self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 7})
+            self.assertEqual((first := member.poll(SECONDS)).partition(), 1)
+            self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 0})
+            member.commit(first, asynchronous=False)
+        self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 6})
         lag = metrics(self.cluster)['loglog_kafka_group_lag{group="workers",topic="jobs"}']
-        self.assertEqual(lag, 7)
+        self.assertEqual(lag, 6)
 
     def test_tables_quote_names_that_look_alike(self):
         self.user.write("bills", "a")

@@ -101,7 +101,7 @@ class Upgrade(Case):
         self.assert_does_not_start(first, "has version 2, which a later release has written")
         second.stop(signal.SIGTERM)
         use(second, RELEASE)
-        self.assert_does_not_start(second, "store in --data cannot be used: it has version 2")
+        self.assert_does_not_start(second, "store in --data cannot be used: it has version ")
         for gateway in first, second:
             use(gateway, PROGRAMS)
             self.assert_serves_all(gateway.start().ready())

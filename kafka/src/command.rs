@@ -17,10 +17,9 @@ use crate::state::assignors::{Assignor, Share};
 use crate::state::topics::PartitionId;
 use crate::timing::Timing;
 
-/// Long enough that no foreign entry begins with it by chance.
-const MAGIC: &[u8] = b"\xffLLkafka";
-/// Gateways write version 1 until the log has a `Switch`.
-pub(crate) const VERSION_NEWEST: u8 = 2;
+const MAGIC: &[u8] = loglog_client::checkpoint::KAFKA_MAGIC;
+/// Apply follows version 1 until the log has a `Switch`, and version 2 until a `SwitchTo3`.
+pub(crate) const VERSION_NEWEST: u8 = 3;
 
 /// Something for each of several partitions, under the names of their topics.
 pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
@@ -165,6 +164,9 @@ pub(crate) enum Command {
         group: String,
         timing: Timing,
     },
+
+    /// Apply follows version 3 from here on. It is void before a `Switch`.
+    SwitchTo3,
 }
 
 /// A whole pass of compaction, all of whose rewrites were applied.
@@ -333,6 +335,7 @@ impl Command {
             | Self::Join { waits: true, .. }
             | Self::Beat { .. }
             | Self::SetTiming { .. } => 2,
+            Self::SwitchTo3 => 3,
             _ => 1,
         }
     }
@@ -354,7 +357,8 @@ impl Command {
     ) -> Bytes {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(MAGIC);
-        bytes.push(version.max(self.first_version()));
+        // Version 3 changes no command, and the trimmers in programs of 0.2.0 know no later byte.
+        bytes.push(version.min(2).max(self.first_version()));
         rmp_serde::encode::write(&mut bytes, &(request, tenure, self)).expect("a vector takes all");
         bytes.reserve_exact(data.iter().map(Bytes::len).sum());
         data.iter().for_each(|part| bytes.extend_from_slice(part));

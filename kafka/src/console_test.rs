@@ -15,7 +15,7 @@ use crate::testing::wire::{Connection, text};
 use crate::{Listener, Options, console};
 
 /// The JSON of the answer, or its status.
-fn ask_as(served: &Served, rights: Rights, request: &str) -> Value {
+pub(crate) fn ask_as(served: &Served, rights: Rights, request: &str) -> Value {
     let (method, target) = request.split_once(' ').unwrap();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let caller = Caller {

@@ -191,3 +191,18 @@ async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints()
     let last = entries.map(Result::unwrap).collect::<Vec<_>>().await.pop().unwrap();
     assert!(last.payload.starts_with(b"\xffLLkafka\x02"), "an older gateway would read on");
 }
+
+#[tokio::test]
+async fn version_3_waits_until_no_older_gateway_lives_and_only_then_reaches_the_store() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let versions_after = async |id, known| {
+        rig.try_submit(alive(id, None), &[Bytes::from_static(known)]).await.unwrap();
+        switch_if_due(&rig.gateway).await.unwrap();
+        let stored = rig.gateway.snapshot().await.unwrap().view.version().unwrap();
+        (rig.gateway.replica().state.version(), stored)
+    };
+    assert_eq!(versions_after(2, b"\x02").await, (2, Some(2)));
+    assert_eq!(versions_after(1, b"\x03").await, (2, Some(2)));
+    assert_eq!(versions_after(2, b"\x03").await, (3, Some(3)));
+}

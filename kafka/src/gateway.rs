@@ -49,6 +49,8 @@ const SYNC_INTERVAL_WITH_BLOCKS: Duration = Duration::from_secs(30);
 const UNSAVED_BYTES: usize = 2 << 20;
 /// With so many, apply waits for the store.
 const UNSAVED_BYTES_MAX: usize = 16 << 20;
+/// So many changed rows of the state are saved at once, since a save encodes them under the lock.
+const UNSAVED_ROWS: usize = 50_000;
 
 pub(crate) struct Gateway {
     pub(crate) log: Client,
@@ -386,7 +388,8 @@ impl Gateway {
         let mut replica = self.replica();
         let applied = replica.apply(entry, content, |it| self.watchers.of(it).notify_waiters())?;
         self.progress.advance(entry.end);
-        if replica.unsaved_bytes() >= UNSAVED_BYTES {
+        if replica.unsaved_bytes() >= UNSAVED_BYTES || replica.state.unsaved_rows() >= UNSAVED_ROWS
+        {
             self.save_is_due.notify_one();
         }
         let Some((request, outcome)) = applied else { return Ok(None) };

@@ -28,6 +28,7 @@ mod forgetting;
 mod gateway;
 mod health;
 mod http;
+mod lag;
 mod legacy;
 mod limits;
 mod listeners;
@@ -47,15 +48,19 @@ mod rollouts;
 mod rounds;
 mod rows;
 mod sasl;
+mod series;
 mod server;
 mod service;
 mod session;
 mod settings;
+mod slices;
 mod stalls;
 mod state;
 mod store;
+mod survey;
 mod timers;
 mod timing;
+mod traffic;
 mod upgrade;
 mod web;
 
@@ -86,6 +91,8 @@ mod groups_test;
 #[cfg(test)]
 mod inspection_test;
 #[cfg(test)]
+mod lag_test;
+#[cfg(test)]
 mod outages_test;
 #[cfg(test)]
 mod permissions_test;
@@ -103,6 +110,8 @@ mod requests_test;
 mod retention_test;
 #[cfg(test)]
 mod rounds_test;
+#[cfg(test)]
+mod scale_test;
 #[cfg(test)]
 mod store_test;
 #[cfg(test)]

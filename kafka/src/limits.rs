@@ -23,6 +23,9 @@ pub(crate) const TRANSACTIONAL_BYTES_MAX: usize = 320 << 20;
 pub(crate) const SEQUENCES_MAX: usize = 1_000_000;
 /// As many batches as a producer may have in flight.
 pub(crate) const BATCHES_REMEMBERED: usize = 5;
+/// The runs of markers and aborted batches that a partition remembers, in some 600 bytes. Older
+/// ones count as records in a group's lag, which is large by then.
+pub(crate) const BLANK_RUNS_MAX: usize = 32;
 /// A topic's name, as in Kafka.
 pub(crate) const TOPIC_NAME_BYTES_MAX: usize = 249;
 /// The name of a group, a member or a transactional producer. Many rows repeat it.
@@ -52,3 +55,7 @@ pub(crate) const PATTERN_BYTES_MAX: usize = 4096;
 pub(crate) const PATTERN_GROUPS_MAX: usize = 100;
 /// Of a partition in Metadata, whose size grows with them.
 pub(crate) const REPLICAS_MAX: u8 = 16;
+/// The topics that have metrics of their own, six series each.
+pub(crate) const TOPIC_SERIES_MAX: usize = 1000;
+/// The pairs of a group and a topic whose lag is a metric. Each group can have one.
+pub(crate) const LAG_SERIES_MAX: usize = GROUPS_MAX;

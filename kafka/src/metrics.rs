@@ -1,20 +1,22 @@
 //! What a gateway counts, as Prometheus reads it.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use loglog_client::Offset;
 use loglog_gateway::Port;
 use loglog_ingress::permissions::Permissions;
+use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
+use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
 use crate::gateway::Gateway;
-use crate::reports;
-
-type Gauges<const N: usize> = Family<[(&'static str, String); N], Gauge<u64, AtomicU64>>;
+use crate::series;
+use crate::survey::Survey;
+use crate::traffic::Traffic;
 
 pub(crate) struct Metrics {
     pub(crate) requests: Family<[(&'static str, &'static str); 1], Counter>,
@@ -22,6 +24,9 @@ pub(crate) struct Metrics {
     pub(crate) produce_seconds: Histogram,
     pub(crate) produced_bytes: Counter,
     pub(crate) fetched_bytes: Counter,
+    pub(crate) traffic: Traffic,
+    /// The last one that has ended.
+    pub(crate) survey: Mutex<Arc<Survey>>,
 }
 
 impl Metrics {
@@ -32,6 +37,8 @@ impl Metrics {
             produce_seconds: Histogram::new(exponential_buckets(0.000_25, 2.0, 16)),
             produced_bytes: Counter::default(),
             fetched_bytes: Counter::default(),
+            traffic: Traffic::default(),
+            survey: Mutex::default(),
         }
     }
 
@@ -59,18 +66,23 @@ impl Metrics {
             "Bytes of batches sent to consumers",
             self.fetched_bytes.clone(),
         );
+        let mut text = String::new();
         if let Some(gateway) = gateway {
-            add_state(&mut all, gateway, seen);
+            add_state(&mut all, gateway);
+            let last = self.last_survey();
+            let fresh = (last.slices <= 1).then(|| Survey::at_once(gateway)).flatten();
+            text = series::text(fresh.as_ref().unwrap_or(&last), &self.traffic, seen);
         }
-        loglog_gateway::metrics::text(
-            all,
-            port,
-            gateway.map_or(Offset::ZERO, |it| it.progress.applied()),
-        )
+        let applied = gateway.map_or(Offset::ZERO, |it| it.progress.applied());
+        text + &loglog_gateway::metrics::text(all, port, applied)
+    }
+
+    pub(crate) fn last_survey(&self) -> Arc<Survey> {
+        Arc::clone(&self.survey.lock())
     }
 }
 
-fn add_state(all: &mut Registry, gateway: &Gateway, seen: &Permissions) {
+fn add_state(all: &mut Registry, gateway: &Gateway) {
     let replica = gateway.replica();
     let state = &replica.state;
     let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
@@ -78,7 +90,7 @@ fn add_state(all: &mut Registry, gateway: &Gateway, seen: &Permissions) {
     gauge("partitions", "Partitions of all topics", state.topics.partitions().len() as u64);
     gauge("groups", "Consumer groups", state.groups.all().len() as u64);
     gauge("producers", "Idempotent and transactional producers", state.producers.count() as u64);
-    gauge("open_transactions", "Open transactions", state.transactions.all_open().count() as u64);
+    gauge("open_transactions", "Open transactions", state.transactions.all_open().len() as u64);
     let help = "Before the switch to version 2: size of the compacted and endless topics";
     gauge("kept_bytes", help, gateway.kept_bytes.load(Relaxed));
     let mark = replica.checkpoints().keys().next_back().copied().unwrap_or_default();
@@ -87,22 +99,4 @@ fn add_state(all: &mut Registry, gateway: &Gateway, seen: &Permissions) {
     let help = "1 if no checkpoint is written or no space is freed. /health/ready says why";
     gauge("checkpoint_trouble", help, (!gateway.troubles().is_empty()).into());
     loglog_gateway::metrics::add_cleaner(all, &gateway.cleaner);
-    let (members, lags) = (Gauges::<1>::default(), Gauges::<2>::default());
-    let losses = Gauges::<2>::default();
-    for group in reports::groups(&replica, seen) {
-        members.get_or_create(&[("group", group.name.clone())]).set(group.members as u64);
-        for (topic, lag) in group.lag {
-            lags.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lag);
-        }
-        for (topic, lost) in group.lost {
-            losses.get_or_create(&[("group", group.name.clone()), ("topic", topic)]).set(lost);
-        }
-    }
-    all.register(
-        "group_lost",
-        "Offsets of a topic that were deleted before a group had committed them",
-        losses,
-    );
-    all.register("group_members", "Members of each group", members);
-    all.register("group_lag", "Offsets of a topic after those that a group has committed", lags);
 }

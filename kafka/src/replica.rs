@@ -3,6 +3,7 @@
 //! The log makes commands durable, so no answer waits for the store.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use loglog_client::{Entry, Offset, TermTag};
 use loglog_gateway::blocks::{Rewrites, Sequences};
@@ -145,8 +146,18 @@ impl Replica {
     }
 
     pub(crate) fn bounds(&self, id: PartitionId, partition: &Partition) -> Bounds {
-        let start = partition.start.max(self.floors.get(&id).copied().unwrap_or_default());
+        let start = self.start_of(id, partition);
         Bounds { start, stable_end: partition.stable_end().max(start), end: partition.end }
+    }
+
+    fn start_of(&self, id: PartitionId, partition: &Partition) -> i64 {
+        partition.start.max(self.floors.get(&id).copied().unwrap_or_default())
+    }
+
+    /// The bounds without the stable end, whose cost grows with the open transactions.
+    pub(crate) fn offsets_of(&self, id: PartitionId) -> Option<Range<i64>> {
+        let partition = self.state.topics.partitions().get(&id)?;
+        Some(self.start_of(id, partition)..partition.end)
     }
 
     pub(crate) fn bounds_of(&self, id: PartitionId) -> Option<Bounds> {

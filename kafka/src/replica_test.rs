@@ -20,7 +20,7 @@ use crate::state::{Data, Effects, State};
 use crate::testing::Rig;
 use crate::testing::commands::*;
 
-const KINDS: usize = 26;
+const KINDS: usize = 27;
 
 /// Makes commands that mostly fit the state.
 struct Dice {
@@ -83,7 +83,7 @@ impl Dice {
             14..16 => end(producer, flag, before),
             16 => Command::TimeOut {
                 producer: producer.id,
-                began_at: self.offset(state.transactions.all_open().next().map(|it| it.2)),
+                began_at: self.offset(state.transactions.all_open().next().map(|it| it.1)),
             },
             17..19 => join(self.of(&["a", "b", "c/1", "c/2"])),
             19 => join_with(member, false, offer(member, &["range", words])),
@@ -110,6 +110,7 @@ impl Dice {
                 beat_with(Beat { owned: flag.then(Default::default), ..heartbeat(id, epoch) })
             }
             37 => Command::SetTiming { group: "g".into(), timing: Default::default() },
+            31 if flag => Command::SwitchTo3,
             31 => Command::Mark,
             32 => Command::Piece {
                 mark: earlier,
@@ -209,5 +210,5 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             .unwrap();
         assert_eq!(digest(&first.gateway).await.unwrap(), digest(&new.gateway).await.unwrap());
     }
-    assert_eq!(whole.state.version(), 2);
+    assert_eq!(whole.state.version(), 3);
 }

@@ -13,8 +13,8 @@ use crate::state::VERSION_TAG;
 use crate::state::table::Change;
 use crate::state::topics::PartitionId;
 
-/// A store has the version of its state. So an earlier release opens it until the log's `Switch`,
-/// and refuses it afterwards.
+/// A store has the version of its state. So an earlier release opens it until the log has switched
+/// to a version that this release does not know.
 const VERSION_FIRST: u64 = 1;
 const VERSION_NEWEST: u64 = crate::command::VERSION_NEWEST as u64;
 /// Later versions must keep this table as it is.
@@ -113,7 +113,8 @@ impl Store {
                 None => state.remove(key)?,
             }
             if key.first() == Some(&VERSION_TAG) {
-                VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_NEWEST)?;
+                let version = value.as_deref().and_then(|it| rmp_serde::from_slice(it).ok());
+                VERSION_ROW.write(&transaction)?.insert(&(), &version.unwrap_or(VERSION_NEWEST))?;
             }
         }
         for (id, changes) in &changes.partitions {
@@ -164,6 +165,11 @@ fn of_partition<V>(
 }
 
 impl View {
+    #[cfg(test)]
+    pub(crate) fn version(&self) -> StoreResult<Option<u64>> {
+        VERSION_ROW.read(&self.transaction)?.get(&())
+    }
+
     pub(crate) fn each_state_row(
         &self,
         mut visit: impl FnMut(&[u8], &[u8]) -> StoreResult<()>,

@@ -1,5 +1,5 @@
 //! Turns the passing of time into commands, for silent gateways and members, for rounds that
-//! members do not finish, and for transactions that stay open.
+//! members do not finish, and for transactions that stay open. It also polls for an upgrade.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,9 +17,17 @@ use crate::state::State;
 use crate::state::consumers::Consumers;
 use crate::state::group::{Group, Phase};
 use crate::timing::Timing;
+use crate::upgrade;
 
 /// A timer can be this late. Each look passes all groups and open transactions.
 pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+/// With very many members, looks get rarer up to this, so that they take a tenth of the time.
+const LOOK_INTERVAL_MAX: Duration = Duration::from_millis(500);
+/// The commands that are appended together. Others' commands wait until all of them are applied,
+/// and each eviction shares out its group's partitions anew.
+const COMMANDS_AT_ONCE: usize = 8;
+/// The transactions that one look times out. The next look finds the rest.
+const TIMEOUTS_MAX: usize = 5000;
 /// If this gateway or the log has stood still for so long, others could not be heard meanwhile.
 const STALL: Duration = Duration::from_secs(2);
 
@@ -30,8 +38,13 @@ enum Key {
     Session(u64),
     Round(u64),
     Arrival(u64),
-    /// With its producer, since several can begin in one entry.
-    Transaction(i64, u64),
+}
+
+/// The timer of an open transaction.
+struct Deadline {
+    producer: i64,
+    began_at: u64,
+    at: Instant,
 }
 
 #[derive(Clone, Copy)]
@@ -54,6 +67,8 @@ impl Running {
 #[derive(Default)]
 pub(crate) struct Timers {
     began: Mutex<HashMap<Key, Running>>,
+    /// In the order of the state's open transactions, so that a look needs no search for them.
+    deadlines: Mutex<Vec<Deadline>>,
     /// How long the first round of an empty group waits for one more member.
     pub(crate) group_delay: Duration,
 }
@@ -73,7 +88,7 @@ pub(crate) fn duration(ms: i32) -> Duration {
 
 impl Timers {
     pub(crate) fn new(group_delay: Duration) -> Self {
-        Self { began: Mutex::default(), group_delay }
+        Self { group_delay, ..Self::default() }
     }
 
     pub(crate) fn note_heartbeat(&self, joined_at: u64) {
@@ -95,19 +110,14 @@ impl Timers {
     pub(crate) fn due(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
         let mut timers = self.began.lock();
         let before = std::mem::take(&mut *timers);
-        let mut look = Look { id, now, before, running: HashMap::new(), due: Vec::new() };
+        let running = HashMap::with_capacity(before.len());
+        let mut look = Look { id, now, before, running, due: Vec::new() };
         for (&other, broker) in state.brokers.all() {
             if other != id && look.has_passed(Key::Alive(broker.alive_at), GONE_AFTER) {
                 look.due.push(Command::Gone { id: other, alive_at: Some(broker.alive_at) });
             }
         }
-        for (producer, holder, began_at) in state.transactions.all_open() {
-            if look.has_passed(Key::Transaction(producer, began_at), duration(holder.timeout_ms))
-                && state.brokers.coordinates(id, &holder.name)
-            {
-                look.due.push(Command::TimeOut { producer, began_at });
-            }
-        }
+        look.due.extend(self.timeouts(state, id, now));
         for (name, group) in state.groups.all() {
             if group.phase() != Phase::Empty && state.brokers.coordinates(id, name) {
                 match group.consumers() {
@@ -122,9 +132,29 @@ impl Timers {
         look.due
     }
 
+    fn timeouts(&self, state: &State, id: i32, now: Instant) -> Vec<Command> {
+        let (mut deadlines, transactions) = (self.deadlines.lock(), &state.transactions);
+        let mut before = std::mem::take(&mut *deadlines).into_iter().peekable();
+        let deadline = |(producer, began_at)| {
+            let has_ended = |it: &Deadline| (it.producer, it.began_at) < (producer, began_at);
+            while before.next_if(has_ended).is_some() {}
+            before.next_if(|it| it.producer == producer).or_else(|| {
+                let at = now + duration(transactions.holder_of(producer)?.timeout_ms);
+                Some(Deadline { producer, began_at, at })
+            })
+        };
+        deadlines.extend(transactions.all_open().filter_map(deadline));
+        let is_own = |it: &&Deadline| {
+            let holder = transactions.holder_of(it.producer);
+            holder.is_some_and(|holder| state.brokers.coordinates(id, &holder.name))
+        };
+        let due = deadlines.iter().filter(|it| it.at < now).filter(is_own).take(TIMEOUTS_MAX);
+        due.map(|it| Command::TimeOut { producer: it.producer, began_at: it.began_at }).collect()
+    }
+
     /// Transactions keep their time, since an open one holds up readers.
     pub(crate) fn forgive_silence(&self) {
-        self.began.lock().retain(|key, _| matches!(key, Key::Transaction(..)));
+        self.began.lock().clear();
     }
 }
 
@@ -181,6 +211,10 @@ impl Look {
 
 /// Runs for ever.
 pub(crate) async fn run(gateway: Arc<Gateway>) {
+    tokio::join!(keep_looking(&gateway), upgrade::wait_for_version_3(&gateway));
+}
+
+async fn keep_looking(gateway: &Gateway) {
     let mut looked = Instant::now();
     let mut due = || {
         let was_paused = std::mem::replace(&mut looked, Instant::now()).elapsed() > STALL;
@@ -189,15 +223,25 @@ pub(crate) async fn run(gateway: Arc<Gateway>) {
         }
         gateway.timers.due(&gateway.replica().state, gateway.presence.id, looked)
     };
+    let mut took = Duration::ZERO;
     loop {
-        sleep(LOOK_INTERVAL).await;
+        sleep((10 * took).clamp(LOOK_INTERVAL, LOOK_INTERVAL_MAX)).await;
+        let began = Instant::now();
+        let is_any_due = !due().is_empty();
+        took = began.elapsed();
         // Only a gateway that has applied the whole log knows who is silent.
-        if !due().is_empty() && gateway.presence.admit().is_ok() && gateway.catch_up().await.is_ok()
-        {
-            let commands = due().into_iter().inspect(|command| tell(&gateway, command));
-            // What fails is due again.
-            join_all(commands.map(|command| gateway.submit(command))).await;
+        if is_any_due && gateway.presence.admit().is_ok() && gateway.catch_up().await.is_ok() {
+            submit(gateway, due()).await;
         }
+    }
+}
+
+/// What fails, or is not reached before the next look, is due again.
+async fn submit(gateway: &Gateway, commands: Vec<Command>) {
+    let (began, mut commands) = (Instant::now(), commands.into_iter().peekable());
+    while commands.peek().is_some() && began.elapsed() < LOOK_INTERVAL_MAX {
+        let some = commands.by_ref().take(COMMANDS_AT_ONCE).inspect(|it| tell(gateway, it));
+        join_all(some.map(|command| gateway.submit(command))).await;
     }
 }
 

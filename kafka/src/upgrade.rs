@@ -1,22 +1,32 @@
 //! Switches the log to the newest version of the commands, once nothing needs the old one.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use loglog_gateway::cleaner::Setback;
-use loglog_proto::versions::GATEWAYS_2;
+use loglog_proto::versions::{GATEWAYS_2, GATEWAYS_3};
 use slog::info;
+use tokio::time::sleep;
 
-use crate::command::{Command, VERSION_NEWEST};
+use crate::command::Command;
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::legacy;
 
-/// The switch stops older gateways for good. So it waits until the operator has given up the way
+/// Between two looks at the cluster's level, while the commands have version 2.
+const LEVEL_POLL: Duration = Duration::from_secs(1);
+
+/// A switch stops older gateways for good. So it waits until the operator has given up the way
 /// back by `loglog upgrade`, and until no such gateway lives.
 pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
+    switch_to_2_if_due(gateway).await?;
+    switch_to_3_if_due(gateway).await
+}
+
+async fn switch_to_2_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     let is_due = || {
         let state = &gateway.replica().state;
-        state.version() < VERSION_NEWEST && state.brokers.all_know(VERSION_NEWEST)
+        state.version() == 1 && state.brokers.all_know(2)
     };
     if !is_due() || gateway.log.status().await?.level < GATEWAYS_2 {
         return Ok(());
@@ -30,9 +40,33 @@ pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback>
         gateway.cleaner.hold_all().await?;
         keep_checkpoint(gateway).await?;
         let at = gateway.submit(Command::Switch).await?.at;
-        info!(gateway.logger, "commands have version {} from now on", VERSION_NEWEST; "offset" => at);
+        info!(gateway.logger, "commands have version 2 from now on"; "offset" => at);
     }
     Ok(())
+}
+
+async fn switch_to_3_if_due(gateway: &Gateway) -> Result<(), Setback> {
+    let is_due = || {
+        let state = &gateway.replica().state;
+        state.version() == 2 && state.brokers.all_know(3)
+    };
+    if !is_due() || gateway.log.status().await?.level < GATEWAYS_3 {
+        return Ok(());
+    }
+    gateway.catch_up().await?;
+    if is_due() {
+        let at = gateway.submit(Command::SwitchTo3).await?.at;
+        info!(gateway.logger, "commands have version 3 from now on"; "offset" => at);
+    }
+    Ok(())
+}
+
+/// Ends once the log has version 3. Only an outage of the log makes an attempt fail.
+pub(crate) async fn wait_for_version_3(gateway: &Gateway) {
+    while gateway.replica().state.version() < 3 {
+        let _ = switch_to_3_if_due(gateway).await;
+        sleep(LEVEL_POLL).await;
+    }
 }
 
 /// Refuses what older gateways would ignore or stop at, as long as these may still run.

@@ -53,6 +53,11 @@ enum What {
     Delete {
         /// The group
         name: String,
+
+        /// Only its positions in this topic, which none of its members may read. May be repeated
+        #[arg(long, value_name = "NAME")]
+        topic: Vec<String>,
+
         #[command(flatten)]
         consent: Consent,
     },
@@ -95,7 +100,22 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
             let moves = |it: &Value| fields(&it["moves"], &["topic", "partition", "from", "to"]);
             after_change(gateway.print(&gateway.post("/groups/reset", &query).await?, moves))
         }
-        What::Delete { name, consent } => {
+        What::Delete { name, topic, consent } if !topic.is_empty() => {
+            let (query, name) = (Query::named(&name).with("topic", topic), quoted(&name));
+            let plan = gateway.post("/groups/delete-offsets", &query.dry_run()).await?;
+            let each = pairs(&plan["partitions"]).map(|(topic, count)| {
+                let partitions = counted(number(count), "partition", "partitions");
+                format!("{partitions} of topic {}", quoted(topic))
+            });
+            let what =
+                format!("the positions of group {name} in {}", Vec::from_iter(each).join(", "));
+            consent.obtain(format_args!("this deletes {what}"))?;
+            let told = |it: &Value| format!("deleted {what} at offset {} of the log", it["offset"]);
+            after_change(
+                gateway.print(&gateway.post("/groups/delete-offsets", &query).await?, told),
+            )
+        }
+        What::Delete { name, consent, .. } => {
             let (query, name) = (Query::named(&name), quoted(&name));
             let group = gateway.post("/groups/delete", &query.dry_run()).await?;
             let partitions =
@@ -137,7 +157,10 @@ pub fn list(groups: &Value) -> String {
 }
 
 fn describe(group: &Value) -> String {
-    let about = facts(&[("group", cell(&group["name"])), ("state", cell(&group["state"]))]);
+    let mut about = vec![("group", cell(&group["name"])), ("state", cell(&group["state"]))];
+    let left: Vec<_> = rows(&group["left"]).map(cell).collect();
+    about.extend((!left.is_empty()).then(|| ("has left", left.join(", "))));
+    let about = facts(&about);
     let positions =
         fields(&group["positions"], &["topic", "partition", "committed", "end", "lag", "lost"]);
     let members = match number(&group["members"]) {

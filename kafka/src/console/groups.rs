@@ -1,17 +1,20 @@
-//! Lists, describes, resets and deletes consumer groups.
+//! Lists, describes, resets and deletes consumer groups, and deletes their offsets in a topic.
 
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
-use loglog_ingress::console::Refused;
+use loglog_ingress::console::{Answer, Refused};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
 use super::{Asked, Found, no_topic};
 use crate::command::{ByTopic, Command, Membership, Position};
+use crate::lag;
+use crate::replica::Replica;
 use crate::reports::{self, Place};
 use crate::requests::list_offsets::offset_at;
+use crate::state::group::Group;
 
 /// Where a reset puts a group.
 #[derive(Clone, Copy)]
@@ -42,27 +45,30 @@ fn permitted_name(asked: &Asked<'_>, right: Right) -> Result<String, Refused> {
     Ok(name)
 }
 
-pub(super) fn list(asked: &Asked<'_>) -> Found {
-    let (own, replica) = (asked.permissions(), asked.gateway.replica());
+pub(super) async fn list(asked: &Asked<'_>) -> Answer {
+    let own = asked.permissions();
     if !own.is_limited() {
-        asked.question.caller.may(Right::Read)?;
+        asked.question.caller.may(Right::Describe)?;
     }
-    let (all, names) = (replica.state.groups.all().iter(), reports::topic_names(&replica, own));
-    let groups = all.filter(|(name, _)| own.has(Right::Read, Kind::Group, name));
-    Ok(asked
-        .page(groups)?
-        .map(|(name, it)| json!(reports::group(&replica, &names, name, it)))
-        .collect())
+    let report = |replica: &Replica, name: &str, group: &Group| {
+        own.has(Right::Describe, Kind::Group, name).then(|| {
+            let readings = lag::readings(replica, name, group);
+            (reports::group(own, name, group, &readings), readings.work)
+        })
+    };
+    asked.list(|it| it.state.groups.all(), report).await
+}
+
+fn no_group(name: &str) -> Refused {
+    Refused::not_found(format!("there is no group {name:?}: see `loglog groups list`"))
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
-    let (name, replica) = (permitted_name(asked, Right::Read)?, asked.gateway.replica());
-    let missing =
-        || Refused::not_found(format!("there is no group {name:?}: see `loglog groups list`"));
-    let group = replica.state.groups.get(&name).ok_or_else(missing)?;
-    let names = reports::topic_names(&replica, asked.permissions());
-    let mut described = json!(reports::group(&replica, &names, &name, group));
-    described["positions"] = json!(reports::places(&replica, &names, &name, group));
+    let (name, replica) = (permitted_name(asked, Right::Describe)?, asked.gateway.replica());
+    let group = replica.state.groups.get(&name).ok_or_else(|| no_group(&name))?;
+    let (own, readings) = (asked.permissions(), lag::readings(&replica, &name, group));
+    let mut described = json!(reports::group(own, &name, group, &readings));
+    described["positions"] = json!(reports::places(&replica, own, &name, &readings));
     let members = group
         .roster()
         .map(|[id, client, host]| json!({ "id": id, "client": client, "host": host }));
@@ -144,4 +150,38 @@ pub(super) async fn delete(asked: &Asked<'_>) -> Found {
             asked.submit_described(Command::DeleteGroup { group }).await?.at.into();
     }
     Ok(described)
+}
+
+/// Its route is not that of [`delete`], since an older gateway would ignore the parameter `topic`.
+pub(super) async fn delete_offsets(asked: &Asked<'_>) -> Found {
+    let group = permitted_name(asked, Right::Trim)?;
+    asked.question.required::<String>("topic")?;
+    let mut partitions = ByTopic::new();
+    for topic in asked.question.all("topic").collect::<BTreeSet<_>>() {
+        asked.question.caller.may_see_topic(topic)?;
+        partitions.push((topic.to_owned(), deletable(&asked.gateway.replica(), &group, topic)?));
+    }
+    let counts = partitions.iter().map(|(topic, all)| (topic.clone(), all.len()));
+    let mut answer = json!({ "name": group, "partitions": counts.collect::<Value>() });
+    if !asked.is_dry_run()? {
+        let outcome = asked.submit_described(Command::DeleteOffsets { group, partitions }).await?;
+        outcome.each.into_iter().try_for_each(|it| it.map(drop))?;
+        answer["offset"] = outcome.at.into();
+    }
+    Ok(answer)
+}
+
+/// The partitions of the topic in which the group has offsets, unless a member would commit again.
+fn deletable(replica: &Replica, name: &str, topic: &str) -> Result<Vec<(i32, ())>, Refused> {
+    let state = &replica.state;
+    let group = state.groups.get(name).ok_or_else(|| no_group(name))?;
+    let id = state.topics.get(topic).map_err(|_| no_topic(topic))?.id;
+    if group.subscribed_topics().is_none_or(|it| it.contains(topic)) {
+        let why = format!("members of group {name:?} read topic {topic:?}: stop them first");
+        return Err(Refused { status: 409, why });
+    }
+    let own = state.offsets.of(name).filter(|(it, _)| it.topic == id);
+    let indexes: Vec<_> = own.map(|(it, _)| (it.index, ())).collect();
+    let why = format!("group {name:?} has no offsets in {topic:?}: see `loglog groups describe`");
+    if indexes.is_empty() { Err(Refused::not_found(why)) } else { Ok(indexes) }
 }

@@ -6,11 +6,14 @@ mod groups;
 mod records;
 mod topics;
 
+use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use loglog_ingress::console::{Answer, Console, Question, Refused};
 use loglog_ingress::permissions::Permissions;
+use serde::Serialize;
 use serde_json::Value;
 
 use crate::audit;
@@ -19,12 +22,17 @@ use crate::error::{Code, Refusal, Verdict};
 use crate::gateway::Gateway;
 use crate::health;
 use crate::log_reads::Asker;
+use crate::replica::Replica;
 use crate::service::Service;
+use crate::slices::{self, Walk};
 use crate::state::Outcome;
 
 const ROUTES: &str = "this port serves Kafka's clients, GET /health/live, /health/ready, /metrics, \
     /topics, /topic, /records, /groups, /group and /state, and POST /topics/create, /topics/set, \
-    /topics/delete, /groups/reset, /groups/delete, /checkpoint and /clean";
+    /topics/delete, /groups/reset, /groups/delete, /groups/delete-offsets, /checkpoint and /clean";
+
+/// What a row of a list costs beside its partitions and offsets, in the work of a slice.
+const ROW_WORK: usize = 20;
 
 type Found = Result<Value, Refused>;
 
@@ -53,16 +61,17 @@ pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
         Ok::<_, Refused>(Asked { service, gateway, question })
     };
     let found = match (question.is_change, question.path.as_str()) {
-        (false, "/topics") => topics::list(&ask().await?),
+        (false, "/topics") => return topics::list(&ask().await?).await,
         (false, "/topic") => topics::describe(&ask().await?),
         (false, "/records") => records::page(&ask().await?).await,
-        (false, "/groups") => groups::list(&ask().await?),
+        (false, "/groups") => return groups::list(&ask().await?).await,
         (false, "/group") => groups::describe(&ask().await?),
         (true, "/topics/create") => topics::create(&ask().await?).await,
         (true, "/topics/set") => topics::set(&ask().await?).await,
         (true, "/topics/delete") => topics::delete(&ask().await?).await,
         (true, "/groups/reset") => groups::reset(&ask().await?).await,
         (true, "/groups/delete") => groups::delete(&ask().await?).await,
+        (true, "/groups/delete-offsets") => groups::delete_offsets(&ask().await?).await,
         _ => Err(Refused::not_found(ROUTES)),
     };
     found.map(|value| format!("{value}\n"))
@@ -93,17 +102,46 @@ impl Asked<'_> {
         self.submit(command, what).await
     }
 
-    /// The rows of a list, as far as the parameters `prefix`, `after` and `limit` want them.
-    fn page<'n, T>(
+    /// The rows of a table, as far as the parameters `prefix`, `after` and `limit` want them.
+    /// `report` also returns a row's work, or nothing if the caller may not see it.
+    async fn list<V, T: Serialize>(
         &self,
-        rows: impl Iterator<Item = (&'n String, T)>,
-    ) -> Result<impl Iterator<Item = (&'n String, T)>, Refused> {
+        table: fn(&Replica) -> &BTreeMap<String, V>,
+        report: impl Fn(&Replica, &str, &V) -> Option<(T, usize)>,
+    ) -> Answer {
         let prefix: String = self.question.optional("prefix")?.unwrap_or_default();
-        let after: Option<String> = self.question.optional("after")?;
-        let limit = self.question.optional("limit")?.unwrap_or(usize::MAX);
-        let is_wanted =
-            move |name: &String| name.starts_with(&prefix) && after.as_ref() < Some(name);
-        Ok(rows.filter(move |(name, _)| is_wanted(name)).take(limit))
+        let mut left = self.question.optional("limit")?.unwrap_or(usize::MAX);
+        let mut walk = Walk::beginning(match self.question.optional::<String>("after")? {
+            Some(after) if after >= prefix => Bound::Excluded(after),
+            _ => Bound::Included(prefix.clone()),
+        });
+        let (mut text, mut permits) = (String::new(), Vec::new());
+        loop {
+            let (mut rows, before) = (Vec::new(), text.len());
+            {
+                let replica = self.gateway.replica();
+                walk.step(table(&replica), |name, row| {
+                    (rows.len() < left && name.starts_with(&prefix)).then_some(())?;
+                    let Some((shown, work)) = report(&replica, name, row) else { return Some(0) };
+                    rows.push(shown);
+                    Some(ROW_WORK + work)
+                });
+            }
+            left -= rows.len();
+            for row in rows {
+                text += if text.is_empty() { "" } else { "," };
+                text += &serde_json::to_string(&row).expect("its keys are texts");
+            }
+            if walk.has_ended() {
+                return Ok(format!("[{text}]\n"));
+            }
+            // Many lists can grow side by side.
+            let (quota, owner) = (&self.service.quotas.answers, self.question.caller.owner);
+            let why = "the lists in progress are too long: ask for less, with limit and after";
+            let permit = quota.try_take(owner, text.len() - before);
+            permits.push(permit.ok_or_else(|| Refused::unavailable(why))?);
+            slices::pause().await;
+        }
     }
 }
 

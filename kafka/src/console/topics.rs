@@ -1,28 +1,34 @@
 //! Lists, describes, creates, changes and deletes topics.
 
-use loglog_ingress::console::Refused;
+use loglog_ingress::console::{Answer, Refused};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use serde_json::json;
 
 use super::{Asked, Found, no_topic};
 use crate::command::Command;
+use crate::replica::Replica;
 use crate::reports;
 use crate::settings::Settings;
-use crate::state::topics::check_not_internal;
+use crate::state::topics::{Topic, check_not_internal};
 
-pub(super) fn list(asked: &Asked<'_>) -> Found {
-    let replica = asked.gateway.replica();
-    let all = replica.state.topics.all().iter();
-    let topics = asked.page(all.filter(|(name, _)| asked.permissions().sees_topic(name)))?;
-    Ok(topics.map(|(name, topic)| json!(reports::topic(&replica, name, topic))).collect())
+pub(super) async fn list(asked: &Asked<'_>) -> Answer {
+    let report = |replica: &Replica, name: &str, topic: &Topic| {
+        asked.permissions().sees_topic(name).then(|| {
+            let report = reports::topic(replica, &asked.service.metrics.traffic, name, topic);
+            let work = report.totals.work;
+            (report, work)
+        })
+    };
+    asked.list(|it| it.state.topics.all(), report).await
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
     let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
     asked.question.caller.may_see_topic(&name)?;
     let topic = replica.state.topics.get(&name).map_err(|_| no_topic(&name))?;
-    let mut described = json!(reports::topic(&replica, &name, topic));
+    let mut described =
+        json!(reports::topic(&replica, &asked.service.metrics.traffic, &name, topic));
     let ranges = topic.partition_ids().filter_map(|id| {
         let bounds = replica.bounds_of(id)?;
         Some(json!({ "partition": id.index, "start": bounds.start, "end": bounds.end }))

@@ -17,6 +17,7 @@ use super::{Call, acls, distinct, pattern, text, why};
 use crate::command::{Beat, Command, Pattern};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::rollouts::Protocol;
+use crate::slices::Pace;
 use crate::state::State;
 use crate::state::assignors::Assignor;
 use crate::state::consumers::{Consumer, Holding, JOINS, PAUSES};
@@ -202,7 +203,7 @@ pub(super) async fn describe(
     request: ConsumerGroupDescribeRequest,
 ) -> ConsumerGroupDescribeResponse {
     let fresh = call.session.gateway.catch_up().await;
-    let groups = distinct(request.group_ids, GroupId::clone).into_iter().map(|name| {
+    let describe = |name: GroupId| {
         let prepared = call.may(Right::Describe, Kind::Group, &name).and(fresh.clone());
         let state = &call.session.gateway.replica().state;
         let found = prepared.and_then(|()| describe_group(call, state, &name));
@@ -212,8 +213,13 @@ pub(super) async fn describe(
             group.authorized_operations = acls::authorized(&call.permissions, Kind::Group, &name);
         }
         group.with_group_id(name)
-    });
-    message!(ConsumerGroupDescribeResponse { groups: groups.collect() })
+    };
+    let (mut groups, mut pace) = (Vec::new(), Pace::begin());
+    for name in distinct(request.group_ids, GroupId::clone) {
+        groups.push(describe(name));
+        pace.keep().await;
+    }
+    message!(ConsumerGroupDescribeResponse { groups: groups })
 }
 
 fn describe_group(

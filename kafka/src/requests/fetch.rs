@@ -176,7 +176,9 @@ pub(super) async fn fetch(mut call: Call<'_>, body: Bytes) -> Result<Answer, Clo
         require!(!by_id || topic_ids::name_of(&call, topic.topic_id).is_some(), UnknownTopicId);
         // A caller that has got its permission meanwhile asks again after this code.
         let fetched = fetched.ok_or(Code::NotLeaderOrFollower)?.1?;
-        call.session.service.metrics.fetched_bytes.inc_by(fetched.bytes() as u64);
+        let metrics = &call.session.service.metrics;
+        metrics.fetched_bytes.inc_by(fetched.bytes() as u64);
+        metrics.traffic.note_fetched(&topic.topic, fetched.batches());
         Ok(fetched)
     });
     let pieces = fetch_answer::encode(&call, &request, partitions.collect());

@@ -32,6 +32,15 @@ impl Fetched {
         Self { bounds, runs: Vec::new(), rows: Vec::new(), aborts: Vec::new() }
     }
 
+    /// Each piece is one or more whole batches. Those that are not loaded yet are left out.
+    pub(super) fn batches(&self) -> impl Iterator<Item = &[u8]> {
+        let rows = self.rows.iter().filter_map(|row| match &row.body {
+            Body::Inline(batch) => Some(batch),
+            Body::InLog { .. } => None,
+        });
+        self.runs.iter().chain(rows).map(|it| &it[..])
+    }
+
     /// Of its batches.
     pub(super) fn bytes(&self) -> usize {
         self.runs.iter().map(Bytes::len).chain(self.rows.iter().map(|row| row.body.len())).sum()

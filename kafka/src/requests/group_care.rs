@@ -14,6 +14,7 @@ use tokio::time::sleep;
 use super::{Call, acls, distinct, text};
 use crate::command::Command;
 use crate::error::{Code, require};
+use crate::slices::Pace;
 use crate::state::group::{Group, Phase};
 use crate::timers::LOOK_INTERVAL;
 
@@ -56,7 +57,7 @@ pub(super) async fn describe(
     request: DescribeGroupsRequest,
 ) -> DescribeGroupsResponse {
     let fresh = call.session.gateway.catch_up().await;
-    let groups = distinct(request.groups, GroupId::clone).into_iter().map(|name| {
+    let describe = |name: GroupId| {
         let prepared = call.may(Right::Describe, Kind::Group, &name).and(fresh.clone());
         let mut described = match call.session.gateway.replica().state.groups.get(&name) {
             _ if prepared.is_err() => message!(DescribedGroup { error_code: call.code(&prepared) }),
@@ -74,8 +75,13 @@ pub(super) async fn describe(
                 acls::authorized(&call.permissions, Kind::Group, &name);
         }
         described.with_group_id(name)
-    });
-    message!(DescribeGroupsResponse { groups: groups.collect() })
+    };
+    let (mut groups, mut pace) = (Vec::new(), Pace::begin());
+    for name in distinct(request.groups, GroupId::clone) {
+        groups.push(describe(name));
+        pace.keep().await;
+    }
+    message!(DescribeGroupsResponse { groups: groups })
 }
 
 fn describe_group(group: &Group) -> DescribedGroup {

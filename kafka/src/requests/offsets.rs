@@ -19,6 +19,7 @@ use super::{Answer, Call, distinct, each_of, text};
 use crate::command::{ByTopic, Command, Membership, Position};
 use crate::error::{Code, Verdict, require};
 use crate::session::Close;
+use crate::slices::Pace;
 use crate::state::State;
 
 /// From this version on, OffsetFetch has a list of groups.
@@ -124,13 +125,14 @@ pub(super) async fn fetch(call: &Call<'_>, request: OffsetFetchRequest) -> Offse
     let (gateway, waits) = (&call.session.gateway, request.require_stable);
     let fresh = gateway.catch_up().await;
     if call.version >= FETCHES_SEVERAL {
-        let mut groups = Vec::new();
+        let (mut groups, mut pace) = (Vec::new(), Pace::begin());
         for mut wanted in distinct(request.groups, |it| it.group_id.clone()) {
             let topics = wanted.topics.as_deref_mut().unwrap_or_default();
             resolve(call, topics, |it| (it.topic_id, &mut it.name)).await;
             let mut group = fetch_group(call, &fresh, wanted, waits);
             group.topics.retain(|_| group.error_code == 0);
             groups.push(group);
+            pace.keep().await;
         }
         return message!(OffsetFetchResponse { groups: groups });
     }

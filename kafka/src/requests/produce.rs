@@ -318,7 +318,11 @@ fn respond(call: &Call<'_>, parts: Parts, offsets: MostlyOne<Verdict<i64>>) -> P
             .collect();
         let may_know = call.permissions.has(Right::Append, Kind::Topic, topic);
         let append_time = part.admitted.as_ref().ok().and_then(|it| it.append_time);
+        let summary = part.inspected.as_ref().ok().map(|it| it.summary);
         let verdict = part.inspected.and(part.admitted).and_then(|_| next());
+        if let Some(Summary { count, length, .. }) = summary.filter(|_| verdict.is_ok()) {
+            call.session.service.metrics.traffic.note_produced(topic, count, length);
+        }
         let found = call.session.gateway.replica().find(topic, index);
         message!(PartitionProduceResponse {
             index: index,

@@ -126,6 +126,28 @@ impl Brokers {
         self.further.get(&id)?.get(listener.checked_sub(1)?)
     }
 
+    /// Each address that several gateways advertise for the same listener, with their ids.
+    pub(crate) fn shared_addresses(&self) -> BTreeMap<String, BTreeSet<i32>> {
+        let mut shared = BTreeMap::<_, BTreeSet<_>>::new();
+        let further = self.living.keys().filter_map(|id| self.further.get(id)).map(Vec::len).max();
+        for listener in 0..=further.unwrap_or(0) {
+            let mut users = BTreeMap::<_, Vec<_>>::new();
+            for (&id, broker) in self.living.iter() {
+                let address = self.further_address(id, listener).unwrap_or(&broker.address);
+                users.entry(address.to_string().to_lowercase()).or_default().push((id, broker));
+            }
+            for (address, mut users) in users {
+                // A killed gateway lives on for seconds, in which a new one may take its address.
+                let newest = users.iter().map(|(_, it)| it.first_alive_at).max();
+                users.retain(|(_, it)| Some(it.alive_at) >= newest);
+                if users.len() > 1 {
+                    shared.entry(address).or_default().extend(users.iter().map(|(id, _)| id));
+                }
+            }
+        }
+        shared
+    }
+
     pub(crate) const fn departed_at(&self) -> Option<Instant> {
         self.departed_at
     }

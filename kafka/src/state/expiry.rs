@@ -24,15 +24,12 @@ impl State {
 
     pub(super) fn expire(&mut self, expiry: Expiry) {
         let Expired { producers, sequences, groups, offsets } = self.expired(expiry);
-        if !producers.is_empty() {
-            self.producers.forget(&producers);
-            self.transactions.forget(|id| !self.producers.knows(id));
-        }
+        self.forget_producers(&producers);
         sequences.into_iter().for_each(|id| self.producers.forget_sequences(id));
         offsets.into_iter().for_each(|(group, id)| self.offsets.delete(&group, id));
         if !groups.is_empty() {
             self.groups.forget_named(&groups);
-            self.offsets.remove_where(|name, _| groups.contains(name));
+            groups.iter().for_each(|name| self.offsets.remove_group(name));
         }
     }
 
@@ -50,17 +47,16 @@ impl State {
                 expired.sequences.push(id);
             }
         }
-        let (pending, topics) =
-            (self.offsets.groups_with_pending(), LazyCell::new(|| self.topics.names_by_id()));
-        for (name, group) in self.groups.all().iter().filter(|it| !pending.contains(it.0.as_str()))
-        {
+        let groups = self.groups.all().iter();
+        for (name, group) in groups.filter(|(name, _)| !self.offsets.has_pending_of(name)) {
             let has_offsets = self.offsets.of(name).next().is_some();
             let limit = if has_offsets { expiry.offsets_before } else { expiry.groups_before };
             if group.is_unused_since(limit) {
                 expired.groups.insert(name.clone());
             } else if group.phase() == Phase::Stable {
                 let subscribed = LazyCell::new(|| group.subscribed_topics());
-                let is_left = |id: &PartitionId| match (&*subscribed, topics.get(&id.topic)) {
+                let is_left = |id: &PartitionId| match (&*subscribed, self.topics.name_of(id.topic))
+                {
                     (Some(subscribed), Some(topic)) => !subscribed.contains(topic),
                     _ => false,
                 };

@@ -202,13 +202,20 @@ impl Group {
     /// `None` if the members are no consumers, so that their subscriptions mean something else.
     pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<&str>> {
         let mut topics = self.consumers().map(Consumers::subscribed_topics).unwrap_or_default();
+        let mut known = None;
         for (_, subscription) in self.members.values().flat_map(|it| &it.offer.protocols) {
             // Every version begins with its number and a list of topics.
             let mut rest = subscription.get(2..).filter(|_| self.protocol_type == "consumer")?;
+            // Most members have the same list, which can name thousands of topics.
+            if known.is_some_and(|list| rest.starts_with(list)) {
+                continue;
+            }
+            let whole = rest;
             for _ in 0..rest.try_get_i32().ok()? {
                 let length = usize::from(rest.try_get_u16().ok()?);
                 topics.insert(str::from_utf8(rest.split_off(..length)?).ok()?);
             }
+            known = Some(&whole[..whole.len() - rest.len()]);
         }
         Some(topics)
     }

@@ -5,6 +5,7 @@
 //! and in checkpoints.
 
 pub(crate) mod assignors;
+mod blanks;
 pub(crate) mod brokers;
 pub(crate) mod cleaning;
 mod clock;
@@ -18,13 +19,16 @@ pub(crate) mod table;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 
+use std::collections::BTreeSet;
+
 use loglog_gateway::blocks::Sequences;
 
+use self::blanks::Blanks;
 use self::brokers::Brokers;
 use self::cleaning::Cleaning;
 use self::clock::Clock;
-use self::consumers::JOINS;
-use self::group::Joiner;
+use self::consumers::{JOINS, PAUSES};
+use self::group::{Joiner, Phase};
 use self::groups::Groups;
 use self::offsets::Offsets;
 use self::producers::Producers;
@@ -65,6 +69,7 @@ pub(crate) struct State {
     /// From version 2 on, these two have the rows and the aborts.
     pub(crate) sequences: Sequences,
     pub(crate) cleaning: Cleaning,
+    pub(crate) blanks: Blanks,
 }
 
 /// Bytes of an entry, and their offset in the log.
@@ -107,8 +112,14 @@ impl State {
         tables.extend(self.transactions.tables());
         tables.extend(self.offsets.tables());
         tables.extend(self.cleaning.tables());
+        tables.push(self.blanks.table());
         tables.push(&mut self.version.0);
         tables
+    }
+
+    /// The changed rows of the tables that can have hundreds of thousands.
+    pub(crate) fn unsaved_rows(&self) -> usize {
+        self.offsets.unsaved() + self.producers.unsaved() + self.transactions.unsaved()
     }
 
     pub(crate) fn version(&self) -> u8 {
@@ -148,7 +159,10 @@ impl State {
             Command::DeleteTopic { name, id } => {
                 let partitions = self.topics.get(&name)?.partition_ids();
                 self.topics.delete(&name, id)?;
-                partitions.for_each(|partition| self.sequences.delete(partition));
+                for partition in partitions {
+                    self.sequences.delete(partition);
+                    self.blanks.forget(partition);
+                }
                 self.cleaning.forget_topic(id);
                 self.producers.forget_topic(at, id);
                 self.offsets.remove_where(|_, partition| partition.topic == id);
@@ -231,11 +245,12 @@ impl State {
             Command::Leave { who, timer } => {
                 let may = timer.is_none_or(|it| self.brokers.coordinates(it.sender, &who.group));
                 require!(may, NotCoordinator);
-                let since = timer.map(|it| it.since);
+                let (since, read) = (timer.map(|it| it.since), self.topics_read_by(&who.group));
                 self.groups.change(at, &who.group, |group, _| match group.consumers() {
                     Some(_) => group.change_consumers(|it| it.evict(&who, since, &self.topics)),
                     None => group.leave(at, &who, since),
                 })?;
+                read.into_iter().for_each(|it| self.offsets.note_topics_read(&who.group, &it));
                 effects.groups.push(who.group);
             }
             Command::Commit { who, within, offsets } => {
@@ -243,14 +258,13 @@ impl State {
             }
             Command::DeleteGroup { group } => {
                 self.groups.delete(&group)?;
-                self.offsets.remove_where(|name, _| name == group);
+                self.offsets.remove_group(&group);
             }
             Command::DeleteOffsets { group, partitions } => {
                 outcome.each = self.delete_offsets(&group, partitions)?;
             }
             Command::Forget { producers_before, groups_before } => {
-                self.producers.forget(&self.idle_producers(producers_before, groups_before));
-                self.transactions.forget(|id| !self.producers.knows(id));
+                self.forget_producers(&self.idle_producers(producers_before, groups_before));
                 self.groups.forget(groups_before);
                 self.offsets.remove_where(|name, _| self.groups.get(name).is_none());
             }
@@ -271,13 +285,34 @@ impl State {
                 if beat.epoch != JOINS {
                     self.groups.consumers(&group)?;
                 }
+                let leaves = beat.epoch < JOINS && beat.epoch != PAUSES;
+                let read = leaves.then(|| self.topics_read_by(&group)).flatten();
                 self.groups.change_or_create(at, &group, |group, room| {
                     group.change_consumers(|it| it.beat(at, *beat, &self.topics, room))
                 })?;
+                read.into_iter().for_each(|it| self.offsets.note_topics_read(&group, &it));
             }
             Command::SetTiming { group, timing } => self.groups.set_timing(group, timing)?,
+            Command::SwitchTo3 if self.version() == 2 => self.version.0.insert((), 3),
+            Command::SwitchTo3 => {}
         }
         Ok(outcome)
+    }
+
+    /// From version 3 on: the ids of the topics to which a stable group subscribes. Its offsets
+    /// learn these when a member leaves, since a group without members has no subscriptions.
+    fn topics_read_by(&self, name: &str) -> Option<BTreeSet<u64>> {
+        let group = self.groups.get(name).filter(|it| it.phase() == Phase::Stable);
+        let names = group.filter(|_| self.version() > 2)?.subscribed_topics()?;
+        let ids = names.iter().flat_map(|it| self.topics.get(it)).map(|it| it.id);
+        (!names.is_empty()).then(|| ids.collect())
+    }
+
+    fn forget_producers(&mut self, ids: &[i64]) {
+        for &id in ids {
+            self.producers.forget(id);
+            self.transactions.forget(id);
+        }
     }
 
     fn switch(&mut self) {
@@ -355,6 +390,12 @@ impl State {
             self.producers.remember(at, id, producer, batch, base, crc);
         }
         self.topics.append(at, id, batch, data, self.version(), effects);
+        if let Some(producer) = batch.producer.filter(|_| batch.is_transactional)
+            && let Some(partition) = self.topics.partitions().get(&id)
+            && self.version() > 2
+        {
+            self.blanks.note_batch(id, partition, base, producer.id);
+        }
         Ok(base)
     }
 
@@ -387,6 +428,9 @@ impl State {
         if let Some(Ended { producer, commits, partitions }) = ended {
             for id in partitions {
                 self.topics.mark(at, id, producer, commits, effects);
+                if let Some(it) = self.topics.partitions().get(&id).filter(|_| self.version() > 2) {
+                    self.blanks.note_marker(id, it, producer.id, commits);
+                }
             }
             self.offsets.decide(producer.id, commits);
         }
@@ -426,7 +470,7 @@ impl State {
     ) -> Verdict<Vec<Verdict<i64>>> {
         let group = self.groups.get(name).ok_or(Code::GroupIdNotFound)?;
         let topics = group.subscribed_topics().ok_or(Code::NonEmptyGroup)?;
-        let in_use: Vec<_> =
+        let in_use: BTreeSet<_> =
             topics.iter().flat_map(|it| self.topics.get(it)).map(|it| it.id).collect();
         let drops_pending = self.version() > 1;
         let delete = |found: Verdict<(PartitionId, ())>| {

@@ -64,6 +64,10 @@ impl Producers {
         self.producers.len()
     }
 
+    pub(super) fn unsaved(&self) -> usize {
+        self.producers.unsaved() + self.sequences.unsaved()
+    }
+
     /// Whether nine tenths of a limit are reached. So many producers are `exempt` from theirs.
     pub(super) fn is_nearly_full(&self, exempt: usize) -> bool {
         self.count() >= PRODUCERS_MAX / 10 * 9 + exempt
@@ -208,10 +212,8 @@ impl Producers {
         self.producers.update(&producer, |it| it.was_forgotten = true);
     }
 
-    pub(super) fn forget(&mut self, ids: &[i64]) {
-        for id in ids {
-            self.producers.remove(id);
-        }
-        self.sequences.remove_where(|(id, _), _| !self.producers.contains_key(id));
+    pub(super) fn forget(&mut self, producer: i64) {
+        self.forget_sequences(producer);
+        self.producers.remove(&producer);
     }
 }

@@ -41,6 +41,11 @@ impl<K: Ord + Clone, V> Table<K, V> {
         self.weight
     }
 
+    /// The number of rows that the store lacks.
+    pub(crate) fn unsaved(&self) -> usize {
+        self.changed.len()
+    }
+
     pub(crate) fn insert(&mut self, key: K, value: V) {
         self.weight += (self.weigh)(&key, &value);
         self.weight -=

@@ -87,9 +87,13 @@ impl Transactions {
         [&mut self.ids, &mut self.holders, &mut self.open]
     }
 
-    /// Each open transaction's producer, and the entry that began it.
-    pub(crate) fn all_open(&self) -> impl Iterator<Item = (i64, &Holder, u64)> {
-        self.open.iter().filter_map(|(id, open)| Some((*id, self.holders.get(id)?, open.began_at)))
+    pub(super) fn unsaved(&self) -> usize {
+        self.ids.unsaved() + self.holders.unsaved() + self.open.unsaved()
+    }
+
+    /// Each open transaction's producer, in rising order, and the entry that began it.
+    pub(crate) fn all_open(&self) -> impl ExactSizeIterator<Item = (i64, u64)> {
+        self.open.iter().map(|(id, open)| (*id, open.began_at))
     }
 
     /// Each transactional id's producer.
@@ -286,8 +290,9 @@ impl Transactions {
         next
     }
 
-    pub(super) fn forget(&mut self, is_forgotten: impl Fn(i64) -> bool) {
-        self.ids.remove_where(|_, id| is_forgotten(*id));
-        self.holders.remove_where(|id, _| is_forgotten(*id));
+    pub(super) fn forget(&mut self, producer: i64) {
+        if let Some(holder) = self.holders.remove(&producer) {
+            self.ids.remove(&holder.name);
+        }
     }
 }

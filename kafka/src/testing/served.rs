@@ -151,8 +151,8 @@ impl Served {
             all.extend(Command::decode(&entry.unwrap().payload).unwrap().map(|it| it.command));
         }
         all.retain(|it| {
-            use Command::{Alive, Mark, Piece, Switch};
-            !matches!(it, Alive { .. } | Mark | Piece { .. } | Switch)
+            use Command::{Alive, Mark, Piece, Switch, SwitchTo3};
+            !matches!(it, Alive { .. } | Mark | Piece { .. } | Switch | SwitchTo3)
         });
         all
     }
