@@ -42,10 +42,9 @@ fn every_metric_of_dashboard_and_alerts_is_there() {
     // Names as samples have them, suffixes included, and of metrics that have none at the moment.
     let told: BTreeSet<String> =
         told.lines().filter(|line| !line.starts_with("# HELP")).flat_map(names).collect();
-    // These appear with the first group, which the gateway's own tests have.
-    let of_groups = ["loglog_kafka_group_lag", "loglog_kafka_group_lost"];
-    let missing: Vec<&String> =
-        used.difference(&told).filter(|it| !of_groups.contains(&it.as_str())).collect();
+    // A counter without a sample, as before the first topic, is told without its suffix.
+    let is_told = |name: &str| name.strip_suffix("_total").is_some_and(|it| told.contains(it));
+    let missing: Vec<&String> = used.difference(&told).filter(|it| !is_told(it)).collect();
     assert!(missing.is_empty(), "no node tells of {missing:?}");
 }
 
@@ -86,6 +85,11 @@ fn the_dashboard_covers_what_an_operator_asks() {
         "disk_free_bytes",
         "torn_bytes_total",
         "repairs_total",
+        "topic_records_in_total",
+        "topic_records_out_total",
+        "topic_bytes_in_total",
+        "topic_bytes_out_total",
+        "topic_size_bytes",
     ] {
         assert!(expressions.iter().any(|it| it.contains(metric)), "{metric} is on no panel");
     }

@@ -182,6 +182,26 @@ fn the_page_finds_a_record_follows_a_stream_and_shows_a_lag_fall() {
     assert!(complaints.is_empty(), "{complaints:?}");
 }
 
+#[test]
+fn the_page_shows_the_rates_of_a_topic() {
+    let Some(page) = Page::start() else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let served = Served::with_orders(daemon(&dir), 10);
+    page.0.open(&format!("http://{}/", served.node.admin()));
+    let flows = |column: &str| page.0.text(column).is_some_and(|it| it.ends_with("B/s"));
+    page.shows("#topics td.in", "0");
+    until("records come in", DEADLINE, || {
+        served.produce([record("key", "value")]);
+        flows("#topics td.in")
+    });
+    page.shows("#topics td.out", "0");
+    until("records go out", DEADLINE, || {
+        Connection::open(&served.kafka).ask(12, &Scene::named("orders").fetch(0, 0));
+        flows("#topics td.out")
+    });
+    page.shows("#topics td.in", "0");
+}
+
 fn lines(numbers: std::ops::Range<u32>) -> Vec<u8> {
     numbers.flat_map(|n| format!("line {n}\n").into_bytes()).collect()
 }

@@ -5,7 +5,7 @@
 
 import { ask, encode } from "./ask.js";
 import { make, say } from "./dom.js";
-import { bytes, count, moment, span } from "./format.js";
+import { bytes, count, moment, rate, span } from "./format.js";
 import { Listing } from "./listing.js";
 import * as sources from "./sources.js";
 import { fillTable, table } from "./table.js";
@@ -22,6 +22,8 @@ import { Viewer } from "./viewer.js";
 const POSITIONS_MAX = 100;
 /** A group's row names so many of its topics. */
 const TOPICS_NAMED_MAX = 3;
+/** A topic's rates are the mean since so many answers ago, which come once a second. */
+const RATE_SAMPLES = 5;
 
 const byId = (id) => document.getElementById(id);
 const sum = (byTopic) => Object.values(byTopic).reduce((all, it) => all + it, 0);
@@ -38,10 +40,35 @@ const figure = (title, cell) => column(title, `figure ${title.toLowerCase()}`, c
 /** @type {(lost: number) => string | Element} */
 const loss = (lost) => (lost ? make("span", { class: "state bad" }, count(lost)) : remark("0"));
 
+/**
+ * A column with the records and bytes a second, by two of a topic's counters.
+ * @type {(title: string, kind: string, records: string, size: string) => Column}
+ */
+function flow(title, kind, records, size) {
+  /** @type {Map<string, {at: number, row: any}[]>} */
+  const samples = new Map();
+  return column(title, `figure ${kind}`, (row) => {
+    const at = performance.now();
+    const isFresh = (it) => at - it.at < 2000 * RATE_SAMPLES;
+    for (const [topic, all] of samples) if (!isFresh(all.at(-1))) samples.delete(topic);
+    // Counters begin at zero when a gateway restarts, or a topic is created anew.
+    const before = (samples.get(row.name) ?? []).filter((it) => it.row[size] <= row[size]);
+    samples.set(row.name, [...before, { at, row }].slice(-RATE_SAMPLES));
+    const first = before.find((it) => at - it.at > 500);
+    if (!first) return remark(rate(null));
+    const perSecond = (key) => (Math.max(0, row[key] - first.row[key]) * 1000) / (at - first.at);
+    if (!perSecond(size)) return remark("0");
+    const volume = make("small", {}, `${bytes(Math.round(perSecond(size)))}/s`);
+    return make("span", {}, `${rate(perSecond(records))}/s `, volume);
+  });
+}
+
 const TOPICS = [
   column("Topic", "name", (it) => link({ topic: it.name }, name(it.name))),
   column("Retention", "words", retention),
   figure("Partitions", (it) => count(it.partitions)),
+  flow("In", "in", "end", "appended_bytes"),
+  flow("Out, this node", "out", "sent_records", "sent_bytes"),
   figure("Offsets", (it) => count(it.offsets)),
   figure("Size", (it) => bytes(it.bytes)),
 ];
