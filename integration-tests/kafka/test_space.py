@@ -135,10 +135,13 @@ class SmallDisk(Case):
         self.assertEqual(ask(self.web, "PUT", "old", "small").status, 201)
         self.user.create("old", retention_ms=-1)
         self.user.create("other")
+        second = self.cluster.add_gateway().start().ready()
         self.fill("old", 24)
         until("its move", lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB)
         (self.disk / "ballast").write_bytes(bytes(shutil.disk_usage(self.disk).free - 7 * MIB))
         await_status(self.cluster, "moving live data needs")
+        for gateway in self.gateway, second:
+            until("its refusals", lambda it=gateway: "the log takes no appends" in it.output())
         self.user.admin("delete_topics", ["other"])
         self.assertEqual(ask(self.web, "DELETE", "old").status, 204)
         self.gateway.stop(signal.SIGKILL)

@@ -2,14 +2,14 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use loglog_client::{AppendError, Client, Offset, Pipeline, PipelineOptions, Ticket, Trouble};
 use loglog_gateway::blocks::{Cache, Recent, Row};
-use loglog_gateway::cleaner::{Cleaner, KAFKA};
+use loglog_gateway::cleaner::{Cleaner, KAFKA, Purpose};
 use loglog_gateway::{Feed, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained};
 use loglog_proto::marks::millis;
 use parking_lot::{Mutex, MutexGuard};
@@ -71,8 +71,8 @@ pub(crate) struct Gateway {
     pub(crate) kept_bytes: AtomicU64,
     /// Why checkpoints of version 1 or the switch need attention, if they do.
     pub(crate) trouble: Mutex<Option<String>>,
-    /// Whether a read has met a trim since retention has last looked.
-    has_missed_log: AtomicBool,
+    /// The nodes take its appends also when their disks are full.
+    urgent: Client,
     replica: Mutex<Replica>,
     /// No other task applies an entry while this is locked.
     applying: Arc<tokio::sync::Mutex<()>>,
@@ -163,7 +163,7 @@ impl Gateway {
             replays: Cache::default(),
             recent: Recent::default(),
             rounds: std::iter::repeat_with(Round::default).take(threads).collect(),
-            has_missed_log: AtomicBool::new(false),
+            urgent: log.as_urgent_service(),
             pipeline: log.pipeline(unlimited.timeout(Some(APPEND_WAIT))),
             space: Arc::new(Semaphore::new(SPACE_BYTES as usize)),
             log,
@@ -201,12 +201,22 @@ impl Gateway {
         self.replica.lock()
     }
 
-    pub(crate) fn note_missed_log(&self) {
-        self.has_missed_log.store(true, Relaxed);
+    /// Whether clients' data is refused for lack of space.
+    pub(crate) fn is_full(&self) -> bool {
+        !self.cleaner.may_write(Purpose::Data)
     }
 
-    pub(crate) fn take_missed_log(&self) -> bool {
-        self.has_missed_log.swap(false, Relaxed)
+    /// Whether the command must pass although the nodes may take no other. It names the state that
+    /// it changes, so it needs no tenure.
+    pub(crate) fn is_urgent(&self, command: &Command) -> bool {
+        use Command::{DeleteRecords, DeleteTopic, SetConfig};
+        matches!(command, DeleteTopic { .. } | DeleteRecords { .. } | SetConfig { .. })
+            && self.is_full()
+    }
+
+    /// As [`Presence::admit`], unless the command is urgent.
+    pub(crate) fn admit(&self, command: &Command) -> Verdict<Option<Tenure>> {
+        if self.is_urgent(command) { Ok(None) } else { self.presence.admit() }
     }
 
     /// Why an operator must look at the checkpoints or the nodes' disks.
@@ -286,7 +296,7 @@ impl Gateway {
 
     /// Appends a command, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        self.submit_within(self.presence.admit()?, command).await
+        self.submit_within(self.admit(&command)?, command).await
     }
 
     /// The same for a command that was admitted in this `tenure`.
@@ -296,6 +306,11 @@ impl Gateway {
         command: Command,
     ) -> Verdict<Outcome> {
         upgrade::check_understood(&command, self.replica().state.version())?;
+        if self.is_urgent(&command) {
+            let submitting = timeout(LOG_WAIT, self.submit_by(&self.urgent, command, &[]));
+            let submitted = Box::pin(submitting).await.map_err(|_| timed_out())?;
+            return submitted.map_err(|error| Refusal::new(Code::RequestTimedOut, error))?;
+        }
         let request = rand::random();
         let payload = self.encode(tenure, request, &command, &[]);
         let until = Instant::now() + LOG_WAIT;
@@ -310,11 +325,23 @@ impl Gateway {
         command: Command,
         data: &[Bytes],
     ) -> Result<Verdict<Outcome>, AppendError> {
+        // A gateway must be able to start on full disks, or nobody could delete anything.
+        let log = if self.presence.tenure().is_none() { &self.urgent } else { &self.log };
+        let submitted = self.submit_by(log, command, data).await?;
+        self.presence.note_answer();
+        Ok(submitted)
+    }
+
+    async fn submit_by(
+        &self,
+        log: &Client,
+        command: Command,
+        data: &[Bytes],
+    ) -> Result<Verdict<Outcome>, AppendError> {
         let request = rand::random();
         let (payload, outcome) =
             (self.encode(None, request, &command, data), self.outcomes.expect(request));
-        self.progress.own.keep(self.log.append(payload.clone()), payload, true).await?;
-        self.presence.note_answer();
+        self.progress.own.keep(log.append(payload.clone()), payload, true).await?;
         Ok(outcome.get().await.unwrap_or_else(|| Err(timed_out())))
     }
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use loglog_client::Length;
 use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
-use loglog_gateway::cleaner::Purpose;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::command::Command;
@@ -59,7 +58,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
                 sleep(GROWTH_POLL).await;
             }
             // On full disks no gateway's `Alive` is taken, so all count as cut off.
-            let is_full = !gateway.cleaner.may_write(Purpose::Data);
+            let is_full = gateway.is_full();
             let is_in_charge = |brokers: &Brokers| {
                 gateway.presence.is_controller(brokers)
                     || (is_full && brokers.coordinates(gateway.presence.id, ""))

@@ -148,7 +148,7 @@ impl Session {
 
     /// Appends a command of this connection, and waits until it is applied.
     pub(crate) async fn submit(&self, command: Command) -> Verdict<Outcome> {
-        let tenure = self.admit()?;
+        let tenure = if self.gateway.is_urgent(&command) { None } else { self.admit()? };
         let Some(what) = audit::describe(&command) else {
             return self.gateway.submit_within(tenure, command).await;
         };

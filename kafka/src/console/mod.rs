@@ -93,7 +93,7 @@ impl Asked<'_> {
 
     async fn submit(&self, command: Command, what: String) -> Verdict<Outcome> {
         let caller = &self.question.caller;
-        let tenure = self.gateway.presence.admit()?;
+        let tenure = self.gateway.admit(&command)?;
         audit::submit(&self.gateway, (tenure, command), what, (&caller.name, &caller.from)).await
     }
 
