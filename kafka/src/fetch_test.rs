@@ -97,6 +97,8 @@ fn partitions_with_a_backlog_advance_alike_in_a_fixed_order() {
         while next != [BATCHES; 10] {
             let all = fetch(&mut client, "t", &next, share);
             assert!(all.iter().any(|it| !it.is_empty()));
+            // An answer in between that leaves nothing out does not end the turns.
+            fetch(&mut client, "t", &[0], 1);
             for (got, next) in all.into_iter().zip(&mut next) {
                 let from = *next;
                 *next += i64::try_from(got.len()).unwrap();

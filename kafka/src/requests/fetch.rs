@@ -1,8 +1,8 @@
 //! Fetch: waits for records, and chooses the batches of the answer.
 //!
 //! An answer is far smaller than clients allow, and their ways of ordering partitions rely on
-//! getting all that they allow. So once an answer is full, a connection's partitions take turns: each
-//! gets its whole share or nothing, and the next answer begins with the first that got nothing.
+//! getting all that they allow. So once an answer is full, a connection's partitions take turns:
+//! each gets its whole share or nothing, and the next answer begins with the first left out.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -145,12 +145,17 @@ impl Query {
         }
     }
 
-    /// The first partition that has records, and has got none because others came before it.
+    /// The first partition that has records, and has got none because others came before it. One
+    /// whose read has failed has had its turn, too.
     fn first_left_out(&self, found: &[Verdict<Fetched>]) -> Option<(String, i32)> {
-        let all = self.wanted.iter().zip(found).filter_map(|it| Some((it.0, it.1.as_ref().ok()?)));
-        let (wanted, _) = all.skip_while(|(_, it)| it.bytes() == 0).find(|(wanted, it)| {
-            it.bytes() == 0 && wanted.offset < it.bounds.end_for(self.reads_committed)
-        })?;
+        let all =
+            self.wanted.iter().zip(found).map(|(wanted, fetched)| {
+                (wanted, fetched.as_ref().ok().filter(|it| it.bytes() == 0))
+            });
+        let (wanted, _) =
+            all.skip_while(|(_, empty)| empty.is_some()).find(|(wanted, empty)| {
+                empty.is_some_and(|it| wanted.offset < it.bounds.end_for(self.reads_committed))
+            })?;
         Some((wanted.topic.to_string(), wanted.index))
     }
 }
@@ -193,6 +198,7 @@ async fn collect(
     loop {
         let (plan, permit) = wait(call, query).await?;
         let takes_turns = query.takes_turns || plan.cut_at.is_some() || !plan.unread.is_empty();
+        let has_more = plan.has_more;
         read_ahead::begin(call.session, next_blocks(call.session, query, &plan));
         let (found, mut has_gap) = (load(call, plan).await, false);
         for (at, fetched) in found.iter().enumerate() {
@@ -205,7 +211,10 @@ async fn collect(
         }
         if !has_gap {
             let turn = takes_turns.then(|| query.first_left_out(&found)).flatten();
-            call.session.foresight.lock().turn = turn;
+            // A client may ask for only a few of its partitions in between, which all fit.
+            if turn.is_some() || !has_more {
+                call.session.foresight.lock().turn = turn;
+            }
             return Ok((found, permit));
         }
     }
@@ -575,4 +584,31 @@ fn has_batch_of(abort: &Abort, rows: &[Row]) -> bool {
         Body::Inline(batch) => Batch::transaction_of(batch) == Some(abort.producer),
         Body::InLog { .. } => false,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_turn_passes_partitions_whose_reads_have_failed() {
+        let wanted = |index| Wanted {
+            number: 0,
+            topic: TopicName("t".into()),
+            index,
+            offset: 0,
+            bytes_max: 1 << 20,
+        };
+        let query = Query {
+            wanted: (0..4).map(wanted).collect(),
+            takes_turns: true,
+            bytes_min: 1,
+            bytes_max: 50 << 20,
+            reads_committed: false,
+            until: Instant::now(),
+        };
+        let nothing = |end| Ok(Fetched::nothing(Bounds { start: 0, stable_end: end, end }));
+        let found = [Err(Code::KafkaStorageError.into()), nothing(0), nothing(9), nothing(9)];
+        assert_eq!(query.first_left_out(&found), Some(("t".to_owned(), 2)));
+    }
 }

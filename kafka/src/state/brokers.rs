@@ -109,8 +109,8 @@ impl Brokers {
         })
     }
 
-    /// The gateways that live or were seen lately, so that a restart does not change it. It is empty
-    /// while one lives that knows no roster, since all must name the same leaders.
+    /// The gateways that live or were seen lately, so that a restart does not change it. It is
+    /// empty while one lives that knows no roster, since all must name the same leaders.
     pub(crate) fn roster(&self) -> &[i32] {
         &self.roster
     }
