@@ -1,5 +1,6 @@
 //! What an answer to a Fetch has, whom it may still reach, and what happens if nobody reads it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -91,6 +92,16 @@ fn partitions_with_a_backlog_advance_alike_in_a_fixed_order() {
         let sequences = &gateway.replica().state.sequences;
         sequences.iter().all(|(_, it)| it.blocks(0).next().is_some())
     });
+    let scene = Scene::named("t");
+    let mut request = scene.fetch(0, 0);
+    request.topics = (0..10).rev().flat_map(|index| scene.fetch(index, 0).topics).collect();
+    request.topics.iter_mut().for_each(|it| it.partitions[0].partition_max_bytes = 1 << 20);
+    let answers = [(); 2].map(|()| client.ask(12, &request).responses);
+    let partitions = answers.iter().flatten().flat_map(|it| &it.partitions);
+    let with_records = partitions.filter(|it| it.records != Some(Bytes::new()));
+    let indexes = Vec::from_iter(with_records.map(|it| it.partition_index));
+    assert_eq!(BTreeSet::from_iter(&indexes).len(), indexes.len(), "one came twice: {indexes:?}");
+
     // A share of 1 MiB has five batches. With a tiny one, only an answer's first batch is sent.
     for (share, lead_max) in [(1 << 20, 10), (1, 1)] {
         let (mut client, mut next) = (served.connect("all"), [0; 10]);

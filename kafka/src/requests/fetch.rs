@@ -129,20 +129,26 @@ impl Query {
             }
             number += topic.partitions.len();
         }
-        let turn = call.session.foresight.lock().turn.clone();
-        if let Some((topic, index)) = &turn {
-            wanted.sort_by(|a, b| a.key().cmp(&b.key()));
-            let before = wanted.partition_point(|it| it.key() < (topic.as_str(), *index));
-            wanted.rotate_left(before);
-        }
-        Self {
+        let mut query = Self {
             wanted,
-            takes_turns: turn.is_some(),
+            takes_turns: false,
             bytes_min: size(request.min_bytes).min(FETCH_BYTES_MAX),
             bytes_max: size(request.max_bytes),
             reads_committed: request.isolation_level == READ_COMMITTED,
             until: Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX),
+        };
+        if let Some((topic, index)) = &call.session.foresight.lock().turn {
+            query.take_turns_from((topic.as_str(), *index));
         }
+        query
+    }
+
+    /// Orders the partitions by their names and indexes, in a ring that begins with `first`.
+    fn take_turns_from(&mut self, first: (&str, i32)) {
+        self.wanted.sort_by(|a, b| a.key().cmp(&b.key()));
+        let before = self.wanted.partition_point(|it| it.key() < first);
+        self.wanted.rotate_left(before);
+        self.takes_turns = true;
     }
 
     /// The first partition that has records, and has got none because others came before it. One
@@ -197,7 +203,13 @@ async fn collect(
 ) -> Verdict<(Vec<Verdict<Fetched>>, Permit)> {
     loop {
         let (plan, permit) = wait(call, query).await?;
-        let takes_turns = query.takes_turns || plan.cut_at.is_some() || !plan.unread.is_empty();
+        if plan.cut_at.is_some() && !query.takes_turns {
+            // In the request's order, the same partitions could come again in the next answer.
+            let first = query.wanted[0].clone();
+            Arc::make_mut(query).take_turns_from(first.key());
+            continue;
+        }
+        let takes_turns = query.takes_turns || !plan.unread.is_empty();
         let has_more = plan.has_more;
         read_ahead::begin(call.session, next_blocks(call.session, query, &plan));
         let (found, mut has_gap) = (load(call, plan).await, false);
