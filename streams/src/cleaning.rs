@@ -31,8 +31,10 @@ impl Service for Gateway {
         BTreeSet::new()
     }
 
+    /// Everybody may read health, so it names the stream only if everybody may read that, too.
     fn describe(&self, id: u64) -> Option<String> {
-        Some(format!("stream {:?}", self.store.read(|view| view.stream(id)).ok()??.path))
+        let path = self.store.read(|view| view.stream(id)).ok()??.path;
+        Some(if self.admits_all { format!("stream {path:?}") } else { "a stream".to_owned() })
     }
 
     fn oldest_read_since(&self, at: u64) -> Option<u64> {

@@ -33,6 +33,7 @@ use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
+use crate::subjects::Outdated;
 use crate::uploads::Uploads;
 use crate::{upgrade, upkeep};
 
@@ -68,8 +69,7 @@ pub(crate) struct Gateway {
     is_stopping: AtomicBool,
     has_history: AtomicBool,
     old_gateways: Mutex<OldGateways>,
-    /// One for each gateway of 0.2.0 that runs at level 5.
-    pub(crate) outdated: Mutex<Vec<Trouble>>,
+    pub(crate) outdated: Mutex<Outdated>,
     /// Whether the log has switched, or is known not to for now. No write is taken before.
     pub(crate) is_settled: watch::Sender<bool>,
     pub(crate) switch_trouble: Mutex<Option<String>>,
@@ -179,7 +179,7 @@ impl Gateway {
             switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
             old.map(|why| Trouble::warning("old_gateway_writes", "streams", why, "")),
         ];
-        let outdated = self.outdated.lock().clone();
+        let outdated = self.outdated.lock().troubles.clone();
         own.into_iter().flatten().chain(outdated).chain(self.cleaner.troubles()).collect()
     }
 

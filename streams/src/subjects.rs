@@ -14,11 +14,12 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use loglog_client::{Error, PartKind, PartStatus, Trouble};
+use loglog_client::{PartKind, PartStatus, Trouble};
 use loglog_gateway::blocks::{Draft, Rewrite};
 use loglog_gateway::cleaner::{STREAMS, Setback};
+use loglog_proto::parts::REPORT_INTERVAL;
 use loglog_proto::versions::GATEWAYS_3;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::chunks::{Chunk, stream_id};
 use crate::command::{Action, Command, Create, Fork};
@@ -31,6 +32,26 @@ const DATA: &[u8] = b"update this gateway";
 /// How often a gateway asks whether it may switch, and afterwards whether an old one has come.
 const POLL_BEFORE: Duration = Duration::from_secs(1);
 const POLL_AFTER: Duration = Duration::from_secs(5);
+/// A new leader lists no gateway before that has reported to it, so one look proves nothing.
+const ABSENCE_MIN: Duration = REPORT_INTERVAL.saturating_mul(2).saturating_add(POLL_BEFORE);
+
+/// What the leader has said of gateways of 0.2.0. Earlier ones do not report.
+#[derive(Default)]
+pub(crate) struct Outdated {
+    pub(crate) troubles: Vec<Trouble>,
+    /// The first and the last of the latest looks that have all found none.
+    absent: Option<(Instant, Instant)>,
+}
+
+impl Outdated {
+    fn note(&mut self, is_absent: bool, now: Instant) {
+        self.absent = is_absent.then(|| (self.absent.map_or(now, |(first, _)| first), now));
+    }
+
+    pub(crate) fn is_surely_absent(&self) -> bool {
+        self.absent.is_some_and(|(first, last)| last - first >= ABSENCE_MIN)
+    }
+}
 
 /// What a command is to the switch.
 pub(crate) enum SwitchStep {
@@ -62,22 +83,26 @@ pub(crate) async fn run(gateway: &Gateway) -> Infallible {
 /// Returns whether it has appended the switch.
 pub(crate) async fn switch_if_due(gateway: &Gateway) -> Result<bool, Setback> {
     let Gateway { log, store, progress, .. } = gateway;
-    if !store.has_subjects() {
-        if gateway.admits_all {
-            return Ok(false);
-        }
+    let parts = log.parts().await.inspect_err(|_| gateway.outdated.lock().absent = None)?;
+    let old: Vec<_> = parts.into_iter().filter(is_outdated).collect();
+    gateway.outdated.lock().note(old.is_empty(), Instant::now());
+    let mut is_wanted = false;
+    if !store.has_subjects() && !gateway.admits_all && store.is_switched() {
         let holds = log.holds().await?;
-        if holds.level < GATEWAYS_3 || !store.is_switched() {
-            return Ok(false);
-        }
         progress.reach(holds.end).await?;
+        is_wanted = holds.level >= GATEWAYS_3;
     }
-    let (parts, has_switched) = (outdated(gateway).await?, store.has_subjects());
-    let old: Vec<_> = parts.iter().map(|it| trouble(it, has_switched)).collect();
-    let before = std::mem::replace(&mut *gateway.outdated.lock(), old.clone());
-    old.iter().filter(|it| !before.contains(it)).for_each(|it| tell(&it.to_string()));
+    let has_switched = store.has_subjects();
+    let named = old.iter().filter(|_| is_wanted || has_switched);
+    let troubles: Vec<_> = named.map(|it| trouble(it, has_switched)).collect();
+    let before = std::mem::replace(&mut gateway.outdated.lock().troubles, troubles.clone());
+    troubles.iter().filter(|it| !before.contains(it)).for_each(|it| tell(&it.to_string()));
+    // A log without streams does not wait, so that its first write has version 4.
+    let is_new_log = old.is_empty() && !gateway.may_have_older_peers();
+    let is_alone = is_new_log || gateway.outdated.lock().is_surely_absent();
     // Gateways before 0.2.0 may run until the streams are copied into the log.
-    if has_switched || !old.is_empty() || store.has_inherited() || gateway.forbids_conditions() {
+    let may_have_older = store.has_inherited() || gateway.forbids_conditions();
+    if has_switched || !is_wanted || !is_alone || may_have_older {
         return Ok(false);
     }
 
@@ -90,13 +115,9 @@ pub(crate) async fn switch_if_due(gateway: &Gateway) -> Result<bool, Setback> {
     Ok(true)
 }
 
-/// The gateways of 0.2.0 that run. Earlier ones do not report.
-pub(crate) async fn outdated(gateway: &Gateway) -> Result<Vec<PartStatus>, Error> {
-    let is_old = |it: &PartStatus| {
-        let is_gateway = PartKind::of(&it.report.cursor) == Some(PartKind::Streams);
-        is_gateway && !it.is_silent && it.report.level_newest < GATEWAYS_3
-    };
-    Ok(gateway.log.parts().await?.into_iter().filter(is_old).collect())
+fn is_outdated(part: &PartStatus) -> bool {
+    let is_gateway = PartKind::of(&part.report.cursor) == Some(PartKind::Streams);
+    is_gateway && !part.is_silent && part.report.level_newest < GATEWAYS_3
 }
 
 fn trouble(part: &PartStatus, has_switched: bool) -> Trouble {
@@ -123,4 +144,19 @@ fn unreadable_rewrite(at: u64) -> Vec<u8> {
     let mut payload = draft.encode(STREAMS).to_vec();
     payload.last_mut().into_iter().for_each(u8::make_ascii_uppercase);
     payload
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_empty_list_of_a_new_leader_does_not_prove_that_old_gateways_are_gone() {
+        let (mut outdated, began) = (Outdated::default(), Instant::now());
+        let mut look = |second: u64| {
+            outdated.note(![0, 4].contains(&second), began + Duration::from_secs(second));
+            outdated.is_surely_absent()
+        };
+        assert_eq!((0..20).find(|second| look(*second)), Some(12));
+    }
 }

@@ -16,7 +16,6 @@ use tokio::time::sleep;
 use crate::command::{Action, Command, RequestKey};
 use crate::gateway::{Gateway, command};
 use crate::store::Store;
-use crate::subjects;
 
 /// Silence is counted in rounds that have reached the log's end, so an outage does not count.
 const ROUND: Duration = Duration::from_secs(1);
@@ -119,7 +118,7 @@ async fn free_silent(gateway: &Arc<Gateway>) -> Infallible {
             continue;
         }
         let mut due = gateway.uploads.count_round(&unfinished);
-        if !due.is_empty() && !all_keep_alive(gateway).await {
+        if !all_keep_alive(gateway) {
             due.retain(|it| matches!(it.action, Action::Piece));
         }
         // If it fails, the same is due in the next round.
@@ -128,10 +127,10 @@ async fn free_silent(gateway: &Arc<Gateway>) -> Infallible {
 }
 
 /// Gateways before 0.3.0 do not say that a slow request is still open.
-async fn all_keep_alive(gateway: &Gateway) -> bool {
+fn all_keep_alive(gateway: &Gateway) -> bool {
     gateway.store.is_switched()
         && !gateway.forbids_conditions()
-        && subjects::outdated(gateway).await.is_ok_and(|it| it.is_empty())
+        && gateway.outdated.lock().is_surely_absent()
 }
 
 async fn append_all(gateway: &Gateway, commands: &[Command]) -> bool {

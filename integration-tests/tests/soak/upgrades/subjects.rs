@@ -50,7 +50,7 @@ fn gateways_of_0_2_0_run_beside_new_ones_until_the_switch_and_apply_nothing_afte
     assert_eq!(old.ask("PUT", "room", &blue, "").status, 201);
     assert_eq!(post(&old, &anna, 0, "0"), 200);
     first_node.stop();
-    let _node = node(&new);
+    let second_node = node(&new);
     let beside = start(&new, "b");
     assert_eq!([post(&beside, &anna, 0, "0"), post(&beside, &anna, 1, "1")], [204, 200]);
     assert_eq!(beside.ask("PUT", "prices", &blue, "[7]").status, 201);
@@ -71,6 +71,12 @@ fn gateways_of_0_2_0_run_beside_new_ones_until_the_switch_and_apply_nothing_afte
     loglog(dir, &format!("upgrade --endpoints {address}"));
     until("health names the old gateway", DEADLINE, || health(&beside).contains(old.address()));
     assert_eq!(beside.ask("PUT", "chat", &with_senders, "").status, 501);
+    // The next leader knows no gateway at first.
+    second_node.stop();
+    let _node = node(&new);
+    until("the old gateway has reported again", DEADLINE, || {
+        loglog(dir, &format!("status --endpoints {address}"))[0].contains(old.address())
+    });
     assert_eq!(post(&old, &anna, 3, "3"), 200);
     stop(old);
     until("the switch", DEADLINE, || beside.ask("PUT", "chat", &with_senders, "1").status == 201);
