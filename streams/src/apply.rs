@@ -209,6 +209,20 @@ impl<'a> Machine<'a> {
         }
     }
 
+    /// After the switch: deletes the streams whose paths begin with `prefix`. None may have a fork.
+    pub(crate) fn delete_all(
+        &mut self,
+        prefix: &str,
+        sequences: &mut Sequences,
+    ) -> Result<(), StoreError> {
+        let is_wanted = |path: &String| path.starts_with(prefix);
+        for (_, id) in self.pages.paths.extract(&prefix.to_owned(), is_wanted, usize::MAX)? {
+            self.pages.streams.remove(&id)?;
+            sequences.delete(stream_id(id));
+        }
+        Ok(())
+    }
+
     /// Takes `body` if it becomes part of a stream.
     fn decide(&mut self, located: &Located<'_>, body: &mut Vec<Piece>) -> Result<Outcome, NotDone> {
         let (command, now_ms) = (&located.command, located.command.now_ms);

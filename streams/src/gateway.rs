@@ -33,7 +33,7 @@ use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
-use crate::subjects::Outdated;
+use crate::subjects::{Outdated, SwitchStep};
 use crate::uploads::Uploads;
 use crate::{upgrade, upkeep};
 
@@ -265,7 +265,9 @@ impl Gateway {
                     let within = PREFIX + entry.payload.len() - data.len();
                     self.fetcher.note_body(entry.offset.get() + within as u64, data);
                 }
-                if let Action::Create(Create { fork: Some(fork), .. }) = &command.action {
+                if let Action::Create(Create { fork: Some(fork), .. }) = &command.action
+                    && !(entry.is_service() && SwitchStep::of(&command).is_some())
+                {
                     if !batch.is_empty() {
                         self.apply(std::mem::take(&mut batch), fork_base).await?;
                     }

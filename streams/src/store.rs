@@ -31,7 +31,7 @@ use crate::fetch::ForkBase;
 use crate::pages::{DATA, View};
 use crate::producers::{PRODUCERS, ProducerRows};
 use crate::rules::{Outcome, Rejection};
-use crate::subjects::SwitchStep;
+use crate::subjects::{self, SwitchStep};
 use crate::tables::{
     Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA,
     VERSION_WITH_SUBJECTS, has_data,
@@ -442,6 +442,7 @@ impl Store {
                 if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
                     if let (SwitchStep::Switch, Some(it)) = (step, &mut *self.switched.lock()) {
                         it.head.has_subjects = true;
+                        machine.delete_all(subjects::PATH, &mut it.sequences)?;
                     }
                     continue;
                 }

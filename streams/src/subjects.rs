@@ -9,7 +9,8 @@
 //! 2. a rewrite of that stream whose block has a wrong CRC;
 //! 3. a fork of that stream, which cannot be applied without reading the block. This is the switch.
 //!
-//! Later gateways create neither stream, so the rewrite is void for them.
+//! Later gateways create neither stream, so the rewrite is void for them. At the switch they delete
+//! the first, in case their store is one with which a gateway of 0.2.0 has stopped there.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -27,7 +28,7 @@ use crate::gateway::{Gateway, command};
 use crate::notices::tell;
 
 /// How the paths of the switch's commands begin.
-const PATH: &str = "version 4 of ";
+pub(crate) const PATH: &str = "version 4 of ";
 const DATA: &[u8] = b"update this gateway";
 /// How often a gateway asks whether it may switch, and afterwards whether an old one has come.
 const POLL_BEFORE: Duration = Duration::from_secs(1);
