@@ -154,18 +154,20 @@ tests:
   - name: each trouble in a node's list fires one alert, and lost records hide none
     interval: 1m
     input_series:
-      - series: 'loglog_trouble{code="records_lost", severity="warning", why="Kafka gateway 1: a"}'
+      - series: 'loglog_trouble{severity="warning", why="Kafka gateway 1: a group has lost records"}'
         values: 1x9
-      - series: 'loglog_trouble{code="files_unusable", severity="warning", why="HTTP gateway 1: b"}'
+      - { series: 'loglog_trouble{severity="warning", why="HTTP gateway 1: b"}', values: 1x9 }
+      - series: 'loglog_health_trouble{code="files_unusable", severity="warning", why="HTTP gateway 1: b"}'
         values: 1x9
-      - { series: 'loglog_trouble{code="settings_differ", severity="warning", why="c"}', values: 1x9 }
-      - { series: 'loglog_trouble{code="disk_full", severity="error", why="d"}', values: 1x9 }
-      - { series: 'loglog_trouble{code="part_failed", severity="error", why="e"}', values: 1x9 }
+      - series: 'loglog_health_trouble{code="settings_differ", severity="warning", why="c"}'
+        values: 1x9
+      - { series: 'loglog_trouble{severity="error", why="d"}', values: 1x9 }
+      - { series: 'loglog_trouble{severity="error", why="e"}', values: 1x9 }
     promql_expr_test:
-      - expr: count by (alertname, code) (ALERTS{code!="", alertstate="firing"})
+      - expr: count by (alertname, why) (ALERTS{why!="", alertstate="firing"})
         eval_time: 8m
         exp_samples:
-          - { labels: '{alertname="LogLogPartTrouble", code="files_unusable"}', value: 1 }
-          - { labels: '{alertname="LogLogWarning", code="settings_differ"}', value: 1 }
-          - { labels: '{alertname="LogLogTrouble", code="disk_full"}', value: 1 }
-          - { labels: '{alertname="LogLogTrouble", code="part_failed"}', value: 1 }
+          - { labels: '{alertname="LogLogPartTrouble", why="HTTP gateway 1: b"}', value: 1 }
+          - { labels: '{alertname="LogLogWarning", why="c"}', value: 1 }
+          - { labels: '{alertname="LogLogTrouble", why="d"}', value: 1 }
+          - { labels: '{alertname="LogLogTrouble", why="e"}', value: 1 }

@@ -77,7 +77,7 @@ groups:
         # Each warning in a node's list for which no other rule fires. A start or a rollout of a
         # changed file takes less time.
         expr: |
-          loglog_trouble{severity="warning", code!~"|certificate_ends|cursor_holds|cursor_lost",
+          loglog_health_trouble{severity="warning", code!~"certificate_ends|cursor_holds|cursor_lost",
             why!~"(Kafka gateway|HTTP gateway|archiver) .*"}
         for: 5m
         labels: { severity: warning }
@@ -169,7 +169,7 @@ groups:
 
       - alert: LogLogPartTrouble
         # In the leader's words: one alert for each silent part, and for each warning of a part.
-        expr: loglog_trouble{severity="warning", why=~"(Kafka gateway|HTTP gateway|archiver) .*", code!="records_lost", why!~".* has lost records.*"}
+        expr: loglog_trouble{severity="warning", why=~"(Kafka gateway|HTTP gateway|archiver) .*", why!~".* has lost records.*"}
         for: 15s
         labels: { severity: warning }
         annotations:

@@ -72,9 +72,11 @@ metrics! {
         appends wait: a majority of the members does not run or does not reach each other.");
     LEADER_CHANGES = plain("leader_changes", "How often this node saw a new leader, the first one \
         included. If it keeps growing, the members or their network are overloaded.");
-    TROUBLE = plain("trouble", "1 for each of this node's troubles, and absent if all is well. \
-        The labels `code`, `severity` and `subject` are the same as in /health/ready, and `why` \
-        has the problem and its cure.");
+    TROUBLE = plain("trouble", "The same as loglog_health_trouble, with only the labels `severity` \
+        and `why`.");
+    HEALTH_TROUBLE = plain("health_trouble", "1 for each of this node's troubles, and absent if all \
+        is well. The labels `code`, `severity` and `subject` are the same as in /health/ready, and \
+        `why` has the problem and its cure.");
 }
 
 // Other nodes.

@@ -4,13 +4,14 @@
 //!         peer.
 //! Never:  keeps a number of its own: each is looked up when it is asked for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::SystemTime;
 
 use loglog_core::{ConsensusStatus, Role};
+use loglog_proto::health::Trouble;
 use loglog_proto::parts::PartKind;
 use loglog_runtime::histogram::Snapshot;
 use prometheus_client::collector::Collector;
@@ -120,16 +121,21 @@ impl NodeCollector {
         out.gauge(&metric::TERM, consensus.as_ref().map_or(0, |it| it.term.round()))?;
         out.gauge(&metric::IS_LEADER, is(|it| it.role == Role::Leader))?;
         out.counter(&metric::LEADER_CHANGES, self.0.measures.leader_changes())?;
-        let mut encoder = out.describe(&metric::TROUBLE, MetricType::Gauge)?;
-        for trouble in health::ready(&self.0).troubles {
-            let (severity, why) = (trouble.severity.to_string(), trouble.to_string());
-            let labels = [
-                ("severity", severity),
-                ("why", why),
-                ("code", trouble.code),
-                ("subject", trouble.subject),
-            ];
-            encoder.encode_family(&labels)?.encode_gauge(&1_u64)?;
+        self.troubles(out)
+    }
+
+    fn troubles(&self, out: &mut Out<'_>) -> fmt::Result {
+        let labels = |it: Trouble| {
+            let (severity, why) = (it.severity.to_string(), it.to_string());
+            [("severity", severity), ("why", why), ("code", it.code), ("subject", it.subject)]
+        };
+        let all: Vec<_> = health::ready(&self.0).troubles.into_iter().map(labels).collect();
+        // Released rules match the labels of `loglog_trouble` in full, so it can gain none.
+        for (metric, count) in [(&metric::TROUBLE, 2), (&metric::HEALTH_TROUBLE, 4)] {
+            let mut encoder = out.describe(metric, MetricType::Gauge)?;
+            for labels in all.iter().map(|it| &it[..count]).collect::<BTreeSet<_>>() {
+                encoder.encode_family(&labels)?.encode_gauge(&1_u64)?;
+            }
         }
         Ok(())
     }

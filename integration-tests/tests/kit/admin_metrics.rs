@@ -36,6 +36,7 @@ pub(crate) const EXPECTED: &[&str] = &[
     "loglog_is_leader",
     "loglog_leader_changes",
     "loglog_trouble",
+    "loglog_health_trouble",
     "loglog_peer_lag_batches",
     "loglog_peer_lag_bytes",
     "loglog_peer_connected",

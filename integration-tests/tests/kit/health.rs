@@ -43,7 +43,8 @@ pub(crate) fn says(cluster: &Cluster, id: u32, severity: &str, begin: &str) {
         let refusal = (exit == Some(5)).then_some(why);
         let places = [
             ("health check", ready["severity"] == severity && why.starts_with(begin)),
-            ("metrics", metrics.value("loglog_trouble", &labels) == Some(1.0)),
+            ("metrics", metrics.value("loglog_health_trouble", &labels) == Some(1.0)),
+            ("released metric", metrics.value("loglog_trouble", &labels[..2]) == Some(1.0)),
             ("log", records.iter().any(|it| it["msg"] == why && it["level"] == severity)),
             ("status", status.contains(refusal.unwrap_or(&sentence))),
             ("top", loglog(&["top", "--once", "--admin", &admin]).1.contains(&sentence)),
