@@ -26,7 +26,19 @@ pub struct Trimmer {
     /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
     is_cautious: bool,
     /// Why the last step has trimmed less than the holds allow.
-    obstacle: Option<Trouble>,
+    obstacle: Option<Obstacle>,
+}
+
+#[derive(Debug)]
+struct Obstacle {
+    trouble: Trouble,
+    sentence: String,
+}
+
+impl Obstacle {
+    fn of(trouble: Trouble) -> Self {
+        Self { sentence: trouble.to_string(), trouble }
+    }
 }
 
 impl Trimmer {
@@ -38,8 +50,14 @@ impl Trimmer {
 
     /// Why the last step has trimmed less than its target.
     #[must_use]
-    pub const fn obstacle(&self) -> Option<&Trouble> {
-        self.obstacle.as_ref()
+    pub fn obstacle(&self) -> Option<&str> {
+        self.obstacle.as_ref().map(|it| it.sentence.as_str())
+    }
+
+    /// The same with its code and cure.
+    #[must_use]
+    pub fn trouble(&self) -> Option<&Trouble> {
+        self.obstacle.as_ref().map(|it| &it.trouble)
     }
 
     /// Trims towards `target` for the service `own`, and returns whether it has got further. `log`
@@ -78,12 +96,12 @@ impl Trimmer {
             Ok(_) => self.tried = base,
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
                 self.is_cautious = true;
-                self.obstacle = Some(Trouble::warning(
+                self.obstacle = Some(Obstacle::of(Trouble::warning(
                     "trims_refused",
                     own,
                     format!("the nodes refuse its trims: {}", refusal.message),
                     "give it `trim` in the nodes' access file, or see their keep.never_before",
-                ));
+                )));
             }
             Err(error) => return Err(error),
         }
@@ -103,7 +121,7 @@ impl Trimmer {
         {
             let its_base = base_of(log, *at).await?;
             if its_base == *at {
-                self.obstacle = Some(Trouble::warning(
+                self.obstacle = Some(Obstacle::of(Trouble::warning(
                     "cursor_stops_trims",
                     name.as_str(),
                     format!("cursor {name:?} keeps the log from offset {at} on"),
@@ -114,7 +132,7 @@ impl Trimmer {
                              names release`"
                         }
                     },
-                ));
+                )));
                 return Ok(*at);
             }
             // An archiver may hide behind these. The trim to the next base brings them together.
@@ -162,7 +180,7 @@ impl Trimmer {
         if let Some((at, service)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
             let owner = service.as_ref().map(|it| format!(" (its hold {it:?} was released)"));
             let owner = owner.unwrap_or_default();
-            self.obstacle = Some(Trouble::warning(
+            self.obstacle = Some(Obstacle::of(Trouble::warning(
                 "entry_stops_trims",
                 "log",
                 format!(
@@ -174,7 +192,7 @@ impl Trimmer {
                      Limits in the nodes' [keep] do so regularly, and also apply to topics without \
                      a retention"
                 ),
-            ));
+            )));
         }
         Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })
     }

@@ -524,7 +524,7 @@ impl<S: Service> Worker<S> {
         let matters = is_short || plan.dead > sizes.dead();
         // The nodes' retention frees the space where the cleaner may not.
         let is_kept = holds.retention_start > Offset::ZERO && !is_short;
-        let of_trims = self.trimmer.obstacle().filter(|_| !is_kept).cloned();
+        let of_trims = self.trimmer.trouble().filter(|_| !is_kept).cloned();
         no_room.into_iter().chain(of_trims.into_iter().chain(other).filter(|_| matters)).collect()
     }
 }
