@@ -18,7 +18,7 @@ use crate::state::topics::PartitionId;
 use crate::timing::Timing;
 
 const MAGIC: &[u8] = loglog_client::checkpoint::KAFKA_MAGIC;
-/// Gateways write version 1 until the log has a `Switch`, and version 2 until a `SwitchTo3`.
+/// Apply follows version 1 until the log has a `Switch`, and version 2 until a `SwitchTo3`.
 pub(crate) const VERSION_NEWEST: u8 = 3;
 
 /// Something for each of several partitions, under the names of their topics.

@@ -88,14 +88,15 @@ impl Reporter {
             Trouble::warning("archive_behind", "archive", problem, cure)
         });
         let hole = state.hole.as_ref().map(|problem| {
-            let cure = "no restore passes that hole. Put the objects back from a copy, or begin a \
-                new archive at another address";
+            let cure = "no restore passes that hole. Put lost objects back from a copy. Otherwise \
+                delete the objects before it, or begin an archive at another address: both lose \
+                the older history, and the records that gateways serve from there";
             Trouble::error("archive_hole", "archive", problem, cure)
         });
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
-        report.troubles = hole.into_iter().chain(standstill).collect();
+        report.set_troubles(hole.into_iter().chain(standstill).collect());
         report
     }
 
