@@ -65,7 +65,7 @@ pub async fn connect_lazily(
 /// As [`connect_lazily`], but beside nodes the archive is a [`LazyArchive`].
 ///
 /// # Errors
-/// [`ArchiveError`] if an address is invalid.
+/// [`ArchiveError`] if an address is invalid, or names a folder that holds no archive.
 pub async fn connect_gateway(
     builder: ClientBuilder,
     endpoints: &str,
@@ -73,6 +73,10 @@ pub async fn connect_gateway(
     let (archives, nodes) = archives_and_nodes(endpoints);
     match archives[..] {
         [url] if !nodes.is_empty() => {
+            // A folder without an archive is a mistyped path, which no waiting cures.
+            if url.split_once("://").is_none_or(|(scheme, _)| scheme == "file") {
+                Archive::open(url).await?;
+            }
             let builder = builder.archive_source(LazyArchive::open(url).await);
             Ok(builder.endpoints(nodes.join(",")).connect_lazily()?)
         }

@@ -52,12 +52,16 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         loglog_streams::check(data)?;
         return Ok(writeln!(stdout(), "the store in {} is sound", data.display())?);
     }
-    let server = Server::new(cli.log.connect("loglog-streams").await?, cli.options)?;
+    let log = cli.log.connect("loglog-streams").await?;
+    let server = Server::new(log.clone(), cli.options)?;
     signals::listen_without_limit();
     let (ready, url) = (server.ready(), server.url());
     tokio::spawn(async move {
         ready.await;
         let _ = writeln!(stdout(), "serving {url}");
     });
-    Ok(server.serve(signals::asked()).await?)
+    tokio::select! {
+        served = server.serve(signals::asked()) => Ok(served?),
+        error = gateway::refusal(log) => Err(error.into()),
+    }
 }
