@@ -93,7 +93,8 @@ fn two_users_each_follow_twenty_streams_and_reach_none_of_the_other() {
             assert_eq!(answers.map(|it| it.0), expected);
         }
         let (_, list) = ask("GET", "/streams", json!({}));
-        assert_eq!([user, other].map(|it| list.matches(&format!("users/{it}/")).count()), [21, 0]);
+        let names = [format!("\"name\":\"users/{user}/"), format!("users/{other}/")];
+        assert_eq!(names.map(|it| list.matches(&it).count()), [21, 0]);
     }
 }
 
