@@ -11,6 +11,8 @@ use super::PeerIdentity;
 
 /// The content of the file counts, and not its path.
 const ACCESS_FILE: &str = "access.file";
+/// These count on a node that leads, so a learner in another region may have its own.
+const LEADERS_SECTIONS: [&str; 2] = ["keep.", "archive."];
 
 impl PeerIdentity {
     /// This node's keys, each with its digest. Without keys from its program it compares nothing.
@@ -28,11 +30,16 @@ impl PeerIdentity {
     pub(crate) fn differing_settings(&self) -> Vec<Trouble> {
         let mut told = self.told_settings.lock().clone();
         told.retain(|id, _| self.is_linked(*id) && self.member(*id).is_some());
+        let learners = self.membership().map(|it| it.learners).unwrap_or_default();
         let each = self.own_settings().into_iter().filter_map(|(key, own)| {
             let others = told.iter().filter_map(|(id, theirs)| {
                 Some((id.node(), theirs.iter().find(|it| it.key == own.key)?.value))
             });
-            difference(key, others.chain([(self.node, own.value)]).collect())
+            let mut values: BTreeMap<_, _> = others.chain([(self.node, own.value)]).collect();
+            if LEADERS_SECTIONS.iter().any(|it| key.starts_with(it)) {
+                values.retain(|node, _| learners.iter().all(|it| it.id.node() != *node));
+            }
+            difference(key, values)
         });
         each.collect()
     }

@@ -103,6 +103,21 @@ fn a_setting_that_differs_is_named_by_every_node() {
 }
 
 #[test]
+fn a_learner_may_keep_otherwise_until_it_is_promoted() {
+    let mut layout = Layout::new(program(), 3);
+    for place in layout.places.values_mut() {
+        place.environment.insert("LOGLOGD_KEEP__AGE_MAX".to_owned(), "1 h".to_owned());
+    }
+    let mut cluster = Cluster::form(layout);
+    cluster.join(4);
+    let (at, peer, client) = (cluster.clients().join(","), cluster.peer(4), cluster.client(4));
+    loglog(&at, &["members", "add", "4", "--peer", peer, "--client", client, "--learner"], b"");
+    until("all is well", DEADLINE, || check(&at).0 == Some(0));
+    loglog(&at, &["members", "promote", "4"], b"");
+    until("status names it", DEADLINE, || check(&at).1.iter().any(|it| it == "settings_differ"));
+}
+
+#[test]
 fn status_shows_the_cluster_if_its_first_endpoint_waits_to_be_taken_in() {
     let mut cluster = Cluster::start(program(), 3);
     cluster.kill(1);
