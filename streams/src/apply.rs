@@ -330,7 +330,8 @@ impl<'a> Machine<'a> {
         let known = rows.as_ref().and_then(|it| it.known);
         let is_new = stream.admits((append, command), !body.is_empty(), known)?;
         let progress = if is_new { append.producer.as_ref().map(|it| it.progress) } else { known };
-        if let Some((rows, progress)) = rows.zip(progress) {
+        // A repeat may be another subject's, which must not take the producer over.
+        if let Some((rows, progress)) = rows.zip(progress).filter(|_| is_new) {
             rows.save(&mut self.producers, progress)?;
         }
         if !is_new {

@@ -26,7 +26,7 @@ pub(crate) struct ProducerRows {
     /// How far it has got, if it has appended before.
     pub(crate) known: Option<Progress>,
     own: Key,
-    /// The row without a subject that `known` is from. The first subject to use it takes it over,
+    /// The row without a subject that `known` is from. The first subject to append takes it over,
     /// so that a producer goes on across the switch.
     inherited: Option<Key>,
     /// The key and the epoch by which listed clients fence each other, whatever their names.

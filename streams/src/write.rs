@@ -192,6 +192,11 @@ impl<'a> Upload<'a> {
             Action::Append(append) => names_sender || append.producer.is_some(),
             action => matches!(action, Action::Create(_)),
         };
+        let is_produced = matches!(&command.action, Action::Append(it) if it.producer.is_some());
+        if is_produced && subject.is_some() && !gateway.store.has_subjects() {
+            // Another gateway may have taken the first attempt after the switch, under its subject.
+            gateway.catch_up().await?;
+        }
         if let Some(subject) = subject.filter(|_| has_author && gateway.store.has_subjects()) {
             if subject.key().len() > SUBJECT_BYTES_MAX {
                 let why =

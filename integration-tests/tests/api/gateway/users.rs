@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use loglog_integration_tests::Daemon;
+use loglog_integration_tests::{Daemon, until};
 use serde_json::{Value, json};
 
 use crate::kit::gateway::users::{listed, producing, signed, write_users};
-use crate::kit::gateway::{Gateway, Http, JSON, node, withhold};
+use crate::kit::gateway::{DEADLINE, Gateway, Http, JSON, node, withhold};
 
 const SENDERS: &str = "stream-senders: true\r\n";
 
@@ -38,6 +38,25 @@ fn each_subject_has_its_own_producers_and_only_listed_clients_fence_each_other()
     assert_eq!([post(&green, 1, 0, "8"), post(&blue, 0, 2, "-1")], [200, 403]);
     assert_eq!([post(&namesake, 0, 2, "9"), post(&anna, 0, 1, "-1")], [200, 403]);
     assert_eq!(gateway.ask("GET", "room", &blue, "").body, "[0,1,2,3,4,5,6,7,8,9]");
+}
+
+#[test]
+fn a_repeat_of_another_subject_does_not_take_a_producer_from_before_the_switch() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = node(dir.path());
+    let open = Gateway::start(dir.path(), node.address(), "--data open").unwrap();
+    open.ask("PUT", "room", JSON, "");
+    for sequence in 0..2 {
+        assert_eq!(open.ask("POST", "room", &producing(JSON, 0, sequence), "1").status, 200);
+    }
+    drop(open);
+    let gateway = gateway(dir.path(), &node);
+    let with_senders = listed("blue") + SENDERS;
+    until("the switch", DEADLINE, || gateway.ask("PUT", "new", &with_senders, "").status < 300);
+    let post = |user, sequence| {
+        gateway.ask("POST", "room", &producing(&signed(user), 0, sequence), "2").status
+    };
+    assert_eq!([post("bert", 0), post("anna", 2), post("bert", 0)], [204, 200, 200]);
 }
 
 #[test]
