@@ -35,8 +35,13 @@ class Served(Case):
 
     def test_a_loss_is_an_error_and_hides_nothing_that_the_nodes_have(self):
         end = int(self.cluster.loglog("end").stdout)
-        self.user.write("clicks", [VALUE] * 20, batch_num_messages=1)
-        until("the archiver", lambda: int(self.bucket.segments()[-1][4:20], 16) > end)
+
+        def has_later_segment():
+            self.user.write("clicks", [VALUE] * 5, batch_num_messages=1)
+            return int(self.bucket.segments()[-1][4:20], 16) > end
+
+        until("the archiver", has_later_segment, pause=0.3)
+        count = self.user.bounds("clicks")[1]
         taken = self.take(self.bucket.segments())
         with self.assertRaises(AssertionError):
             batches(self.gateway, "clicks")
@@ -46,7 +51,7 @@ class Served(Case):
         self.bucket.objects.update(taken)
         await_well(self.cluster)
         until("the records to be back", lambda: self.user.bounds("clicks")[0] == 0)
-        self.assertEqual(len(self.user.read("clicks")), 170)
+        self.assertEqual(len(self.user.read("clicks")), count)
 
     def test_a_hole_is_found_though_nobody_reads(self):
         taken = self.take(self.bucket.segments()[3:4])

@@ -277,7 +277,7 @@ class Manual(Hosts):
         def is_named():
             self.shell("loglog append --timeout 10s -m meanwhile")
             done = self.shell("loglog status --check", check=False)
-            return done.returncode == 1 and "Check the store" in done.stdout + done.stderr
+            return done.returncode == 1 and "check the store" in done.stdout + done.stderr
 
         def is_archived():
             return self.archived("s3://backups/orders") == self.out("loglog read")
