@@ -205,7 +205,8 @@ fn the_newest_entries_are_shown_only_to_requests_by_address() {
 #[test]
 fn it_ends_with_a_node_that_lives_inside_another_program() {
     let dir = tempfile::tempdir().unwrap();
-    let effective = inside(dir.path(), &[]);
+    // No other test listens on this host, so none takes the port once it is free.
+    let effective = inside(dir.path(), &["listen.admin=127.0.0.96:0"]);
     let logging = Logging::start(LogFormat::Json, &"off".parse().unwrap());
     actix_rt::System::new().block_on(async {
         for _ in 0..2 {
@@ -227,7 +228,8 @@ fn it_ends_with_a_node_that_lives_inside_another_program() {
             assert_eq!(ask("/api/log-level").await.status, 404);
             stop.send(()).unwrap();
             serving.await.unwrap().unwrap();
-            TcpListener::bind(admin).expect("the port is free once the node has ended");
+            // A child that another test has forked has a copy of the socket until its `exec`.
+            until("the ended node's port is free", DEADLINE, || TcpListener::bind(admin).is_ok());
         }
     });
 }
