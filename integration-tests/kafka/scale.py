@@ -17,6 +17,7 @@ import argparse
 import hashlib
 import http.client
 import itertools
+import random
 import socket
 import statistics
 import struct
@@ -233,7 +234,8 @@ def producers(daemon, scaled):
     ids = producer_ids(daemon.fill(init_producer() for _ in range(scaled(100_000))))
     firsts = itertools.cycle(range(0, count, 10))
     daemon.fill(produce("wide", range(at, at + 10), it) for it, at in zip(ids, firsts))
-    return {}
+    first = b"\0\2" + compact("wide") + b"\2\0\0\0\0\0\0"
+    return {"DescribeProducers": [((61, 0), first, 16)]}
 
 
 def transactions(daemon, scaled):
@@ -246,7 +248,8 @@ def transactions(daemon, scaled):
         commits.append(((28, 0), text(name) * 2 + who + array(positions(topics)), -2))
     daemon.fill(adds)
     daemon.fill(commits)
-    return {"OffsetFetch": [fetch_stable("neighbour")]}
+    listing = (66, 0), b"\0\1\1\0", 5
+    return {"OffsetFetch": [fetch_stable("neighbour")], "ListTransactions": [listing]}
 
 
 def streams(daemon, scaled):
@@ -275,7 +278,8 @@ def time_all(daemon, requests, seconds):
 
     def repeat(ask, pause):
         times = []
-        while not times or not stop.wait(pause):
+        # With a fixed pause, a request that has met a periodic job would meet it every time.
+        while not times or not stop.wait(random.uniform(0, 2 * pause)):
             began = time.monotonic()
             ask()
             times.append(time.monotonic() - began)
@@ -292,11 +296,11 @@ def time_all(daemon, requests, seconds):
     own = [produce("neighbour", [0]), commit("neighbour", ["neighbour"])]
     with ThreadPoolExecutor(32) as pool:
         running = dict(zip(NEIGHBOURS, [pool.submit(by_kafka, own, 0.01), pool.submit(append)]))
-        running |= {name: pool.submit(by_kafka, it, 0.5) for name, it in requests.items()}
+        running |= {name: pool.submit(by_kafka, it, 0.25) for name, it in requests.items()}
         for port, paths in QUESTIONS.items():
             for path in paths:
                 ask = partial(ask_once, getattr(daemon, port), "GET", path)
-                running[f"{port} {path}"] = pool.submit(repeat, ask, 0.5)
+                running[f"{port} {path}"] = pool.submit(repeat, ask, 0.25)
         try:
             ask_once(daemon.kafka, "POST", "/checkpoint")
             time.sleep(seconds)

@@ -94,19 +94,21 @@ async fn no_topics_trimmed_is_refused_while_the_cursor_or_a_store_exists() {
 }
 
 #[tokio::test]
-async fn apply_goes_on_while_a_snapshot_is_written_and_adds_nothing_to_it() {
+async fn apply_goes_on_while_snapshots_wait_for_the_store_and_each_says_what_it_has() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
-    let at = rig.submit(create("before", 1, "")).await.at;
+    let mut created = vec![rig.submit(create("0", 1, "")).await.at];
     let blocked = rig.gateway.store.block_writes();
-    let (snapshot, ()) = tokio::join!(biased; rig.gateway.snapshot(), async {
-        rig.submit(create("after", 1, "")).await;
+    // One waits for the disk, and the other for that one.
+    let (one, other, ()) = tokio::join!(biased; rig.gateway.snapshot(), rig.gateway.snapshot(), async {
+        for name in 1..50 {
+            created.push(rig.submit(create(&name.to_string(), 1, "")).await.at);
+        }
         drop(blocked);
     });
-    let snapshot = snapshot.unwrap();
-    let topics = crate::replica::Replica::load(&snapshot.view).unwrap().state.topics;
-    assert_eq!(
-        (snapshot.at, topics.get("before").is_ok(), topics.get("after").is_ok()),
-        (at, true, false)
-    );
+    for snapshot in [one.unwrap(), other.unwrap()] {
+        let replica = crate::replica::Replica::load(&snapshot.view).unwrap();
+        let count = replica.state.topics.all().len();
+        assert_eq!((snapshot.at, snapshot.end), (created[count - 1], replica.end()));
+    }
 }

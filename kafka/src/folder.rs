@@ -86,7 +86,7 @@ impl Folder {
         let built = blocking(move || {
             let mut replica = Replica::load(&store.view()?)?;
             replica.begin_at(cluster, at);
-            store.write(&replica.take_changes(), Durability::Immediate)?;
+            store.write(&replica.take_changes(Vec::new()), Durability::Immediate)?;
             Ok((store, replica))
         })
         .await?;

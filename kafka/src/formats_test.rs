@@ -152,7 +152,7 @@ fn tell(story: Vec<Command>) -> (Vec<String>, BTreeSet<u8>) {
         state.absorb(&mut effects);
         state.sequences.take_changes(&mut changes);
         for table in state.tables() {
-            table.take_changes(&mut changes);
+            table.take_changes(&mut changes, usize::MAX);
         }
         changes.sort();
         for (key, value) in changes {

@@ -15,7 +15,7 @@ use loglog_proto::marks::millis;
 use parking_lot::{Mutex, MutexGuard};
 use redb::Durability;
 use slog::Logger;
-use tokio::sync::{Notify, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::cleaning::is_sound;
@@ -26,6 +26,7 @@ use crate::presence::Presence;
 use crate::replays::Replays;
 use crate::replica::{Content, Replica};
 use crate::rounds::Round;
+use crate::slices::Pace;
 use crate::state::Outcome;
 use crate::state::topics::PartitionId;
 use crate::store::{Store, StoreResult, View};
@@ -49,8 +50,12 @@ const SYNC_INTERVAL_WITH_BLOCKS: Duration = Duration::from_secs(30);
 const UNSAVED_BYTES: usize = 2 << 20;
 /// With so many, apply waits for the store.
 const UNSAVED_BYTES_MAX: usize = 16 << 20;
-/// So many changed rows of the state are saved at once, since a save encodes them under the lock.
+/// So many changed rows of the state are saved at once, since a save has them all in memory.
 const UNSAVED_ROWS: usize = 50_000;
+/// A save encodes rows under the lock, and asks after so many whether its turn is over.
+const SLICE_ROWS: usize = 50;
+/// After so many slices it takes the rest at once, so that it ends however fast rows change.
+const SLICES_MAX: usize = 100_000;
 
 pub(crate) struct Gateway {
     pub(crate) log: Client,
@@ -74,8 +79,9 @@ pub(crate) struct Gateway {
     /// The nodes take its appends also when their disks are full.
     urgent: Client,
     replica: Mutex<Replica>,
-    /// No other task applies an entry while this is locked.
-    applying: Arc<tokio::sync::Mutex<()>>,
+    /// No entry is applied while a test has locked it.
+    #[cfg(test)]
+    applying: tokio::sync::Mutex<()>,
     /// Locked during a save. False after one has failed, since a later one would lack its changes.
     can_save: Mutex<bool>,
     save_is_due: Notify,
@@ -175,7 +181,8 @@ impl Gateway {
             kept_bytes: AtomicU64::new(0),
             trouble: Mutex::default(),
             replica: Mutex::new(replica),
-            applying: Arc::default(),
+            #[cfg(test)]
+            applying: tokio::sync::Mutex::default(),
             can_save: Mutex::new(true),
             save_is_due: Notify::new(),
             in_flight: in_flight.0,
@@ -386,6 +393,7 @@ impl Gateway {
         let mut feed = Feed::new(self.log.clone(), own, self.progress.applied());
         loop {
             let entries = feed.next().await?;
+            #[cfg(test)]
             let _applying = self.applying.lock().await;
             for entry in entries {
                 let (offset, end, term, time) = (entry.offset, entry.end, entry.term, entry.time);
@@ -398,7 +406,7 @@ impl Gateway {
                 let request = self.apply(LastEntry { offset, end, term }, Content::of(&entry))?;
                 let mark = self.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
                 if let Some((_, waiter)) = mark
-                    && let Ok(snapshot) = self.snapshot_while(None).await
+                    && let Ok(snapshot) = self.snapshot().await
                 {
                     drop(waiter.send(snapshot));
                 }
@@ -442,29 +450,38 @@ impl Gateway {
 
     /// Afterwards the store has all that was applied before this call.
     pub(crate) async fn save(self: &Arc<Self>, durability: Durability) -> Verdict {
-        self.save_and_look(durability, None, |_| Ok(())).await
+        self.save_and_look(durability, |_, _| (), |_, ()| Ok(())).await
     }
 
-    /// `applying` is released once the changes are taken, and `look` sees no later save.
-    async fn save_and_look<T: Send + 'static>(
+    /// `note` sees the replica as it is saved, and `look` sees no later save. Apply goes on
+    /// meanwhile, since a store can take seconds for this save and for the one before it.
+    async fn save_and_look<N: 'static, T: Send + 'static>(
         self: &Arc<Self>,
         durability: Durability,
-        applying: Option<OwnedMutexGuard<()>>,
-        look: fn(&Store) -> StoreResult<T>,
+        note: fn(&Self, &Replica) -> N,
+        look: fn(&Store, N) -> StoreResult<T>,
     ) -> Verdict<T> {
         let seen = self.with_store(move |gateway| {
             let mut can_save = gateway.can_save.lock();
             if !std::mem::take(&mut *can_save) {
                 return Ok(None);
             }
-            let changes = gateway.replica().take_changes();
-            drop(applying);
+            let (mut replica, mut taken) = (gateway.replica(), Vec::new());
+            let mut pace = Pace::begin();
+            for _ in 0..SLICES_MAX {
+                if replica.take_slice(&mut taken, SLICE_ROWS) {
+                    break;
+                }
+                pace.keep_blocking(&mut replica);
+            }
+            let (changes, noted) = (replica.take_changes(taken), note(gateway, &replica));
+            drop(replica);
             if !changes.state.is_empty() || matches!(durability, Durability::Immediate) {
                 gateway.store.write(&changes, durability)?;
                 gateway.replica().note_saved(&changes);
             }
             *can_save = true;
-            look(&gateway.store).map(Some)
+            look(&gateway.store, noted).map(Some)
         });
         Ok(seen.await?.ok_or(Code::KafkaStorageError)?)
     }
@@ -489,25 +506,17 @@ impl Gateway {
         self.applying.lock().await
     }
 
-    /// Apply goes on while the store is written, which takes seconds with many loose rows.
+    /// It has all that was applied before this call.
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Verdict<Snapshot> {
-        self.snapshot_while(Some(Arc::clone(&self.applying).lock_owned().await)).await
-    }
-
-    /// Without `applying`, the caller keeps that lock itself.
-    async fn snapshot_while(
-        self: &Arc<Self>,
-        applying: Option<OwnedMutexGuard<()>>,
-    ) -> Verdict<Snapshot> {
-        let end = self.progress.applied();
-        let (at, kept) = {
-            let replica = self.replica();
+        let note = |gateway: &Self, replica: &Replica| {
             let partitions = replica.state.topics.partitions().iter();
             let kept = partitions.filter(|(_, it)| it.is_kept && replica.state.version() == 1);
             let at = replica.last_entry().map_or(0, |last| last.offset.get());
-            (at, kept.map(|(id, it)| (*id, it.start)).collect())
+            // Apply moves the progress under the lock of the replica.
+            (at, gateway.progress.applied(), kept.map(|(id, it)| (*id, it.start)).collect())
         };
-        let view = self.save_and_look(Durability::None, applying, Store::view).await?;
-        Ok(Snapshot { view, at, end, kept })
+        let look =
+            |store: &Store, (at, end, kept)| Ok(Snapshot { view: store.view()?, at, end, kept });
+        self.save_and_look(Durability::None, note, look).await
     }
 }

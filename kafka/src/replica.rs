@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::command::{Command, Decoded};
 use crate::error::{Code, GatewayError, Verdict};
 use crate::rows::Row;
-use crate::state::table::{Stored, Table};
+use crate::state::table::{Change, Stored, Table};
 use crate::state::topics::{Partition, PartitionId};
 use crate::state::{Data, Effects, Outcome, State};
 use crate::store::{Changes, RowChanges, StoreResult, View};
@@ -104,6 +104,7 @@ impl Replica {
             Ok(table.and_then(|table| table.load(key, value)).ok_or(Damage::Index)?)
         })?;
         replica.state.sequences = sequences;
+        replica.state.build_indexes();
         Ok(replica)
     }
 
@@ -257,12 +258,20 @@ impl Replica {
         self.unsaved_bytes
     }
 
-    /// What the store lacks. The rows stay here for readers until [`Self::note_saved`].
-    pub(crate) fn take_changes(&mut self) -> Changes {
-        let mut state = Vec::new();
-        self.tables().into_iter().for_each(|table| table.take_changes(&mut state));
-        self.state.sequences.take_changes(&mut state);
-        Changes { state, partitions: self.unsaved.clone() }
+    /// Adds about `count` of the rows that the store lacks, and returns whether none is left. They
+    /// are a state only together with the rest, from [`Self::take_changes`].
+    pub(crate) fn take_slice(&mut self, taken: &mut Vec<Change>, count: usize) -> bool {
+        let len_max = taken.len().saturating_add(count);
+        self.tables().into_iter().for_each(|table| table.take_changes(taken, len_max));
+        self.state.sequences.take_changes_until(taken, len_max);
+        taken.len() < len_max
+    }
+
+    /// What the store lacks, behind the slices that were `taken` before. The rows of batches stay
+    /// here for readers until [`Self::note_saved`].
+    pub(crate) fn take_changes(&mut self, mut taken: Vec<Change>) -> Changes {
+        self.take_slice(&mut taken, usize::MAX);
+        Changes { state: taken, partitions: self.unsaved.clone() }
     }
 
     pub(crate) fn note_saved(&mut self, saved: &Changes) {

@@ -1,10 +1,10 @@
 //! Random commands: none causes a panic, and every way to a state leads to the same future.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::mem::discriminant;
 
 use bytes::Bytes;
-use loglog_client::{Appended, MemoryLog};
+use loglog_client::{Appended, Length, MemoryLog, TermTag};
 use loglog_gateway::LastEntry;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
@@ -15,7 +15,7 @@ use crate::command::{
 };
 use crate::http::digest;
 use crate::legacy::checkpoint;
-use crate::replica::Replica;
+use crate::replica::{Content, Replica};
 use crate::state::{Data, Effects, State};
 use crate::testing::Rig;
 use crate::testing::commands::*;
@@ -191,10 +191,10 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             let apply = |replica: &mut Replica| {
                 let applied = replica.apply(
                     LastEntry { offset, end, term },
-                    crate::replica::Content::Marked(&payload),
+                    Content::Marked(&payload),
                     |_| {},
                 );
-                let mut changes = replica.take_changes();
+                let mut changes = replica.take_changes(Vec::new());
                 replica.note_saved(&changes);
                 changes.state.retain(|(key, _)| crate::replica::is_shared(key));
                 let rows = changes.partitions.into_iter().map(|(id, it)| (id, it.rows, it.aborts));
@@ -211,4 +211,42 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
         assert_eq!(digest(&first.gateway).await.unwrap(), digest(&new.gateway).await.unwrap());
     }
     assert_eq!(whole.state.version(), 3);
+}
+
+#[tokio::test]
+async fn a_save_in_slices_between_commands_stores_what_a_save_at_once_does() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    for seed in 0..10 {
+        let (mut dice, mut replicas) = (Dice::new(seed), [load(&rig).await, load(&rig).await]);
+        let (mut stores, mut taken) = ([BTreeMap::new(), BTreeMap::new()], Vec::new());
+        for step in 0..600 {
+            let offset = replicas[0].end();
+            let command = match step {
+                0 => Command::Switch,
+                _ => dice.command(&replicas[0].state, offset.get()),
+            };
+            let payload = command.encode(0, &[Bytes::from("data")]);
+            let end = offset + Length::of(payload.len() + 100);
+            for replica in &mut replicas {
+                let entry = LastEntry { offset, end, term: TermTag::new(1) };
+                let applied = replica.apply(entry, Content::Marked(&payload), |_| {});
+                let outcome = applied.unwrap().unwrap().1;
+                dice.producer = outcome.ok().and_then(|it| it.producer).unwrap_or(dice.producer);
+            }
+            if step % 5 == 0 {
+                replicas[1].take_slice(&mut taken, 4);
+            }
+            if step % 50 == 49 {
+                let slices = [Vec::new(), std::mem::take(&mut taken)];
+                for ((replica, store), taken) in replicas.iter_mut().zip(&mut stores).zip(slices) {
+                    for (key, value) in replica.take_changes(taken).state {
+                        store.remove(&key);
+                        store.extend(value.map(|value| (key, value)));
+                    }
+                }
+                assert_eq!(stores[0], stores[1], "seed {seed}, step {step}");
+            }
+        }
+    }
 }

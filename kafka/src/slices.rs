@@ -6,11 +6,15 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::time::{Duration, Instant};
 
+use parking_lot::MutexGuard;
+
 /// The offsets, partitions or names that a slice looks at, in a millisecond or two. It ends with a
 /// whole row, so one group or topic adds to that.
 const WORK_MAX: usize = 5000;
-/// How long a request that names many groups answers them without a pause.
+/// How long a save, or a request that names many groups, works without a pause.
 const TURN: Duration = Duration::from_millis(5);
+/// After a mere yield a thread would mostly get the lock again before another that waits for it.
+const PAUSE: Duration = Duration::from_millis(1);
 
 /// How far a pass has come.
 pub(crate) struct Walk {
@@ -52,10 +56,9 @@ impl Walk {
     }
 }
 
-/// To be awaited between two slices. After a mere yield this thread would mostly get the lock again
-/// before another that waits for it.
+/// To be awaited between two slices.
 pub(crate) async fn pause() {
-    tokio::time::sleep(Duration::from_millis(1)).await;
+    tokio::time::sleep(PAUSE).await;
 }
 
 /// Gives other requests their turns while one is answered piece by piece.
@@ -70,6 +73,14 @@ impl Pace {
     pub(crate) async fn keep(&mut self) {
         if self.0.elapsed() >= TURN {
             pause().await;
+            *self = Self::begin();
+        }
+    }
+
+    /// The same on a thread that may block, and that has the lock.
+    pub(crate) fn keep_blocking<T>(&mut self, lock: &mut MutexGuard<'_, T>) {
+        if self.0.elapsed() >= TURN {
+            MutexGuard::unlocked_fair(lock, || std::thread::sleep(PAUSE));
             *self = Self::begin();
         }
     }

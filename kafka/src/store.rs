@@ -1,6 +1,7 @@
 //! A gateway's file: the state as it was at one entry, and the batches up to that entry.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::ops::Range;
 use std::path::Path;
 
@@ -31,11 +32,18 @@ const EXTENTS: Schema<PartitionId, (u64, i64)> = Schema::new("extents");
 const CACHE_BYTES: usize = 8 << 20;
 /// Rows that one step of sweeping or compaction handles, by their memory. Saves wait meanwhile.
 const STEP_BYTES: usize = 2 << 20;
+/// A large write syncs the file after so many rows. One sync of all would keep the disk from the
+/// log for a third of a second.
+const FLUSH_ROWS: usize = 5000;
 
 type Key = (PartitionId, i64);
 pub(crate) type StoreResult<T> = Result<T, StoreError>;
 
-pub(crate) struct Store(Database);
+pub(crate) struct Store {
+    database: Database,
+    /// The database's file, for syncs within a transaction.
+    file: File,
+}
 
 /// The store as it was at one moment.
 pub(crate) struct View {
@@ -72,7 +80,7 @@ impl Store {
         let transaction = database.begin_write()?;
         VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_FIRST)?;
         transaction.commit()?;
-        let store = Self(database);
+        let store = Self { database, file: File::open(file)? };
         store.write(&Changes::default(), Durability::None).map(|()| store)
     }
 
@@ -87,27 +95,30 @@ impl Store {
         for name in [STATE.name, BATCHES.name, ABORTS.name, EXTENTS.name] {
             Schema::<(), ()>::new(name).read(&transaction)?;
         }
-        Ok(Self(database))
+        Ok(Self { database, file: File::open(file)? })
     }
 
     #[cfg(test)]
     pub(crate) fn block_writes(&self) -> redb::WriteTransaction {
-        self.0.begin_write().unwrap()
+        self.database.begin_write().unwrap()
     }
 
     pub(crate) fn view(&self) -> StoreResult<View> {
-        let transaction = self.0.begin_read()?;
+        let transaction = self.database.begin_read()?;
         Ok(View { batches: BATCHES.read(&transaction)?, transaction })
     }
 
     pub(crate) fn write(&self, changes: &Changes, durability: Durability) -> StoreResult<()> {
-        let mut transaction = self.0.begin_write()?;
+        let mut transaction = self.database.begin_write()?;
         // Otherwise a start after a crash reads the whole file.
         transaction.set_quick_repair(matches!(durability, Durability::Immediate));
         transaction.set_durability(durability)?;
         let (mut state, mut extents) = (STATE.write(&transaction)?, EXTENTS.write(&transaction)?);
         let (mut batches, mut aborts) = (BATCHES.write(&transaction)?, ABORTS.write(&transaction)?);
-        for (key, value) in &changes.state {
+        for (number, (key, value)) in (1_usize..).zip(&changes.state) {
+            if number.is_multiple_of(FLUSH_ROWS) {
+                self.file.sync_data()?;
+            }
             match value {
                 Some(value) => state.insert(key, value)?,
                 None => state.remove(key)?,

@@ -111,6 +111,6 @@ fn the_clock_never_calls_an_entry_older_than_it_is_and_keeps_few_rows() {
     }
     assert_eq!(machine.state.clock.older_than(u64::MAX), 0);
     let mut rows = Vec::new();
-    machine.state.tables().into_iter().for_each(|table| table.take_changes(&mut rows));
+    machine.state.tables().into_iter().for_each(|table| table.take_changes(&mut rows, usize::MAX));
     assert!(rows.iter().filter(|(_, value)| value.is_some()).count() < 500);
 }

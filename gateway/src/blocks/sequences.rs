@@ -24,7 +24,7 @@ pub struct Sequences {
     all: BTreeMap<SequenceId, Sequence>,
     loose_memory: usize,
     /// Those whose `is_changed` is set.
-    changed: Vec<SequenceId>,
+    changed: VecDeque<SequenceId>,
     /// Keys that the store may have, and whose rows are gone.
     removed: Vec<Vec<u8>>,
 }
@@ -193,7 +193,7 @@ impl Sequences {
         change(sequence, &mut self.removed);
         self.loose_memory += sequence.loose_memory;
         if !std::mem::replace(&mut sequence.is_changed, true) {
-            self.changed.push(id);
+            self.changed.push_back(id);
         }
     }
 
@@ -288,8 +288,15 @@ impl Sequences {
 
     /// Adds what the store lacks, in the order in which it must be written.
     pub fn take_changes(&mut self, changes: &mut Vec<Change>) {
+        self.take_changes_until(changes, usize::MAX);
+    }
+
+    /// The same, but it begins no sequence once `changes` has the length `len_max`.
+    pub fn take_changes_until(&mut self, changes: &mut Vec<Change>, len_max: usize) {
         changes.extend(std::mem::take(&mut self.removed).into_iter().map(|key| (key, None)));
-        for id in std::mem::take(&mut self.changed) {
+        while changes.len() < len_max
+            && let Some(id) = self.changed.pop_front()
+        {
             let Some(it) = self.all.get_mut(&id) else { continue };
             changes.push((key(HEAD, id, 0), packed(&it.head)));
             if it.saved_at < it.head.changed_at {

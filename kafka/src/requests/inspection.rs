@@ -77,35 +77,31 @@ pub(super) async fn producers(
 ) -> DescribeProducersResponse {
     let fresh = call.session.gateway.catch_up().await;
     let state = &call.session.gateway.replica().state;
-    let mut topics = distinct(request.topics, |it| it.name.clone());
     let find = |name: &str, index| -> Verdict<PartitionId> {
         call.may(Right::Read, Kind::Topic, name).and(fresh.clone())?;
         Ok(state.topics.find(name, index)?.0)
     };
-    let mut active = BTreeMap::new();
-    for topic in &mut topics {
-        topic.partition_indexes = distinct(std::mem::take(&mut topic.partition_indexes), |it| *it);
-        let ids = topic.partition_indexes.iter().flat_map(|index| find(&topic.name, *index));
-        active.extend(ids.map(|id| (id, Vec::new())));
-    }
-    for (id, last) in state.producers.last_batches(active.keys().copied().collect()) {
-        let open = state.topics.partitions().get(&id).and_then(|it| it.open_from(last.producer.id));
-        active.entry(id).or_default().push(message!(ProducerState {
-            producer_id: ProducerId(last.producer.id),
-            producer_epoch: last.producer.epoch.into(),
-            last_sequence: last.sequence,
-            last_timestamp: time_of(state, Some(last.used_at)),
-            coordinator_epoch: -1,
-            current_txn_start_offset: open.unwrap_or(-1)
-        }));
-    }
-    let topics = topics.into_iter().map(|topic| {
-        let partitions = topic.partition_indexes.iter().map(|index| {
-            let found = find(&topic.name, *index);
+    let active_in = |id| {
+        let partition = state.topics.partitions().get(&id);
+        state.producers.last_batches(id).map(move |last| {
+            let open = partition.and_then(|it| it.open_from(last.producer.id));
+            message!(ProducerState {
+                producer_id: ProducerId(last.producer.id),
+                producer_epoch: last.producer.epoch.into(),
+                last_sequence: last.sequence,
+                last_timestamp: time_of(state, Some(last.used_at)),
+                coordinator_epoch: -1,
+                current_txn_start_offset: open.unwrap_or(-1)
+            })
+        })
+    };
+    let topics = distinct(request.topics, |it| it.name.clone()).into_iter().map(|topic| {
+        let partitions = distinct(topic.partition_indexes, |it| *it).into_iter().map(|index| {
+            let found = find(&topic.name, index);
             message!(PartitionResponse {
-                partition_index: *index,
+                partition_index: index,
                 error_code: call.code(&found),
-                active_producers: found.ok().and_then(|id| active.remove(&id)).unwrap_or_default()
+                active_producers: found.into_iter().flat_map(active_in).collect()
             })
         });
         message!(TopicResponse { partitions: partitions.collect(), name: topic.name })

@@ -117,6 +117,12 @@ impl State {
         tables
     }
 
+    /// To be called once the tables are loaded.
+    pub(crate) fn build_indexes(&mut self) {
+        self.offsets.index_committers();
+        self.producers.index_writers();
+    }
+
     /// The changed rows of the tables that can have hundreds of thousands.
     pub(crate) fn unsaved_rows(&self) -> usize {
         self.offsets.unsaved() + self.producers.unsaved() + self.transactions.unsaved()

@@ -1,6 +1,5 @@
 //! The groups' committed offsets, and those that wait for the end of a transaction.
 
-use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
@@ -21,9 +20,8 @@ pub(crate) struct Offsets {
     committed: Table<Key, Committed>,
     /// By producer.
     pending: Table<(i64, Key), Committed>,
-    /// Each group with each producer that has pending offsets of it. It is built at its first use,
-    /// which follows the loading of a store.
-    committers: OnceCell<BTreeSet<(String, i64)>>,
+    /// Each group with each producer that has pending offsets of it.
+    committers: BTreeSet<(String, i64)>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -49,13 +47,17 @@ fn weigh((group, _): &Key, committed: &Committed) -> usize {
 impl Default for Offsets {
     fn default() -> Self {
         let pending = Table::weighed(b'W', |(_, key), value| weigh(key, value));
-        Self { committed: Table::weighed(b'O', weigh), pending, committers: OnceCell::new() }
+        Self { committed: Table::weighed(b'O', weigh), pending, committers: BTreeSet::new() }
     }
 }
 
 impl Offsets {
     pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
         [&mut self.committed, &mut self.pending]
+    }
+
+    pub(super) fn index_committers(&mut self) {
+        self.committers = self.pending.keys().map(|(by, (name, _))| (name.clone(), *by)).collect();
     }
 
     pub(super) fn unsaved(&self) -> usize {
@@ -100,9 +102,8 @@ impl Offsets {
 
     /// The producers whose open transactions have offsets of the group.
     fn committers_of(&self, group: &str) -> impl Iterator<Item = i64> {
-        let all = || self.pending.keys().map(|(by, (name, _))| (name.clone(), *by)).collect();
         let own = (group.to_owned(), i64::MIN)..=(group.to_owned(), i64::MAX);
-        self.committers.get_or_init(all).range(own).map(|(_, producer)| *producer)
+        self.committers.range(own).map(|(_, producer)| *producer)
     }
 
     fn pending_by(&self, producer: i64, group: &str) -> impl Iterator<Item = PartitionId> {
@@ -122,9 +123,8 @@ impl Offsets {
 
     fn take_pending(&mut self, key: &(i64, Key)) -> Option<Committed> {
         let (taken, (producer, (group, _))) = (self.pending.remove(key)?, key);
-        let was_last = self.pending_by(*producer, group).next().is_none();
-        if let Some(committers) = self.committers.get_mut().filter(|_| was_last) {
-            committers.remove(&(group.clone(), *producer));
+        if self.pending_by(*producer, group).next().is_none() {
+            self.committers.remove(&(group.clone(), *producer));
         }
         Some(taken)
     }
@@ -156,9 +156,7 @@ impl Offsets {
         match producer {
             Some(producer) => {
                 self.pending.insert((producer, key), new);
-                if let Some(committers) = self.committers.get_mut() {
-                    committers.insert((group.to_owned(), producer));
-                }
+                self.committers.insert((group.to_owned(), producer));
             }
             None => self.committed.insert(key, new),
         }

@@ -13,6 +13,8 @@ use crate::limits::{BATCHES_REMEMBERED, PRODUCERS_MAX, SEQUENCES_MAX};
 pub(crate) struct Producers {
     producers: Table<i64, Producer>,
     sequences: Table<(i64, PartitionId), Sequences>,
+    /// The keys of `sequences`, by their partitions.
+    writers: BTreeSet<(PartitionId, i64)>,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -51,13 +53,17 @@ pub(crate) struct LastBatch {
 
 impl Default for Producers {
     fn default() -> Self {
-        Self { producers: Table::new(b'I'), sequences: Table::new(b'S') }
+        Self { producers: Table::new(b'I'), sequences: Table::new(b'S'), writers: BTreeSet::new() }
     }
 }
 
 impl Producers {
     pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
         [&mut self.producers, &mut self.sequences]
+    }
+
+    pub(super) fn index_writers(&mut self) {
+        self.writers = self.sequences.keys().map(|&(id, partition)| (partition, id)).collect();
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -79,18 +85,14 @@ impl Producers {
         self.producers.iter().map(|(id, it)| (*id, it.used_at))
     }
 
-    /// The last batch of each producer in the `wanted` partitions. It walks the whole table.
-    pub(crate) fn last_batches(
-        &self,
-        wanted: BTreeSet<PartitionId>,
-    ) -> impl Iterator<Item = (PartitionId, LastBatch)> {
-        let all = self.sequences.iter().take(if wanted.is_empty() { 0 } else { usize::MAX });
-        let found = all.filter(move |((_, partition), _)| wanted.contains(partition));
-        found.filter_map(|(&(id, partition), Sequences { epoch, batches })| {
+    /// The last batch of each producer in a partition.
+    pub(crate) fn last_batches(&self, partition: PartitionId) -> impl Iterator<Item = LastBatch> {
+        let writers = self.writers.range((partition, i64::MIN)..=(partition, i64::MAX));
+        writers.filter_map(|&(partition, id)| {
+            let Sequences { epoch, batches } = self.sequences.get(&(id, partition))?;
             let (last, used_at) = (batches.last()?, self.producers.get(&id)?.used_at);
             let sequence = last.sequence.wrapping_add(last.count - 1) & i32::MAX;
-            let producer = ProducerEpoch { id, epoch: *epoch };
-            Some((partition, LastBatch { producer, sequence, used_at }))
+            Some(LastBatch { producer: ProducerEpoch { id, epoch: *epoch }, sequence, used_at })
         })
     }
 
@@ -187,6 +189,7 @@ impl Producers {
         let (key, epoch) = ((producer.id, id), producer.epoch);
         if self.sequences.get(&key).is_none_or(|known| known.epoch != epoch) {
             self.sequences.insert(key, Sequences { epoch, batches: Vec::new() });
+            self.writers.insert((id, producer.id));
         }
         self.sequences.update(&key, |Sequences { batches, .. }| {
             if batches.len() >= BATCHES_REMEMBERED {
@@ -199,15 +202,18 @@ impl Producers {
     }
 
     pub(super) fn forget_topic(&mut self, at: u64, topic: u64) {
-        for (id, _) in self.sequences.keys().filter(|(_, partition)| partition.topic == topic) {
-            self.producers.update(id, |it| it.lost_topic_at = it.lost_topic_at.or(Some(at)));
+        let [first, last] = [i32::MIN, i32::MAX].map(|index| PartitionId { topic, index });
+        let all = (first, i64::MIN)..=(last, i64::MAX);
+        for (partition, id) in self.writers.extract_if(all, |_| true) {
+            self.producers.update(&id, |it| it.lost_topic_at = it.lost_topic_at.or(Some(at)));
+            self.sequences.remove(&(id, partition));
         }
-        self.sequences.remove_where(|(_, partition), _| partition.topic == topic);
     }
 
     pub(super) fn forget_sequences(&mut self, producer: i64) {
         for id in self.partitions_of(producer).collect::<Vec<_>>() {
             self.sequences.remove(&(producer, id));
+            self.writers.remove(&(id, producer));
         }
         self.producers.update(&producer, |it| it.was_forgotten = true);
     }

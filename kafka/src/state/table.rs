@@ -24,7 +24,8 @@ pub(crate) trait Stored {
     fn tag(&self) -> u8;
     /// `None` if these bytes are no row of this table.
     fn load(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
-    fn take_changes(&mut self, changes: &mut Vec<Change>);
+    /// Adds what the store lacks, until `changes` has the length `len_max`.
+    fn take_changes(&mut self, changes: &mut Vec<Change>, len_max: usize);
 }
 
 impl<K: Ord + Clone, V> Table<K, V> {
@@ -106,8 +107,10 @@ where
         Some(())
     }
 
-    fn take_changes(&mut self, changes: &mut Vec<Change>) {
-        for key in std::mem::take(&mut self.changed) {
+    fn take_changes(&mut self, changes: &mut Vec<Change>, len_max: usize) {
+        while changes.len() < len_max
+            && let Some(key) = self.changed.pop_first()
+        {
             let value = self.rows.get(&key).map(|value| encode(Vec::new(), value));
             changes.push((encode(vec![self.tag], &key), value));
         }
