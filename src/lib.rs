@@ -49,6 +49,10 @@ struct Guide;
 struct StateMachines;
 
 #[cfg(doctest)]
+#[doc = include_str!("../docs/changing-services.md")]
+struct ChangingServices;
+
+#[cfg(doctest)]
 #[doc = include_str!("../docs/replicas.md")]
 struct Replicas;
 

@@ -33,6 +33,7 @@ mod progress;
 mod read;
 mod recover;
 mod restore;
+mod services;
 mod setup;
 mod status;
 mod tail;
@@ -79,6 +80,8 @@ enum Command {
     Groups(data::groups::Args),
     /// List and delete streams
     Streams(data::streams::Args),
+    /// List, change and repair replicated services
+    Services(services::Args),
     /// Show what each actor of a node is doing
     Actors(actors::Args),
     /// Watch a cluster and its actors live
@@ -171,6 +174,7 @@ fn run(cli: Cli) -> Outcome {
         Command::Topics(args) => online(data::topics::run(args, at)),
         Command::Groups(args) => online(data::groups::run(args, at)),
         Command::Streams(args) => online(data::streams::run(args, at)),
+        Command::Services(args) => online(services::run(args, at)),
         Command::Actors(args) => online(actors::run(args, at)),
         Command::Top(args) => online(top::run(args, at)),
         Command::Trim(args) => online(trim::run(args, at)),

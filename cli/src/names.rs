@@ -7,6 +7,7 @@ use loglog_cli_common::output::Output;
 use loglog_cli_common::table::{quoted, table};
 use loglog_cli_common::tell;
 use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
+use loglog_proto::parts::service_of;
 
 use crate::append::receipt::is_receipt_of;
 use crate::moment;
@@ -93,6 +94,14 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
 }
 
 async fn set(client: &Client, name: &str, to: From) -> Outcome {
+    if let Some(service) = service_of(name)
+        && client.holds().await.map_err(|error| stop(&error))?.get(name).is_some()
+    {
+        return Err(Stop::failed(format!(
+            "{name:?} marks the newest snapshot of the service {service:?}, and no replica would \
+             follow it back: see `loglog services rebuild`"
+        )));
+    }
     let offset = position(client, to).await?;
     client.set_cursor(name, offset).await.map_err(|error| stop_change(&error))
 }
@@ -100,8 +109,9 @@ async fn set(client: &Client, name: &str, to: From) -> Outcome {
 /// Opens a cursor. `start` is looked up only if the name is new, since it may be trimmed by now.
 pub(crate) async fn open(client: &Client, name: &str, start: Option<From>) -> Outcome<Cursor> {
     let Some(start) = start else { return client.cursor(name).await.map_err(|error| stop(&error)) };
-    if let Some(saved) = client.find_cursor(name).await.map_err(|error| stop(&error))? {
-        return Ok(saved);
+    if client.find_cursor(name).await.map_err(|error| stop(&error))?.is_some() {
+        // Only this tells the leader which entries the cursor's reader needs.
+        return client.cursor(name).await.map_err(|error| stop(&error));
     }
     let start = position(client, start).await?;
     client.cursor_or(name, start).await.map_err(|error| stop_change(&error))

@@ -127,7 +127,7 @@ impl FormArgs {
     pub(crate) async fn find(&self, from: From, client: &Client, ends: Ends) -> Outcome<Offset> {
         let Some(hold) = self.service else { return from.find(client, ends).await };
         if client.holds().await.is_ok_and(|holds| holds.get(hold).is_none()) {
-            tell!("loglog: no service has the hold {hold:?}: `loglog names list` shows all");
+            tell!("loglog: no service has the hold {hold:?}: `loglog services list` shows all");
         }
         let From::Last(wanted @ 1..) = from else { return from.find(client, ends).await };
         let (mut looked_at, mut end, mut missing) = (wanted, ends.end, wanted);

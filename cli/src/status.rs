@@ -126,7 +126,7 @@ fn table_of(parts: Vec<PartStatus>) -> String {
         let (name, lag, report) = (part.to_string(), about_bytes(part.lag_bytes), part.report);
         let address =
             report.url.as_deref().and_then(|it| it.split_once("://")).map_or("-", |it| it.1);
-        let state = if part.is_silent {
+        let state = if part.is_silent && report.replica.is_none() {
             "silent"
         } else {
             report.trouble.as_ref().unwrap_or(&report.summary)

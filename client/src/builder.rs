@@ -193,6 +193,11 @@ impl ClientBuilder {
         self.over(vec![Endpoint::Local(node)])
     }
 
+    pub(crate) const fn strict(mut self, is_strict: bool) -> Self {
+        self.hub.is_strict = is_strict;
+        self
+    }
+
     fn over(self, endpoints: Vec<Endpoint>) -> Client {
         Client::new(Hub::new(endpoints, self.hub), self.append)
     }

@@ -148,6 +148,10 @@ impl Client {
         self.shared.role != Role::User
     }
 
+    pub(crate) fn is_strict(&self) -> bool {
+        self.hub().options().is_strict
+    }
+
     fn start_pipeline(&self, options: PipelineOptions, after_failure: AfterFailure) -> Pipeline {
         let first = match self.shared.role {
             Role::User | Role::Observer => None,

@@ -146,7 +146,7 @@ pub use pipeline::{AppendOptions, Pipeline, PipelineOptions, Ticket};
 pub use read::Splitter;
 pub use read::{Entries, EntriesOptions, Entry, Follow, ReadOptions};
 pub use service::{
-    Effect, ProposeError, Replicated, Service, ServiceError, ServiceOptions, Snapshot,
+    Digest, Effect, ProposeError, Replicated, Service, ServiceError, ServiceOptions, Snapshot,
 };
 pub use state_machine::{
     ApplyError, DecideError, Replica, ReplicaError, ReplicaOptions, SnapshotError, StateMachine,
@@ -157,6 +157,6 @@ pub use loglog_proto::error::{Code, Detail, Refusal};
 pub use loglog_proto::health::Trouble;
 pub use loglog_proto::holds::{HeldCursor, Holds};
 pub use loglog_proto::manage::{Change, Managed, MemberStatus, Name, NameChange, NewMember};
-pub use loglog_proto::parts::{PartKind, PartReport, PartStatus};
+pub use loglog_proto::parts::{PartKind, PartReport, PartStatus, ReplicaReport};
 pub use loglog_proto::response::{ActorStatus, Appended, Data, Severity, Status, Welcome};
 pub use loglog_proto::{ClusterId, Length, NodeId, Offset, Sequence, TermTag, WriterId};

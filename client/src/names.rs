@@ -121,7 +121,7 @@ impl Client {
             Some(_) => Some(self.known_ends().await?.start),
             None => None,
         };
-        self.open_cursor(name, start).await
+        self.open_cursor(name, start, self.reads_service_entries()).await
     }
 
     /// As [`Client::cursor`], but a new name is saved with `start`, where an entry must begin or
@@ -130,7 +130,7 @@ impl Client {
     /// # Errors
     /// As [`Client::cursor`], and if the name is new and the log ends before `start`.
     pub async fn cursor_or(&self, name: &str, start: Offset) -> Result<Cursor, Error> {
-        self.open_cursor(name, Some(start)).await
+        self.open_cursor(name, Some(start), self.reads_service_entries()).await
     }
 
     /// As [`Client::cursor`], but returns `None` if no cursor has this name, and creates none.
@@ -139,15 +139,30 @@ impl Client {
     /// As [`Client::cursor`].
     pub async fn find_cursor(&self, name: &str) -> Result<Option<Cursor>, Error> {
         // No log is that long, so no cursor can be created there.
-        match self.cursor_or(name, Offset::new(u64::MAX)).await {
+        match self.open_cursor(name, Some(Offset::new(u64::MAX)), false).await {
             Err(Error::Refused(refusal)) if refusal.code == Code::BeyondEnd => Ok(None),
             opened => opened.map(Some),
         }
     }
 
-    async fn open_cursor(&self, name: &str, start: Option<Offset>) -> Result<Cursor, Error> {
-        let open = RequestBody::OpenCursor(OpenCursor { name: name.to_owned(), start });
-        let at = match self.ask(Route::Leader, open, Duration::ZERO).await {
+    async fn open_cursor(
+        &self,
+        name: &str,
+        start: Option<Offset>,
+        reads_all: bool,
+    ) -> Result<Cursor, Error> {
+        let open = |reads_all| {
+            let open = OpenCursor { name: name.to_owned(), start, reads_all };
+            self.ask(Route::Leader, RequestBody::OpenCursor(open), Duration::ZERO)
+        };
+        let answer = match open(reads_all).await {
+            // A leader before 0.3.0 does not know that field.
+            Err(Error::Refused(it)) if reads_all && it.code == Code::BadRequest => {
+                open(false).await
+            }
+            answer => answer,
+        };
+        let at = match answer {
             Ok(Answer { body: ResponseBody::Cursor(at), .. }) => at,
             Ok(answer) => return Err(answer.unexpected()),
             Err(Error::Refused(refusal)) if refusal.message.starts_with(UNKNOWN_KIND) => {

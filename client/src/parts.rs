@@ -1,4 +1,4 @@
-//! How gateways and archivers tell the leader that they run, for `loglog status` and the alerts.
+//! How gateways, archivers and replicas of services tell the leader that they run, for `loglog status` and the alerts.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -19,13 +19,13 @@ const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(60);
 /// A stop does not wait longer for the leader.
 const LAST_REPORT_WAIT: Duration = Duration::from_millis(500);
 /// A request has at most 4 KiB. This is left for a report's texts and troubles.
-const REPORT_BYTES_MAX: usize = 3900;
+const REPORT_BYTES_MAX: usize = 3800;
 /// What the keys and the severity of one trouble take.
 const TROUBLE_KEYS_BYTES: usize = 64;
 
 impl Client {
-    /// The gateways and archivers that have reported to the present leader. It is empty if that
-    /// runs a release without reports.
+    /// The gateways, archivers and replicas of services that have reported to the present leader.
+    /// It is empty if that runs a release without reports.
     ///
     /// # Errors
     /// [`Error`] if no leader answers.
@@ -40,7 +40,7 @@ impl Client {
         mut report: impl FnMut() -> F,
     ) -> Infallible {
         loop {
-            match self.ask_parts(PartsRequest::Report(shortened(report().await))).await {
+            match self.report(report().await).await {
                 Err(Error::Refused(it)) if !it.code.is_retryable() => {
                     sleep(PAUSE_AFTER_REFUSAL).await;
                 }
@@ -56,6 +56,10 @@ impl Client {
         let _ = timeout(LAST_REPORT_WAIT, self.ask_parts(PartsRequest::Report(report))).await;
     }
 
+    pub(crate) async fn report(&self, report: PartReport) -> Result<(), Error> {
+        self.ask_parts(PartsRequest::Report(shortened(report))).await.map(drop)
+    }
+
     async fn ask_parts(&self, request: PartsRequest) -> Result<Vec<PartStatus>, Error> {
         match self.ask(Route::Leader, RequestBody::Parts(Box::new(request)), Duration::ZERO).await {
             Ok(Answer { body: ResponseBody::Parts(parts), .. }) => Ok(parts),
@@ -69,7 +73,8 @@ impl Client {
 /// A store's error can be longer than a request. Texts are cut before any trouble is left out, and
 /// the last kind of trouble goes only after all repeats of a kind.
 fn shortened(mut report: PartReport) -> PartReport {
-    for text in report.trouble.iter_mut().chain([&mut report.instance, &mut report.summary]) {
+    let optional = report.trouble.iter_mut().chain(&mut report.order);
+    for text in optional.chain([&mut report.instance, &mut report.summary]) {
         cut(text, 600);
     }
     let texts = [&report.cursor, &report.instance, &report.summary];

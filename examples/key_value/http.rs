@@ -10,7 +10,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use loglog::Replicated;
+use loglog::{Replicated, ServiceError};
 use tokio::net::TcpListener;
 
 use super::{Command, Pairs};
@@ -19,15 +19,16 @@ const VALUE_BYTES_MAX: usize = 1 << 20;
 
 type Answer = (StatusCode, String);
 
-/// Ends only if it cannot listen.
-pub(crate) async fn serve(address: String, pairs: Replicated<Pairs>) -> io::Error {
-    let listener = match TcpListener::bind(&address).await {
-        Ok(listener) => listener,
-        Err(error) => return error,
-    };
+/// Returns why the replica has stopped.
+pub(crate) async fn serve(address: String, pairs: Replicated<Pairs>) -> io::Result<ServiceError> {
+    let listener = TcpListener::bind(&address).await?;
     println!("serving http://{address}");
     loop {
-        let Ok((socket, _)) = listener.accept().await else { continue };
+        let socket = tokio::select! {
+            accepted = listener.accept() => accepted,
+            why = pairs.stopped() => return Ok(why),
+        };
+        let Ok((socket, _)) = socket else { continue };
         let pairs = pairs.clone();
         tokio::spawn(async move {
             let service = service_fn(|request| async {

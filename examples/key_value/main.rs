@@ -14,6 +14,7 @@ mod http;
 
 use std::collections::BTreeMap;
 use std::env;
+use std::time::Duration;
 
 use loglog::{ApplyError, Node, Replicated, Service, ServiceOptions};
 use serde::{Deserialize, Serialize};
@@ -68,9 +69,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
 
     let options = ServiceOptions::default().trim(true);
-    let pairs = Replicated::open_with(&node.log(), "pairs", Pairs::default(), options).await?;
-    tokio::select! {
-        failed = http::serve(address(2, id), pairs.clone()) => Err(failed.into()),
-        stopped = pairs.stopped() => Err(stopped.into()),
+    // The node outlives a replica that stops, since every way out of that needs the log.
+    loop {
+        match Replicated::open_with(&node.log(), "pairs", Pairs::default(), options).await {
+            Ok(pairs) => eprintln!("{}", http::serve(address(2, id), pairs).await?),
+            Err(why) => eprintln!("{why}"),
+        }
+        tokio::time::sleep(Duration::from_secs(5)).await;
     }
 }

@@ -91,7 +91,7 @@ fn requests() {
         wait_ms: 1000,
         min_end: Some(Offset::new(9)),
     };
-    let open = OpenCursor { name: "n".into(), start: Some(Offset::new(300)) };
+    let open = OpenCursor { name: "n".into(), start: Some(Offset::new(300)), reads_all: false };
     let manage = |what| RequestBody::Manage(Box::new(Manage { what, dry_run: true }));
     let bodies = [
         ("hello", RequestBody::hello(Some(cluster()))),

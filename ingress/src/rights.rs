@@ -9,7 +9,7 @@ use loglog_platform::{FileError, read_private};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
-use loglog_proto::parts::{PartKind, PartsRequest};
+use loglog_proto::parts::{PartKind, PartsRequest, service_of};
 use loglog_proto::request::RequestBody;
 use sha2::{Digest as _, Sha256};
 use toml::Spanned;
@@ -136,6 +136,9 @@ fn needs(body: &RequestBody) -> Option<Right> {
             PartsRequest::List => None,
             // A report shows in health, so a reader's own name does not do.
             PartsRequest::Report(it) => Some(match PartKind::of(&it.cursor) {
+                _ if it.order.is_some() => Right::Manage,
+                // The leader keeps it only if somebody has set that hold.
+                None if service_of(&it.cursor).is_some() => Right::Read,
                 None => Right::Manage,
                 Some(PartKind::Archive) => Right::Read,
                 Some(_) => Right::Append,

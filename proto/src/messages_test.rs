@@ -36,7 +36,11 @@ fn manage(what: Change, dry_run: bool) -> RequestBody {
 }
 
 fn open_cursor(start: Option<Offset>) -> RequestBody {
-    RequestBody::OpenCursor(crate::request::OpenCursor { name: "n".into(), start })
+    RequestBody::OpenCursor(crate::request::OpenCursor {
+        name: "n".into(),
+        start,
+        reads_all: false,
+    })
 }
 
 fn requests() -> Vec<(RequestBody, &'static str)> {

@@ -1,5 +1,5 @@
-//! Parts: the gateways and archivers of a log. Each reports to the leader, which keeps the reports
-//! in memory. Source: docs/reference/protocol.md#parts.
+//! Parts: the gateways, archivers and replicas of services of a log. Each reports to the leader,
+//! which keeps the reports in memory. Source: docs/reference/protocol.md#parts.
 
 use std::fmt;
 use std::time::Duration;
@@ -16,6 +16,7 @@ pub const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 /// The answer to each is a list of [`PartStatus`], which is empty unless that was asked for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[expect(clippy::large_enum_variant, reason = "nearly every request is a report")]
 pub enum PartsRequest {
     List,
     Report(PartReport),
@@ -45,6 +46,37 @@ pub struct PartReport {
     pub level_newest: u32,
     /// Whether it stops as it was asked to, so that its silence is no fault.
     pub is_last: bool,
+    /// What a replica of a service adds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replica: Option<ReplicaReport>,
+    /// An operator's order to the service, for the leader's audit log. Nothing else is kept then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<String>,
+}
+
+/// What a replica of a service says beside the rest of its [`PartReport`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ReplicaReport {
+    /// The version of its program.
+    pub version: u32,
+    /// The version that counts, as far as it has read the log.
+    pub current_version: u32,
+    /// The newest snapshot that it knows has all commands before this offset.
+    pub snapshot_offset: Offset,
+    pub snapshot_bytes: u64,
+    /// Whether it has yet to catch up from a snapshot, and so needs the log from its offset on.
+    pub is_loading: bool,
+}
+
+/// A replicated service's hold has its name and this.
+pub const SERVICE_SUFFIX: &str = "/snapshot";
+
+/// The name of the replicated service that has this hold.
+#[must_use]
+pub fn service_of(hold: &str) -> Option<&str> {
+    hold.strip_suffix(SERVICE_SUFFIX)
 }
 
 /// A part as the leader knows it.
@@ -122,6 +154,9 @@ impl fmt::Display for PartStatus {
         let PartReport { cursor, instance, .. } = &self.report;
         match PartKind::of(cursor) {
             Some(kind) => write!(f, "{kind} {}", instance.escape_debug())?,
+            None if let Some(service) = service_of(cursor) => {
+                write!(f, "replica {} of '{}'", instance.escape_debug(), service.escape_debug())?;
+            }
             None => write!(f, "'{}' {}", cursor.escape_debug(), instance.escape_debug())?,
         }
         if self.host.is_empty() { Ok(()) } else { write!(f, " on {}", self.host) }

@@ -98,6 +98,8 @@ pub struct OpenCursor {
     pub name: String,
     /// The position of a new cursor; `None` for the log's start.
     pub start: Option<Offset>,
+    /// Its reader also reads service entries, so no trim may move it past them (S48).
+    pub reads_all: bool,
 }
 
 impl fmt::Display for OpenCursor {
@@ -351,9 +353,12 @@ impl Request {
                 to.finish();
             }
             RequestBody::OpenCursor(open) => {
-                let mut to = begin(out, kind::OPEN_CURSOR, 2);
+                let mut to = begin(out, kind::OPEN_CURSOR, if open.reads_all { 3 } else { 2 });
                 to.text(&open.name);
                 to.optional(open.start.map(Offset::get));
+                if open.reads_all {
+                    to.bool(true);
+                }
                 to.finish();
             }
         }
@@ -465,10 +470,11 @@ impl Request {
                 RequestBody::Check { offset: Offset::new(from.uint("offset")?) }
             }
             kind::OPEN_CURSOR => {
-                from.expect(2)?;
+                from.expect(from.left().clamp(2, 3))?;
                 RequestBody::OpenCursor(OpenCursor {
                     name: from.text("name")?.to_owned(),
                     start: from.optional("start")?.map(Offset::new),
+                    reads_all: from.left() > 0 && from.bool("reads_all")?,
                 })
             }
             _ => return Err(from.malformed(format!("{UNKNOWN_KIND} {kind}"))),

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Union
+from typing import Any, Union
+from weakref import WeakSet
 
 from . import _native
 from ._errors import Error
@@ -62,6 +63,7 @@ class LogBase:
     ) -> None:
         self._native: _native.Log | None = native
         self._connect = connect
+        self._replicas: WeakSet[Any] = WeakSet()
 
     @property
     def _log(self) -> _native.Log:
@@ -73,13 +75,20 @@ class LogBase:
         return native
 
     def close(self) -> None:
-        """Closes the connections, once no reader, pipeline or other object uses them."""
-        self._native = None
+        """Closes its replicas of services, and the connections once no other object uses them."""
+        try:
+            self._close_replicas()
+        finally:
+            self._native = None
+
+    def _close_replicas(self) -> None:
+        for replica in list(self._replicas):
+            replica.close()
 
 
 class MemoryBase(LogBase):
-    def __init__(self) -> None:
-        self._memory = _native.Memory()
+    def __init__(self, *, strict: bool = False) -> None:
+        self._memory = _native.Memory(strict)
         super().__init__(self._memory.log())
 
     def pause(self) -> None:

@@ -15,10 +15,11 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run
-from ._service import ReplicatedBase, ServiceState
+from ._service import Applies, Options, ReplicatedBase, ServiceState
 
 _Log = TypeVar("_Log", bound="Log")
 _T = TypeVar("_T")
+_Command = TypeVar("_Command")
 
 # A node runs until it is closed, also if only its pipelines or readers are left.
 _RUNNING: set[Node] = set()
@@ -99,19 +100,25 @@ class Log(LogBase):
 
     def replicated(
         self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
-        snapshot_every: int = 16 << 20, timeout: float | None = 30,
+        snapshot_every: int = 16 << 20, timeout: float | None = 30, must_exist: bool = False,
+        read_only: bool = False,
     ) -> Replicated[ServiceState]:
         """Opens the service with this name, and returns once its replica here has caught up.
 
         `new` makes an empty state, and is usually its class. A snapshot is due after
         `snapshot_every` bytes of log, and with `trim` the log is then trimmed. A proposal or a
         linearizable read raises `Unavailable` after `timeout` seconds.
+
+        With `must_exist` it raises `Error` in place of creating the service. With `read_only` the
+        replica never writes to the log. While an earlier `service_version` counts, it waits.
         """
         def start(steps: Steps[None]) -> None:
             threading.Thread(target=run, args=[steps], name=f"loglog {name}", daemon=True).start()
 
         service = Replicated(new)
-        run(service._open(self._log, name, trim, snapshot_every, timeout, start))
+        options = Options(trim, snapshot_every, timeout, must_exist, read_only)
+        run(service._open(self._log, name, options, start))
+        self._replicas.add(service)
         return service
 
     def replica(
@@ -145,7 +152,11 @@ class Log(LogBase):
 
 
 class MemoryLog(MemoryBase, Log):
-    """A log in memory, for tests."""
+    """A log in memory, for tests.
+
+    With `strict`, each replica of a service applies every command to a second state, too, which it
+    then writes as a snapshot and restores. If the two differ, the command raises `Error`.
+    """
 
 
 class Pipeline:
@@ -244,13 +255,18 @@ class Replicated(ReplicatedBase[ServiceState]):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def propose(self, command: Any) -> Any:
+    def close(self) -> None:
+        """Stops this replica, after a last snapshot. The service stays in the log."""
+        run(self._close())
+
+    def propose(self: Replicated[Applies[_Command, _T]], command: _Command) -> _T:
         """Appends a command, and returns what `apply` has made of it here.
 
         An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
         If the call is interrupted or cancelled, it does so once or never.
         """
-        return run(self._propose(command))
+        output: _T = run(self._propose(command))
+        return output
 
     def read(self, look: Callable[[ServiceState], _T]) -> _T:
         """As `read_local`, but the state has every command that was committed before this call."""
@@ -364,5 +380,6 @@ class Node:
 
     def close(self) -> None:
         """Finishes the appends in flight, stops the node, and frees its folder."""
+        self.log._close_replicas()
         _RUNNING.discard(self)
         self._native.stop().wait()

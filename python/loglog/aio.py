@@ -15,11 +15,12 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run_async
-from ._service import ReplicatedBase, ServiceState
+from ._service import Applies, Options, ReplicatedBase, ServiceState
 from ._wait import take_turns, wait
 
 _Log = TypeVar("_Log", bound="Log")
 _T = TypeVar("_T")
+_Command = TypeVar("_Command")
 _Opened = TypeVar("_Opened", bound="AbstractAsyncContextManager[Any]")
 
 
@@ -55,7 +56,11 @@ class Log(LogBase):
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self.close()
+        try:
+            for replica in list(self._replicas):
+                await replica.aclose()
+        finally:
+            self.close()
 
     async def append(self, payload: Payload, *, expect_end: int | None = None) -> Appended:
         """Appends an entry of less than 16 MiB exactly once, and waits until it is committed.
@@ -106,7 +111,8 @@ class Log(LogBase):
 
     def replicated(
         self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
-        snapshot_every: int = 16 << 20, timeout: float | None = 30,
+        snapshot_every: int = 16 << 20, timeout: float | None = 30, must_exist: bool = False,
+        read_only: bool = False,
     ) -> Opening[Replicated[ServiceState]]:
         """Opens the service with this name, and returns once its replica here has caught up.
 
@@ -114,12 +120,16 @@ class Log(LogBase):
         `snapshot_every` bytes of log, and with `trim` the log is then trimmed. A proposal or a
         linearizable read raises `Unavailable` after `timeout` seconds.
 
+        With `must_exist` it raises `Error` in place of creating the service. With `read_only` the
+        replica never writes to the log. While an earlier `service_version` counts, it waits.
+
         Use it with `await` or `async with`.
         """
         async def open_service() -> Replicated[ServiceState]:
             service = Replicated(new)
-            opening = service._open(self._log, name, trim, snapshot_every, timeout, service._start)
-            await run_async(opening)
+            options = Options(trim, snapshot_every, timeout, must_exist, read_only)
+            await run_async(service._open(self._log, name, options, service._start))
+            self._replicas.add(service)
             return service
 
         return Opening(open_service())
@@ -160,7 +170,11 @@ class Log(LogBase):
 
 
 class MemoryLog(MemoryBase, Log):
-    """A log in memory, for tests."""
+    """A log in memory, for tests.
+
+    With `strict`, each replica of a service applies every command to a second state, too, which it
+    then writes as a snapshot and restores. If the two differ, the command raises `Error`.
+    """
 
 
 class Pipeline:
@@ -260,19 +274,26 @@ class Replicated(ReplicatedBase[ServiceState]):
         return self
 
     async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        """As `close`, but after a last snapshot, so that a later version can follow."""
+        if not self._task.done() and self._task.get_loop() is asyncio.get_running_loop():
+            await run_async(self._close())
+            await asyncio.wait([self._task])
         self.close()
-        await asyncio.wait([self._task])
 
     def _start(self, steps: Steps[None]) -> None:
         self._task = asyncio.create_task(run_async(steps))
 
-    async def propose(self, command: Any) -> Any:
+    async def propose(self: Replicated[Applies[_Command, _T]], command: _Command) -> _T:
         """Appends a command, and returns what `apply` has made of it here.
 
         An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
         If the call is interrupted or cancelled, it does so once or never.
         """
-        return await run_async(self._propose(command))
+        output: _T = await run_async(self._propose(command))
+        return output
 
     async def read(self, look: Callable[[ServiceState], _T]) -> _T:
         """As `read_local`, but the state has every command that was committed before this call."""

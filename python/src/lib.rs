@@ -8,6 +8,7 @@
 //! interpreter ends a daemon thread in it, which aborts the process.
 
 mod call;
+mod digest;
 mod error;
 mod fork;
 mod handles;
@@ -25,13 +26,15 @@ mod _native {
     #[pymodule_export]
     use crate::call::{Call, Wakeups};
     #[pymodule_export]
+    use crate::digest::{Digest, digest};
+    #[pymodule_export]
     use crate::handles::{Cursor, Entries, Lease, Pipeline, Ticket, Writer};
     #[pymodule_export]
     use crate::log::{Log, Memory, Node, connect, start_node};
     #[pymodule_export]
     use crate::replica::Replica;
     #[pymodule_export]
-    use crate::service::{Command, Feed, Link, round_trip};
+    use crate::service::{Command, Feed, Link, decode, encode};
     #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
 

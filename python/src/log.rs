@@ -23,6 +23,16 @@ pub(crate) struct Log {
     appends: PipelineOptions,
 }
 
+/// `Options` of `loglog/_service.py`.
+#[derive(FromPyObject)]
+struct Options {
+    trim: bool,
+    snapshot_every: u64,
+    timeout: Option<f64>,
+    must_exist: bool,
+    read_only: bool,
+}
+
 #[pyfunction]
 pub(crate) fn connect(
     endpoints: String,
@@ -113,14 +123,18 @@ impl Log {
     fn replicated(
         &self,
         name: String,
+        version: u32,
         first: &Bound<'_, PyAny>,
-        trim: bool,
-        snapshot_every: u64,
-        timeout: Option<f64>,
+        options: Options,
     ) -> PyResult<Call> {
-        let (first, timeout) = (service::saved(first)?, timeout.map(duration).transpose()?);
-        let options = ServiceOptions::default().snapshot_every(Length::new(snapshot_every));
-        self.call(|log| service::open(log, name, first, options.trim(trim).timeout(timeout)))
+        let first = service::saved(first)?;
+        let options = ServiceOptions::default()
+            .snapshot_every(Length::new(options.snapshot_every))
+            .trim(options.trim)
+            .timeout(options.timeout.map(duration).transpose()?)
+            .must_exist(options.must_exist)
+            .read_only(options.read_only);
+        self.call(|log| service::open(log, name, version, first, options))
     }
 
     fn ends(&self) -> PyResult<Call> {
@@ -148,7 +162,7 @@ impl Log {
         self.call(|log| async move {
             let cursor = match start.map(Offset::new) {
                 None => log.cursor(&name).await?,
-                Some(_) if let Some(saved) = log.find_cursor(&name).await? => saved,
+                Some(_) if log.find_cursor(&name).await?.is_some() => log.cursor(&name).await?,
                 Some(start) => {
                     // No reader could continue from inside an entry, or from a trimmed one.
                     if start != log.end().await? {
@@ -188,8 +202,8 @@ pub(crate) struct Memory(Owned<MemoryLog>);
 #[pymethods]
 impl Memory {
     #[new]
-    fn new() -> Self {
-        Self(Owned::new(MemoryLog::new()))
+    fn new(is_strict: bool) -> Self {
+        Self(Owned::new(if is_strict { MemoryLog::strict() } else { MemoryLog::new() }))
     }
 
     fn log(&self) -> PyResult<Log> {

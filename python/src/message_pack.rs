@@ -1,4 +1,5 @@
-//! Turns plain Python values into MessagePack and back, which is how the log has commands.
+//! Turns plain Python values into MessagePack and back, which is how the log has commands and
+//! states.
 
 use std::fmt;
 
@@ -19,8 +20,12 @@ pub(crate) fn encode(value: &Bound<'_, PyAny>) -> PyResult<Bytes> {
 }
 
 pub(crate) fn decode<'py>(py: Python<'py>, bytes: &[u8]) -> PyResult<Bound<'py, PyAny>> {
-    let decoded = Builder(py).deserialize(&mut rmp_serde::Deserializer::from_read_ref(bytes));
-    decoded.map_err(|error| PyValueError::new_err(error.to_string()))
+    let mut rest = bytes;
+    let decoded = Builder(py).deserialize(&mut rmp_serde::Deserializer::new(&mut rest));
+    let decoded = decoded.map_err(|error| PyValueError::new_err(error.to_string()))?;
+    // A pickle, for one, begins like an empty map.
+    let why = || PyValueError::new_err("the bytes are not one value of MessagePack");
+    rest.is_empty().then_some(decoded).ok_or_else(why)
 }
 
 struct Nested<'py> {
@@ -33,7 +38,7 @@ impl Serialize for Nested<'_> {
         let (value, wrong) = (&self.value, <S::Error as ser::Error>::custom::<String>);
         let inner = |value| Nested { value, depth: self.depth + 1 };
         if self.depth > DEPTH_MAX {
-            Err(wrong(format!("a command is nested more than {DEPTH_MAX} times")))
+            Err(wrong(format!("a value is nested more than {DEPTH_MAX} times")))
         } else if value.is_none() {
             to.serialize_none()
         } else if let Ok(value) = value.cast::<PyBool>() {
@@ -42,12 +47,12 @@ impl Serialize for Nested<'_> {
             match (value.extract(), value.extract()) {
                 (Ok(number), _) => to.serialize_i64(number),
                 (_, Ok(number)) => to.serialize_u64(number),
-                _ => Err(wrong("an int in a command has more than 64 bits: use a str".to_owned())),
+                _ => Err(wrong("an int has more than 64 bits: use a str".to_owned())),
             }
         } else if let Ok(value) = value.cast::<PyFloat>() {
             to.serialize_f64(value.value())
         } else if let Ok(value) = value.cast::<PyString>() {
-            let broken = |_| wrong("a str in a command has a lone surrogate: use bytes".to_owned());
+            let broken = |_| wrong("a str has a lone surrogate: use bytes".to_owned());
             to.serialize_str(&value.to_cow().map_err(broken)?)
         } else if let Ok(value) = value.cast::<PyBytes>() {
             to.serialize_bytes(value.as_bytes())

@@ -7,9 +7,10 @@ use loglog::service::untyped::{self, SavedState, Step};
 use loglog::{Client, Offset, ServiceError, ServiceOptions};
 use pyo3::IntoPyObjectExt as _;
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
+use pyo3::types::{PyBytes, PyString};
 
 use crate::call::{Call, lock};
+use crate::digest::Digest;
 use crate::error::Failure;
 use crate::message_pack;
 use crate::process::Owned;
@@ -35,17 +36,23 @@ pub(crate) fn saved(state: &Bound<'_, PyAny>) -> PyResult<SavedState> {
 pub(crate) async fn open(
     log: Client,
     name: String,
+    version: u32,
     first: SavedState,
     options: ServiceOptions,
 ) -> Result<(Link, Feed), Failure> {
-    let (link, feed) = untyped::Link::open(&log, &name, first, options).await?;
+    let (link, feed) = untyped::Link::open(&log, &name, version, first, options).await?;
     Ok((Link(Owned::new(link)), Feed(Owned::new(Arc::new(feed.into())))))
 }
 
-/// The value as every replica will get it.
+/// A plain value as MessagePack.
 #[pyfunction]
-pub(crate) fn round_trip<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
-    message_pack::decode(value.py(), &message_pack::encode(value)?)
+pub(crate) fn encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
+    Ok(PyBytes::new(value.py(), &message_pack::encode(value)?))
+}
+
+#[pyfunction]
+pub(crate) fn decode<'py>(py: Python<'py>, bytes: &[u8]) -> PyResult<Bound<'py, PyAny>> {
+    message_pack::decode(py, bytes)
 }
 
 impl Link {
@@ -67,7 +74,7 @@ impl Link {
     }
 
     fn propose(&self, command: &Bound<'_, PyAny>) -> PyResult<Call> {
-        let command = message_pack::encode(command)?;
+        let command = payload(command)?;
         self.call(|link| async move { link.propose(command).await })
     }
 
@@ -75,12 +82,12 @@ impl Link {
         self.call(|link| async move { link.catch_up().await })
     }
 
-    fn version(&self) -> PyResult<u64> {
-        Ok(self.0.get()?.version())
+    fn changes(&self) -> PyResult<u64> {
+        Ok(self.0.get()?.changes())
     }
 
-    fn changed_since(&self, version: u64) -> PyResult<Call> {
-        self.call(|link| async move { link.changed_since(version).await })
+    fn changed_since(&self, changes: u64) -> PyResult<Call> {
+        self.call(|link| async move { link.changed_since(changes).await })
     }
 
     fn snapshot(&self) -> PyResult<Call> {
@@ -96,14 +103,17 @@ impl Link {
         Ok(self.0.get()?.check().map_err(Failure::from)?)
     }
 
+    fn close(&self) -> PyResult<Call> {
+        self.call(|link| async move { link.close().await })
+    }
+
     /// In a child it does nothing.
-    fn close(&self) {
-        self.0.get().into_iter().for_each(|link| link.stop(ServiceError::Closed));
+    fn release(&self) {
+        self.0.get().into_iter().for_each(untyped::Link::release);
     }
 }
 
-/// A step as Python gets it: a list of commands, a snapshot with its offset, or `None` for the
-/// request to write one.
+/// A step as Python gets it: a list of commands, or a tuple of the step's name and its arguments.
 struct NextStep(Step<Output>);
 
 impl<'py> IntoPyObject<'py> for NextStep {
@@ -117,20 +127,35 @@ impl<'py> IntoPyObject<'py> for NextStep {
                 let commands = commands.into_iter().map(|it| Command(Owned::new(it.into())));
                 commands.collect::<Vec<_>>().into_bound_py_any(py)
             }
-            Step::Restore(at, mut saved) => {
-                let bytes = PyBytes::new_with(py, saved.unread(), |to| Ok(saved.read_exact(to)?))?;
-                (at.get(), bytes).into_bound_py_any(py)
+            Step::Restore(at, saved) => {
+                ("restore", at.get(), bytes(py, saved)?).into_bound_py_any(py)
             }
-            Step::Snapshot => py.None().into_bound_py_any(py),
+            Step::Migrate(version, old) => {
+                ("migrate", version, bytes(py, old)?).into_bound_py_any(py)
+            }
+            Step::Reveal => ("reveal",).into_bound_py_any(py),
+            Step::Digest => ("digest",).into_bound_py_any(py),
+            Step::Snapshot => ("snapshot",).into_bound_py_any(py),
         }
+    }
+}
+
+fn bytes(py: Python<'_>, mut saved: SavedState) -> PyResult<Bound<'_, PyBytes>> {
+    PyBytes::new_with(py, saved.unread(), |to| Ok(saved.read_exact(to)?))
+}
+
+/// A text says why there are no bytes.
+fn saved_or_why(state: &Bound<'_, PyAny>) -> PyResult<Result<SavedState, String>> {
+    match state.cast::<PyString>() {
+        Ok(why) => Ok(Err(why.to_string_lossy().into_owned())),
+        Err(_) => saved(state).map(Ok),
     }
 }
 
 impl Feed {
     /// Only between two steps.
-    fn with(&self, work: impl FnOnce(&mut untyped::Feed<Output>)) -> PyResult<()> {
-        work(&mut *self.0.get()?.try_lock().map_err(Failure::new)?);
-        Ok(())
+    fn with<T>(&self, work: impl FnOnce(&mut untyped::Feed<Output>) -> T) -> PyResult<T> {
+        Ok(work(&mut *self.0.get()?.try_lock().map_err(Failure::new)?))
     }
 }
 
@@ -141,25 +166,42 @@ impl Feed {
         Ok(Call::new(async move { Ok(NextStep(feed.lock().await.next().await?)) }))
     }
 
-    fn save(&self, state: &Bound<'_, PyAny>) -> PyResult<()> {
-        let state = saved(state)?;
-        self.with(|feed| feed.save(Ok(state)))
+    fn is_strict(&self) -> PyResult<bool> {
+        self.with(|feed| feed.is_strict())
     }
 
-    fn fail_to_save(&self, why: String) -> PyResult<()> {
-        self.with(|feed| feed.save(Err(why)))
+    fn note_output(&self, at: u64, digest: &Digest) -> PyResult<()> {
+        self.with(|feed| feed.note_output(Offset::new(at), &digest.0))
+    }
+
+    fn note_unknown_field(&self, at: u64) -> PyResult<()> {
+        self.with(|feed| feed.note_unknown_field(Offset::new(at)))
+    }
+
+    fn compare(&self, digest: Option<&Digest>) -> PyResult<()> {
+        self.with(|feed| feed.compare(digest.map(|it| it.0)))
+    }
+
+    fn save(&self, digest: Option<&Digest>, state: &Bound<'_, PyAny>) -> PyResult<()> {
+        let state = saved_or_why(state)?;
+        self.with(|feed| feed.save(digest.map(|it| it.0)).finish(state))
+    }
+
+    fn migrate(&self, state: &Bound<'_, PyAny>) -> PyResult<()> {
+        let state = saved_or_why(state)?;
+        self.with(|feed| feed.migrate(state))
     }
 
     fn fail_to_restore(&self, at: u64, why: String) -> PyResult<()> {
         self.with(|feed| feed.stop(ServiceError::Restore { at: Offset::new(at), why }))
     }
 
-    fn fail_to_decode(&self, at: u64, why: String) -> PyResult<()> {
-        self.with(|feed| feed.stop(ServiceError::Decode { at: Offset::new(at), why }))
+    fn fail_to_decode(&self, at: u64, number: u32, why: String) -> PyResult<()> {
+        self.with(|feed| feed.stop_at(number, ServiceError::Decode { at: Offset::new(at), why }))
     }
 
-    fn fail_to_apply(&self, at: u64, why: String) -> PyResult<()> {
-        self.with(|feed| feed.stop(ServiceError::Apply { at: Offset::new(at), why }))
+    fn fail_to_apply(&self, at: u64, number: u32, why: String) -> PyResult<()> {
+        self.with(|feed| feed.stop_at(number, ServiceError::Apply { at: Offset::new(at), why }))
     }
 
     fn close(&self) {
@@ -173,6 +215,16 @@ impl Command {
     #[getter]
     fn at(&self) -> PyResult<u64> {
         Ok(lock(self.0.get()?).at.get())
+    }
+
+    #[getter]
+    fn number(&self) -> PyResult<u32> {
+        Ok(lock(self.0.get()?).number)
+    }
+
+    #[getter]
+    fn is_of_older_release(&self) -> PyResult<bool> {
+        Ok(lock(self.0.get()?).is_of_older_release)
     }
 
     fn decode<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {

@@ -24,6 +24,16 @@ fn replicated_services_work() {
 }
 
 #[test]
+fn services_keep_and_compare_their_values() {
+    run("tests/test_values.py");
+}
+
+#[test]
+fn services_are_changed_and_repaired_as_the_manual_says() {
+    run("tests/test_changes.py");
+}
+
+#[test]
 fn forked_workers_of_uwsgi_and_gunicorn_append_exactly_once() {
     run("tests/test_servers.py");
 }

@@ -117,6 +117,13 @@ metrics! {
         start. /health/ready says why.");
     ARCHIVE_LAG = bytes("archive_lag", "Log bytes that the archive with the cursor in the label \
         `cursor` lacks. Only the leader reports it. If it keeps growing, check the archiver.");
+    SERVICE_REPLICAS = plain("service_replicas", "Replicas of the replicated service in the label \
+        `service` that report to the leader. Only the leader reports it.");
+    SERVICE_VERSION = plain("service_version", "The version of that service which counts, while a \
+        replica reports.");
+    SERVICE_LAG = bytes("service_lag", "Log bytes that its slowest replica of that version had not \
+        applied at its last report.");
+    SERVICE_SNAPSHOT = bytes("service_snapshot", "The size of its newest snapshot.");
 }
 
 // Parts of the program.

@@ -181,6 +181,18 @@ impl NodeCollector {
         out.gauges(&metric::PARTS_RUNNING, "part", running.into_iter())?;
         let failed = self.0.parts.states().map(|(name, trouble)| (name, trouble.is_some().into()));
         out.gauges(&metric::PART_FAILED, "part", failed)?;
+        let services = parts::services(&self.0);
+        let of_services = |figure: fn(&parts::Service) -> Option<u64>| {
+            services.iter().filter_map(move |it| Some((it.name.as_str(), figure(it)?)))
+        };
+        for (metric, values) in [
+            (&metric::SERVICE_REPLICAS, of_services(|it| Some(it.replicas))),
+            (&metric::SERVICE_VERSION, of_services(|it| it.version.map(u64::from))),
+            (&metric::SERVICE_LAG, of_services(|it| it.lag_bytes)),
+            (&metric::SERVICE_SNAPSHOT, of_services(|it| it.snapshot_bytes)),
+        ] {
+            out.gauges(metric, "service", values)?;
+        }
         let lags = parts::archive_lags(&self.0);
         out.gauges(&metric::ARCHIVE_LAG, "cursor", lags.iter().map(|(name, lag)| (&**name, *lag)))
     }

@@ -124,6 +124,10 @@ impl Connection {
             let (mut roster, now) =
                 (state.roster.get(&state.view).ok_or_else(unavailable)?, Instant::now());
             let PartsRequest::Report(report) = request else { return Ok(roster.list(now)) };
+            if let Some(order) = &report.order {
+                state.access.audit.change(&self.caller, order).answered("it may be appended");
+                return Ok(Vec::new());
+            }
             let from = self.caller.from.parse::<SocketAddr>().map(|it| it.ip().to_canonical());
             let host = from.ok().filter(|ip| !ip.is_loopback()).map(|ip| ip.to_string());
             roster.note(report, host.unwrap_or_default(), state.view.committed(), now)?;

@@ -52,7 +52,10 @@ impl Connection {
             }
             RequestBody::OpenCursor(open) => self.check_name(&open.name),
             RequestBody::Holds(request) => request.name().map_or(Ok(()), |it| self.check_name(it)),
-            RequestBody::Parts(request) if let PartsRequest::Report(report) = &**request => {
+            RequestBody::Parts(request)
+                if let PartsRequest::Report(report) = &**request
+                    && report.order.is_none() =>
+            {
                 self.check_name(&report.cursor)
             }
             _ => Ok(()),

@@ -1,13 +1,13 @@
-//! What the leader has heard from the log's gateways and archivers, wherever they run.
+//! What the leader has heard from the log's gateways, archivers and replicas, wherever they run.
 //!
 //! It is kept in memory alone. A new leader knows from the holds which gateways should report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
-use loglog_proto::parts::{PartKind, PartReport, PartStatus};
+use loglog_proto::parts::{PartKind, PartReport, PartStatus, service_of};
 use loglog_proto::response::Severity;
 use loglog_proto::{Offset, Term};
 use parking_lot::{Mutex, MutexGuard};
@@ -19,6 +19,8 @@ const SILENT_AFTER: Duration = Duration::from_secs(15);
 /// A part that was killed for good must not need attention for ever.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(3600);
 const PARTS_MAX: usize = 256;
+/// Replicas of services have a limit of their own, so that they crowd out no gateway.
+const REPLICAS_MAX: usize = 1024;
 
 /// The roster of the term in which this node leads.
 #[derive(Debug, Default)]
@@ -30,7 +32,9 @@ impl SharedRoster {
         let term = view.consensus().filter(|it| it.role == loglog_core::Role::Leader)?.term;
         Some(MutexGuard::map(self.0.lock(), |kept| {
             kept.take_if(|(of, _)| *of != term);
-            &mut kept.get_or_insert_with(|| (term, Roster::default())).1
+            let roster = &mut kept.get_or_insert_with(|| (term, Roster::default())).1;
+            roster.set_services(view.holds().iter().map(|(_, name)| &**name));
+            roster
         }))
     }
 }
@@ -41,6 +45,8 @@ pub(crate) struct Roster {
     parts: BTreeMap<(String, String, String), Heard>,
     /// Since when each kind of gateway that has a hold has been without a report.
     missed_since: BTreeMap<PartKind, Instant>,
+    /// The holds of the services that exist.
+    services: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -50,7 +56,26 @@ struct Heard {
     last: Instant,
 }
 
+impl Heard {
+    fn is_silent(&self, now: Instant) -> bool {
+        now - self.last > SILENT_AFTER
+    }
+
+    fn is_replica(&self) -> bool {
+        service_of(&self.status.report.cursor).is_some()
+    }
+
+    fn has_error(&self) -> bool {
+        self.status.report.troubles.iter().any(|it| it.severity == Severity::Error)
+    }
+}
+
 impl Roster {
+    fn set_services<'a>(&mut self, holds: impl Iterator<Item = &'a str>) {
+        self.services = holds.filter(|it| service_of(it).is_some()).map(str::to_owned).collect();
+        self.parts.retain(|(cursor, ..), it| !it.is_replica() || self.services.contains(cursor));
+    }
+
     /// `end` is the committed end of the log.
     pub(crate) fn note(
         &mut self,
@@ -65,12 +90,19 @@ impl Roster {
         }
         let key = (report.cursor.clone(), report.instance.clone(), host.clone());
         let first = self.parts.remove(&key).map_or(now, |it| it.first);
-        if report.is_last {
+        let is_replica = service_of(&report.cursor).is_some();
+        if is_replica {
+            self.parts.retain(|other, it| other.0 != key.0 || !it.is_silent(now));
+        }
+        if report.is_last || (is_replica && !self.services.contains(&report.cursor)) {
             return Ok(());
         }
-        if self.parts.len() >= PARTS_MAX {
-            let message = format!("a log has at most {PARTS_MAX} gateways and archivers");
-            return Err(Refusal::new(Code::Forbidden, message));
+        let (max, what) = match is_replica {
+            true => (REPLICAS_MAX, "replicas that report"),
+            false => (PARTS_MAX, "gateways and archivers"),
+        };
+        if self.parts.values().filter(|it| it.is_replica() == is_replica).count() >= max {
+            return Err(Refusal::new(Code::Forbidden, format!("a log has at most {max} {what}")));
         }
         let mut status = PartStatus::default();
         status.lag_bytes = end.get().saturating_sub(report.offset.get());
@@ -80,14 +112,18 @@ impl Roster {
     }
 
     /// Forgets a silent part after a while, or once a new one has come to do its job, as a container
-    /// does at another address.
+    /// does at another address. Replicas come and go, so a silent one stays only for its error,
+    /// until another one reports.
     fn forget(&mut self, now: Instant) {
         let is_replaced = |old: &Heard| {
             let mut others = self.parts.values().filter(|it| it.first > old.last);
             others.any(|it| it.status.report.cursor == old.status.report.cursor)
         };
-        let silent = self.parts.iter().filter(|(_, it)| now - it.last > SILENT_AFTER);
-        let gone = silent.filter(|(_, it)| now - it.last > FORGOTTEN_AFTER || is_replaced(it));
+        let silent = self.parts.iter().filter(|(_, it)| it.is_silent(now));
+        let gone = silent.filter(|(_, it)| match it.is_replica() {
+            true => !it.has_error(),
+            false => now - it.last > FORGOTTEN_AFTER || is_replaced(it),
+        });
         for key in gone.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             self.parts.remove(&key);
         }
@@ -97,7 +133,7 @@ impl Roster {
         self.forget(now);
         let status = |heard: &Heard| {
             let mut status = heard.status.clone();
-            status.is_silent = now - heard.last > SILENT_AFTER;
+            status.is_silent = heard.is_silent(now);
             status
         };
         self.parts.values().map(status).collect()
@@ -126,9 +162,9 @@ impl Roster {
                 ));
             }
         }
-        // What a silent part has said last may be over.
-        let (silent, heard): (Vec<_>, Vec<_>) =
-            self.list(now).into_iter().partition(|it| it.is_silent);
+        // What a silent part has said last may be over. But a program ends with its replica's error.
+        let is_over = |it: &PartStatus| it.is_silent && service_of(&it.report.cursor).is_none();
+        let (silent, heard): (Vec<_>, Vec<_>) = self.list(now).into_iter().partition(is_over);
         troubles.extend(silent.iter().map(|part| {
             let cure = "start it again, and read its log";
             Trouble::warning("part_silent", part, format!("{part} is silent"), cure)
@@ -251,6 +287,24 @@ mod tests {
             warning: Kafka gateway 1: gateway\n\
             warning: Kafka gateway 2: gateway";
         assert_eq!(rig.trouble(0, &[]), expected);
+    }
+
+    #[test]
+    fn a_replica_may_vanish_but_its_error_stays_until_another_reports_or_its_service_is_gone() {
+        let (mut rig, hold) = (Rig::new(), "shop/snapshot");
+        let mut stopped = PartReport::new(hold, "a");
+        stopped.set_troubles(vec![Trouble::error("code", "service", "it has stopped", "")]);
+        rig.note(0, stopped.clone());
+        assert_eq!(rig.trouble(0, &[]), "", "there is no such service");
+        rig.0.set_services([hold].into_iter());
+        rig.note(0, PartReport::new(hold, "killed"));
+        rig.note(0, stopped.clone());
+        assert_eq!(rig.trouble(9000, &[]), "error: replica a of 'shop': it has stopped");
+        rig.note(9001, PartReport::new(hold, "b"));
+        assert_eq!(rig.trouble(9001, &[]), "");
+        rig.note(9002, stopped);
+        rig.0.set_services([].into_iter());
+        assert_eq!(rig.trouble(9002, &[]), "");
     }
 
     #[test]

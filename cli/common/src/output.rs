@@ -125,7 +125,7 @@ impl Output {
 }
 
 /// A command that JSON cannot express, such as a map with lists as keys, becomes a string of hex.
-fn as_json(command: &[u8]) -> Vec<u8> {
+pub fn as_json(command: &[u8]) -> Vec<u8> {
     let (mut from, mut json) = (rmp_serde::Deserializer::from_read_ref(command), Vec::new());
     if serde_transcode::transcode(&mut from, &mut serde_json::Serializer::new(&mut json)).is_err() {
         json = b"\"".to_vec();

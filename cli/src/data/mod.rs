@@ -157,7 +157,7 @@ impl Gateway {
 
 impl Consent {
     /// Says what will be lost, and fails unless the user agrees.
-    fn obtain(&self, loss: impl Display) -> Outcome {
+    pub(crate) fn obtain(&self, loss: impl Display) -> Outcome {
         tell!("loglog: {loss}");
         if self.yes {
             return Ok(());

@@ -6,7 +6,7 @@ use loglog_core::log::control::Control;
 use loglog_core::log::names::{Cursor, Named, Names};
 use loglog_proto::entry::Kind;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::versions::{HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
+use loglog_proto::versions::{CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
 use loglog_proto::{Offset, walk};
 
 /// Each control entry among the whole and checked entries at `at`, with its end.
@@ -22,6 +22,7 @@ pub(super) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
     let of_name = |named: Option<Named>| match named {
         Some(Named::Held { .. }) => HOLDS,
         Some(Named::Opened(_)) => SERVICE_ENTRIES,
+        Some(Named::OfAll(_)) => CURSORS_OF_ALL,
         _ => 0,
     };
     let levels = controls(at, bytes).map(|(_, control)| match control {

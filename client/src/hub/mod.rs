@@ -42,6 +42,8 @@ pub(crate) struct HubOptions {
     pub(crate) busy_poll: Duration,
     /// Serves what the nodes have trimmed.
     pub(crate) archive: Option<Arc<dyn ArchiveSource>>,
+    /// See [`MemoryLog::strict`](crate::MemoryLog::strict).
+    pub(crate) is_strict: bool,
 }
 
 impl Default for HubOptions {
@@ -55,6 +57,7 @@ impl Default for HubOptions {
             on_damage: OnDamage::default(),
             busy_poll: Duration::ZERO,
             archive: None,
+            is_strict: false,
         }
     }
 }

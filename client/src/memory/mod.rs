@@ -53,8 +53,20 @@ impl MemoryLog {
     /// of Raft's own.
     #[must_use]
     pub fn new() -> Self {
+        Self::of(false)
+    }
+
+    /// An empty log that finds mistakes in [services](crate::Service). Each replica applies every
+    /// command to a second state, too, which it then writes as a snapshot and restores. If the two
+    /// differ, the command fails.
+    #[must_use]
+    pub fn strict() -> Self {
+        Self::of(true)
+    }
+
+    fn of(is_strict: bool) -> Self {
         let node = Arc::new(MemoryNode::new());
-        let client = Client::builder().local(LocalEndpoint::new(node.clone()));
+        let client = Client::builder().strict(is_strict).local(LocalEndpoint::new(node.clone()));
         Self { client, node }
     }
 

@@ -97,7 +97,7 @@ impl<T> Names<T> {
     pub(super) fn open(
         &mut self,
         log: &mut ModelNode<T>,
-        OpenCursor { name, start }: OpenCursor,
+        OpenCursor { name, start, .. }: OpenCursor,
         receiver: T,
     ) -> Result<(), Refusal> {
         let (end, named) =

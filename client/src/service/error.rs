@@ -37,7 +37,7 @@ pub enum ServiceError {
         /// The command's length, in bytes.
         length: usize,
     },
-    /// The command cannot be encoded, or not be decoded again. It would stop every replica.
+    /// The command cannot be encoded, or would not arrive as it was proposed.
     #[error("the command cannot be written and read again as MessagePack: {why}")]
     Encode {
         /// The error of serde.
@@ -57,7 +57,8 @@ pub enum ServiceError {
     /// The replica has stopped, since `apply` failed or panicked.
     #[error(
         "apply failed for a command at offset {at}: {why}. Every replica stops there. Correct \
-         apply so that it returns a refusal as its output, and start the programs again"
+         apply so that it returns a refusal as its output, or run `loglog services skip`, and \
+         start the programs again"
     )]
     Apply {
         /// The offset of the command's entry.
@@ -68,7 +69,8 @@ pub enum ServiceError {
     /// The replica has stopped, since it cannot read the newest snapshot.
     #[error(
         "this program cannot read the service's snapshot at offset {at}: {why}. Let it read what \
-         the other version wrote, or choose another name for a new service"
+         the other program wrote, or give it a higher version and a migration. If the snapshot is \
+         wrong, see `loglog services rebuild`"
     )]
     Restore {
         /// The offset of the snapshot's first entry.
@@ -82,6 +84,89 @@ pub enum ServiceError {
         /// The error, or the panic's message.
         why: String,
     },
+    /// Two replicas had different states or outputs. They go on, but write no snapshot.
+    #[error(
+        "replicas differ by a command between the offsets {from} and {to}, so snapshots and trims \
+         have stopped. Make apply depend on nothing but the state and the command, let the \
+         snapshot have the whole state, deploy that everywhere, and run `loglog services rebuild`"
+    )]
+    Differs {
+        /// The first offset of these commands.
+        from: Offset,
+        /// The offset behind them.
+        to: Offset,
+    },
+    /// The program has applied the log's commands, and has not come to the state that they once
+    /// gave. So acknowledged commands would lose their effect.
+    #[error(
+        "the commands between the offsets {from} and {to} give another result here than when they \
+         were answered. If apply has changed, start the earlier program, and give this one a \
+         higher version. Otherwise apply depends on more than the command and the snapshot. To \
+         accept this program's result, run `loglog services rebuild`"
+    )]
+    RulesChanged {
+        /// The first offset of these commands.
+        from: Offset,
+        /// The offset behind them.
+        to: Offset,
+    },
+    /// The replica has stopped, since a later version of the service counts.
+    #[error(
+        "version {current} of the service counts, and this program has version {own}: run the newer \
+         program. To go back to these rules, deploy them with a version above {current}"
+    )]
+    Outdated {
+        /// The program's version.
+        own: u32,
+        /// The version that counts.
+        current: u32,
+    },
+    /// The program's version cannot take over, since no snapshot has the old version's last
+    /// commands.
+    #[error(
+        "version {own} cannot take over: commands of version {current} lie behind its last \
+         snapshot, and no replica of that version runs. Start the earlier program beside this one, \
+         and run `loglog services switch`. If it is lost, write one of version {current} that has \
+         all fields of that version's state, and run `loglog services rebuild`, which applies \
+         these commands by its rules"
+    )]
+    NeedsOldVersion {
+        /// The program's version.
+        own: u32,
+        /// The version that counts.
+        current: u32,
+    },
+    /// The program's version does not take over by itself, since a replica of LogLog 0.2.0 may run.
+    #[error(
+        "version {own} does not take over, since it cannot see whether programs with LogLog 0.2.0 \
+         still run. Stop these, run `loglog services switch`, and start this program again"
+    )]
+    NeedsSwitch {
+        /// The program's version.
+        own: u32,
+    },
+    /// The program cannot turn the state of the version that counts into its own.
+    #[error("the migration from version {from} has failed, which still counts: {why}")]
+    Migration {
+        /// The version that counts.
+        from: u32,
+        /// The error, or the panic's message.
+        why: String,
+    },
+    /// The log has no such service, and the options forbid to create it.
+    #[error("the log has no service with the name {name:?}: `loglog services list` shows all")]
+    Missing {
+        /// The name.
+        name: String,
+    },
+    /// The replica was opened with [`ServiceOptions::read_only`](super::ServiceOptions::read_only).
+    #[error("this replica is read-only: open the service without that option")]
+    ReadOnly,
+    /// The call would wait for its own caller.
+    #[error(
+        "this was called inside a read or apply, and would wait for itself: call it afterwards"
+    )]
+    Nested,
     /// The replica has stopped, since somebody has released the service's hold.
     #[error("the service was deleted, since its hold was released: open it again to begin anew")]
     Deleted,

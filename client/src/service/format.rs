@@ -3,7 +3,10 @@
 use bytes::{Buf as _, BufMut as _, Bytes};
 use loglog_proto::Offset;
 use loglog_proto::limits::NAME_BYTES_MAX;
+use loglog_proto::parts::SERVICE_SUFFIX;
+use serde::{Deserialize, Serialize};
 
+use super::digest::Digest;
 use super::error::ServiceError;
 use crate::checkpoint::{HISTORY, Named, PIECE, Piece};
 use crate::pack::{Events, Pack, PackBuilder};
@@ -12,16 +15,21 @@ use crate::read::Entry;
 /// The most bytes of an encoded command. It leaves room for an entry's headers.
 pub const COMMAND_BYTES_MAX: usize = 15 << 20;
 
-const HOLD_SUFFIX: &str = "/snapshot";
-pub(super) const SERVICE_NAME_BYTES_MAX: usize = NAME_BYTES_MAX - HOLD_SUFFIX.len();
+pub(super) const SERVICE_NAME_BYTES_MAX: usize = NAME_BYTES_MAX - SERVICE_SUFFIX.len();
 
 /// Commands that any service may trim once a snapshot has them. Others have the kind [`HISTORY`].
 const COMMANDS: u8 = 1;
 const CLAIM: u8 = 2;
+/// Replicas of 0.2.0 stop at it, which they must, since they cannot obey it.
+const ORDER: u8 = 3;
 
-/// How a service's first snapshot begins, and how the later ones do. The first byte is the version.
-pub(super) const FIRST_SNAPSHOT: [u8; 2] = [1, 1];
-pub(super) const LATER_SNAPSHOT: [u8; 2] = [1, 0];
+/// A note travels as a claim with this offset, which never counts. So replicas of 0.2.0 pass it.
+const NOTE: u64 = u64::MAX;
+
+/// In the number of a batch: its replica is of 0.3.0 or later.
+const KNOWS_ORDERS: u64 = 1 << 62;
+/// In the number of a batch: the service's version follows, since it is not 0.
+const HAS_VERSION: u64 = 1 << 63;
 
 /// Names one entry of commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,10 +39,19 @@ pub(super) struct BatchId {
     pub(super) number: u64,
 }
 
+/// Names one command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct CommandId {
+    /// The offset of its entry.
+    pub at: Offset,
+    /// Its number in that entry, from 0.
+    pub number: u32,
+}
+
 /// An entry of one service.
 #[derive(Debug)]
 pub(super) enum Record {
-    Commands(BatchId, Events),
+    Commands(Batch),
     /// A replica wants to write the next snapshot. `after` is the last claim or piece that it
     /// knows.
     Claim {
@@ -42,6 +59,132 @@ pub(super) enum Record {
         after: Offset,
     },
     Piece(Piece),
+    Note {
+        replica: u64,
+        note: Note,
+    },
+    Order(Order),
+}
+
+#[derive(Debug)]
+pub(super) struct Batch {
+    pub(super) id: BatchId,
+    /// The commands count only if this version does.
+    pub(super) version: u32,
+    pub(super) knows_orders: bool,
+    pub(super) commands: Events,
+}
+
+/// What replicas and operators tell each other. No state depends on a note.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Note {
+    /// The replica has opened the service, or answers [`Note::Waits`].
+    Runs,
+    Leaves,
+    /// The replica has stopped at a command.
+    Stopped(Stop),
+    /// All replicas take their digests at the end of this entry. With `snapshots`, its writer takes
+    /// a snapshot there.
+    Compare {
+        snapshots: bool,
+    },
+    Digests(Box<Digests>),
+    /// A program with this version waits until it counts, and asks who runs.
+    Waits {
+        version: u32,
+    },
+    /// An operator asks the replicas to make way for the program that waits.
+    HandOver,
+    /// An operator wants a snapshot of all commands so far.
+    SnapshotWanted,
+    /// The service that began before this offset was deleted.
+    Deleted {
+        before: Offset,
+    },
+}
+
+/// A command that has stopped a replica.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stop {
+    /// Which one.
+    pub command: CommandId,
+    /// The error, or the panic's message.
+    pub why: String,
+}
+
+impl Stop {
+    pub(super) const CHARACTERS_MAX: usize = 1000;
+}
+
+/// What one replica had at the end of a [`Note::Compare`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Digests {
+    pub(super) at: Offset,
+    pub(super) state: Option<Digest>,
+    pub(super) outputs: Option<Outputs>,
+}
+
+/// The outputs of the commands between two comparisons.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Outputs {
+    /// The offset of the first of them.
+    pub(super) since: Offset,
+    pub(super) digest: Digest,
+}
+
+/// Says what the state is from this entry on. `Ledger` decides whether it counts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Order {
+    /// The version that counts from here on.
+    pub(super) version: u32,
+    /// Its writer knew the log up to here.
+    pub(super) since: Offset,
+    /// The offset of the first piece of the snapshot from which all replicas go on.
+    pub(super) snapshot: Offset,
+    pub(super) snapshot_bytes: u64,
+    /// With an earlier snapshot: the commands from this offset on are applied to it again.
+    pub(super) replay_from: Option<Offset>,
+    /// These are left out then.
+    pub(super) skips: Vec<CommandId>,
+    /// The snapshot was made from the state at `since`, so no command may have come since.
+    pub(super) is_migration: bool,
+    /// What it does and who has written it, for people.
+    pub(super) text: String,
+}
+
+/// How a snapshot's bytes begin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Header {
+    /// Whether it was written to create the service.
+    pub(super) is_first: bool,
+    pub(super) version: u32,
+}
+
+impl Header {
+    /// Version 0 has the layout that replicas of 0.2.0 read.
+    pub(super) fn encode(self) -> Vec<u8> {
+        match self.version {
+            0 => vec![1, self.is_first.into()],
+            version => [&[2, self.is_first.into()], &version.to_be_bytes()[..]].concat(),
+        }
+    }
+
+    /// Takes it from the start of a first piece. `None` for the layout of a later release.
+    pub(super) fn take(data: &mut Bytes) -> Option<Self> {
+        let (layout, is_first) = (data.try_get_u8().ok()?, data.try_get_u8().ok()?);
+        let version = match (layout, is_first) {
+            (1, 0 | 1) => 0,
+            (2, 0 | 1) => data.try_get_u32().ok()?,
+            _ => return None,
+        };
+        Some(Self { is_first: is_first == 1, version })
+    }
+
+    /// `None` unless it is a snapshot's first piece.
+    pub(super) fn of(piece: &Piece) -> Option<Self> {
+        Self::take(&mut piece.data.clone()).filter(|_| piece.position == 0)
+    }
 }
 
 /// The name of the service's hold, which its entries carry.
@@ -50,13 +193,9 @@ pub(super) enum Record {
 /// The name is empty or too long.
 pub fn hold_name(service: &str) -> Result<String, ServiceError> {
     match service.len() {
-        1..=SERVICE_NAME_BYTES_MAX => Ok(format!("{service}{HOLD_SUFFIX}")),
+        1..=SERVICE_NAME_BYTES_MAX => Ok(format!("{service}{SERVICE_SUFFIX}")),
         length => Err(ServiceError::Name { length }),
     }
-}
-
-pub(super) fn is_hold_name(name: &str) -> bool {
-    name.ends_with(HOLD_SUFFIX)
 }
 
 /// The commands that `entry` has for the service with this `hold`.
@@ -65,16 +204,25 @@ pub(super) fn is_hold_name(name: &str) -> bool {
 /// The entry is one of this service, but malformed or of a later version.
 pub fn commands_in(entry: &Entry, hold: &str) -> Result<Option<Events>, ServiceError> {
     Ok(match Record::of(entry, hold)? {
-        Some(Record::Commands(_, commands)) => Some(commands),
+        Some(Record::Commands(batch)) => Some(batch.commands),
         _ => None,
     })
 }
 
-pub(super) fn encode_commands(hold: &str, trims: bool, id: BatchId, pack: PackBuilder) -> Bytes {
+pub(super) fn encode_commands(
+    hold: &str,
+    trims: bool,
+    version: u32,
+    id: BatchId,
+    pack: PackBuilder,
+) -> Bytes {
     let mut payload = Named::header(hold, if trims { COMMANDS } else { HISTORY });
-    payload.reserve_exact(16 + pack.byte_len());
+    payload.reserve_exact(20 + pack.byte_len());
     payload.put_u64(id.replica);
-    payload.put_u64(id.number);
+    payload.put_u64(id.number | KNOWS_ORDERS | if version > 0 { HAS_VERSION } else { 0 });
+    if version > 0 {
+        payload.put_u32(version);
+    }
     payload.put(pack.finish());
     payload.into()
 }
@@ -86,24 +234,65 @@ pub(super) fn encode_claim(hold: &str, replica: u64, after: Offset) -> Bytes {
     payload.into()
 }
 
+fn with_body(mut payload: Vec<u8>, body: &impl Serialize) -> Bytes {
+    rmp_serde::encode::write_named(&mut payload, body).expect("a vector takes all");
+    payload.into()
+}
+
+impl Note {
+    /// An operator is the replica 0.
+    pub(super) fn encode(&self, hold: &str, replica: u64) -> Bytes {
+        with_body(encode_claim(hold, replica, Offset::new(NOTE)).into(), self)
+    }
+}
+
+impl Order {
+    pub(super) fn encode(&self, hold: &str) -> Bytes {
+        with_body(Named::header(hold, ORDER), self)
+    }
+}
+
 impl Record {
-    /// `None` for the entries of others. To skip one of its own would make this replica differ.
+    /// `None` for the entries of others, and for the notes of later releases. To skip any other
+    /// entry would make this replica differ.
     pub(super) fn of(entry: &Entry, hold: &str) -> Result<Option<Self>, ServiceError> {
         let Some(Named { kind, mut body, .. }) = Named::of(entry).filter(|it| it.service == hold)
         else {
             return Ok(None);
         };
-        let wrong = |why: String| ServiceError::Decode { at: entry.offset, why };
-        let mut number = || body.try_get_u64().map_err(|error| wrong(error.to_string()));
+        let wrong =
+            |why: &dyn ToString| ServiceError::Decode { at: entry.offset, why: why.to_string() };
+        let mut number = || body.try_get_u64().map_err(|error| wrong(&error));
         match kind {
             PIECE => Ok(Piece::of(entry, hold).map(Self::Piece)),
             COMMANDS | HISTORY => {
-                let id = BatchId { replica: number()?, number: number()? };
-                let commands = Pack::events(entry.offset, &body);
-                Ok(Some(Self::Commands(id, commands.map_err(|error| wrong(error.to_string()))?)))
+                let (replica, number) = (number()?, number()?);
+                let version = match number & HAS_VERSION {
+                    0 => 0,
+                    _ => body.try_get_u32().map_err(|error| wrong(&error))?,
+                };
+                Ok(Some(Self::Commands(Batch {
+                    id: BatchId { replica, number: number & !(KNOWS_ORDERS | HAS_VERSION) },
+                    version,
+                    knows_orders: number & KNOWS_ORDERS != 0,
+                    commands: Pack::events(entry.offset, &body).map_err(|error| wrong(&error))?,
+                })))
             }
-            CLAIM => Ok(Some(Self::Claim { replica: number()?, after: Offset::new(number()?) })),
-            kind => Err(wrong(format!("its entry has the unknown kind {kind}"))),
+            CLAIM => Ok(match (number()?, number()?) {
+                (replica, NOTE) => {
+                    rmp_serde::from_slice(&body).ok().map(|note| Self::Note { replica, note })
+                }
+                (replica, after) => Some(Self::Claim { replica, after: Offset::new(after) }),
+            }),
+            ORDER => {
+                let order: Order = rmp_serde::from_slice(&body).map_err(|error| wrong(&error))?;
+                let offsets = [order.since, order.snapshot, order.replay_from.unwrap_or_default()];
+                match offsets.iter().all(|it| *it <= entry.offset) {
+                    true => Ok(Some(Self::Order(order))),
+                    false => Err(wrong(&"its order names a later offset")),
+                }
+            }
+            kind => Err(wrong(&format!("its entry has the unknown kind {kind}"))),
         }
     }
 }

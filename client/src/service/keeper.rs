@@ -3,21 +3,23 @@
 //! The order is snapshot, hold, trim. So the hold always protects a whole snapshot and all commands
 //! after it, and a crash anywhere only wastes a snapshot.
 
-use std::io::Read as _;
 use std::ops::Range;
 
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HeldCursor;
+use loglog_proto::parts::service_of;
 use loglog_proto::versions::HOLDS;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
 
 use super::error::ServiceError;
 use super::feed::Notice;
-use super::format::{FIRST_SNAPSHOT, LATER_SNAPSHOT, encode_claim, is_hold_name};
+use super::format::{Header, hold_name};
+use super::health::Setback;
 use super::link::Shared;
 use super::saved::SavedState;
-use super::turns::is_idle;
+use super::turns::{answer_time, is_idle, loading_lag_max};
 use crate::checkpoint::{self, Checkpoint, Owners, Piece, ReadError, Reader, Trimmer, Writer};
 use crate::client::Client;
 use crate::error::Error;
@@ -25,23 +27,16 @@ use crate::error::Error;
 /// Waits for the offset that a snapshot covers.
 pub(super) type Wisher = oneshot::Sender<Result<Offset, ServiceError>>;
 
-pub(super) enum Job {
-    Claim {
-        after: Offset,
-    },
-    /// `owners` knows the entries before `at`.
-    Save {
-        at: Offset,
-        state: Result<SavedState, String>,
-        owners: Owners,
-        wishers: Vec<Wisher>,
-    },
-}
-
-/// A snapshot that was read.
-pub(super) struct Loaded {
-    pub(super) state: SavedState,
-    pub(super) is_first: bool,
+/// A snapshot of the state at `at`.
+pub(super) struct Save {
+    pub(super) at: Offset,
+    /// Its bytes, once they have been read back.
+    pub(super) state: oneshot::Receiver<Result<SavedState, String>>,
+    /// Whether another replica has the same state. None may answer.
+    pub(super) verdict: oneshot::Receiver<Result<(), ServiceError>>,
+    /// Knows the entries before `at`.
+    pub(super) owners: Owners,
+    pub(super) wishers: Vec<Wisher>,
 }
 
 /// Creates the service unless it exists. Several programs may do so at once, with different first
@@ -49,6 +44,7 @@ pub(super) struct Loaded {
 pub(super) async fn create(
     log: &Client,
     hold: &str,
+    version: u32,
     first: SavedState,
 ) -> Result<(), ServiceError> {
     let mut first = Some(first);
@@ -65,7 +61,7 @@ pub(super) async fn create(
                 Ok(Some(winner)) => winner,
                 Ok(None) => {
                     let state = first.take().ok_or(ServiceError::Deleted)?;
-                    write(log, hold, holds.end, FIRST_SNAPSHOT, state).await?;
+                    write(log, hold, holds.end, Header { is_first: true, version }, state).await?;
                     continue;
                 }
                 // The service runs by now.
@@ -77,6 +73,14 @@ pub(super) async fn create(
             Err(Error::Refused(refusal)) if refusal.code == Code::Trimmed => {}
             set => drop(set?),
         }
+    }
+}
+
+/// Fails unless the service exists.
+pub(super) async fn require(log: &Client, name: &str) -> Result<(), ServiceError> {
+    match log.holds().await?.get(&hold_name(name)?) {
+        Some(held) if is_created(log, held).await? => Ok(()),
+        _ => Err(ServiceError::Missing { name: name.to_owned() }),
     }
 }
 
@@ -103,13 +107,14 @@ async fn first_whole(
 }
 
 /// Returns the hold that would protect this snapshot.
-async fn write(
+pub(super) async fn write(
     log: &Client,
     hold: &str,
     at: Offset,
-    header: [u8; 2],
+    header: Header,
     mut state: SavedState,
 ) -> Result<HeldCursor, ServiceError> {
+    let header = header.encode();
     let (mut writer, bytes) = (Writer::new(log, hold, at), (header.len() + state.unread()) as u64);
     writer.write(&header).await?;
     while let Some(chunk) = state.pop() {
@@ -119,81 +124,93 @@ async fn write(
 }
 
 /// If two replicas have saved at once, the cursor may name the older state. The hold never does.
-pub(super) async fn find(log: &Client, hold: &str) -> Result<Checkpoint, ServiceError> {
-    let holds = log.holds().await?;
-    let held = holds.get(hold).ok_or(ServiceError::Deleted)?;
+pub(super) async fn find(
+    log: &Client,
+    held: &HeldCursor,
+    end: Offset,
+) -> Result<Checkpoint, ServiceError> {
+    let hold = &held.name;
     let found = match checkpoint::at(log, hold, held.cursor).await? {
         Some(found) if found.at >= held.hold => Some(found),
-        _ => checkpoint::newest_in(log, hold, held.hold..holds.end).await?,
+        _ => checkpoint::newest_in(log, hold, held.hold..end).await?,
     };
     let why = || format!("the hold {hold:?} protects no snapshot");
     found.ok_or_else(|| ServiceError::Restore { at: held.cursor, why: why() })
+}
+
+pub(super) fn of_later_release(found: Checkpoint) -> ServiceError {
+    ServiceError::Restore {
+        at: found.first,
+        why: "a later version of LogLog has written it".into(),
+    }
 }
 
 pub(super) async fn load(
     log: &Client,
     hold: &str,
     found: Checkpoint,
-) -> Result<Loaded, ServiceError> {
-    let wrong = |why: String| ServiceError::Restore { at: found.first, why };
+) -> Result<(Header, SavedState), ServiceError> {
     let (mut reader, mut state) = (Reader::new(log, hold, found), SavedState::default());
+    let mut header = None;
     loop {
-        match reader.next().await {
-            // A piece keeps a whole read in memory, which may be mostly entries of others.
-            Ok(Some(piece)) => state.push(piece.to_vec().into()),
-            Ok(None) => break,
+        let mut piece = match reader.next().await {
+            Ok(Some(piece)) => piece,
+            Ok(None) => return Ok((header.ok_or_else(|| of_later_release(found))?, state)),
             Err(ReadError::Log(error)) => return Err(error.into()),
-            Err(error) => return Err(wrong(error.to_string())),
+            Err(why) => {
+                return Err(ServiceError::Restore { at: found.first, why: why.to_string() });
+            }
+        };
+        if header.is_none() {
+            header = Some(Header::take(&mut piece).ok_or_else(|| of_later_release(found))?);
         }
-    }
-    let mut header = [0; 2];
-    match state.read_exact(&mut header).map(|()| header) {
-        Ok(FIRST_SNAPSHOT | LATER_SNAPSHOT) => {
-            Ok(Loaded { state, is_first: header == FIRST_SNAPSHOT })
-        }
-        _ => Err(wrong("a later version of LogLog has written it".to_owned())),
+        // A piece keeps a whole read in memory, which may be mostly entries of others.
+        state.push(piece.to_vec().into());
     }
 }
 
-/// Does the feed's jobs, while commands go on.
-pub(super) async fn run<O>(shared: &Shared<O>, mut jobs: mpsc::UnboundedReceiver<Job>) {
+/// Writes the feed's snapshots, while commands go on.
+pub(super) async fn run<O>(shared: &Shared<O>, mut saves: mpsc::UnboundedReceiver<Save>) {
     let mut trimmer = Trimmer::default();
-    while let Some(job) = jobs.recv().await {
-        match job {
-            Job::Claim { after } => {
-                // If it fails, this replica or another one claims again.
-                drop(shared.log.append(encode_claim(&shared.hold, shared.replica, after)).await);
-            }
-            Job::Save { at, state, owners, wishers } => {
-                let saved = save(shared, at, state).await;
-                shared.set_trouble(
-                    at,
-                    match &saved {
-                        Err(error) => Some(format!("the last snapshot has failed: {error}")),
-                        Ok(()) if shared.options.trims => trim(shared, &mut trimmer, at, &owners)
-                            .await
-                            .unwrap_or_else(|error| Some(error.to_string()))
-                            .map(|why| format!("the log is not trimmed: {why}")),
-                        Ok(()) => None,
-                    },
-                );
-                if saved == Err(ServiceError::Deleted) {
-                    shared.stop(ServiceError::Deleted);
-                }
-                shared.tell(Notice::Saved);
-                wishers.into_iter().for_each(|it| drop(it.send(saved.clone().map(|()| at))));
-            }
+    while let Some(Save { at, state, verdict, owners, wishers }) = saves.recv().await {
+        let saving = async {
+            let state = state.await.unwrap_or_else(|_| Err("its check has ended".to_owned()));
+            let state = state.map_err(|why| ServiceError::Snapshot { why })?;
+            let verdict = timeout(answer_time(state.unread() as u64), verdict).await;
+            verdict.ok().and_then(Result::ok).unwrap_or(Ok(()))?;
+            save(shared, at, state).await
+        };
+        let saved = saving.await;
+        let setback = match &saved {
+            // That is a trouble of its own.
+            Err(ServiceError::Differs { .. }) => None,
+            Err(why) => Some(Setback::Snapshot(why.clone())),
+            Ok(()) if shared.options.trims => trim(shared, &mut trimmer, at, &owners)
+                .await
+                .unwrap_or_else(|error| Some(error.to_string()))
+                .map(Setback::Trim),
+            Ok(()) => None,
+        };
+        shared.health.set_setback(at, setback);
+        if saved == Err(ServiceError::Deleted) {
+            shared.stop(ServiceError::Deleted);
         }
+        shared.tell(Notice::Saved);
+        wishers.into_iter().for_each(|it| drop(it.send(saved.clone().map(|()| at))));
     }
 }
 
-async fn save<O>(
-    Shared { log, hold, .. }: &Shared<O>,
-    at: Offset,
-    state: Result<SavedState, String>,
-) -> Result<(), ServiceError> {
-    let state = state.map_err(|why| ServiceError::Snapshot { why })?;
-    let held = write(log, hold, at, LATER_SNAPSHOT, state).await?;
+async fn save<O>(shared: &Shared<O>, at: Offset, state: SavedState) -> Result<(), ServiceError> {
+    let Shared { log, hold, version, options, .. } = shared;
+    let header = Header { is_first: false, version: *version };
+    let mut held = write(log, hold, at, header, state).await?;
+    // A replica that loads an earlier snapshot would never catch up if trims kept passing it.
+    let earliest = at.saturating_back(loading_lag_max(options.snapshot_every, held.live_bytes));
+    let parts = log.parts().await.unwrap_or_default();
+    let reports = parts.iter().filter(|it| !it.is_silent).map(|it| &it.report);
+    let loading = reports
+        .filter(|it| it.cursor == *hold && it.replica.as_ref().is_some_and(|it| it.is_loading));
+    held.hold = loading.map(|it| it.offset).filter(|it| *it >= earliest).fold(at, Offset::min);
     // Another replica may have saved a newer state meanwhile.
     if log.holds().await?.get(hold).ok_or(ServiceError::Deleted)?.hold <= at {
         log.set_hold(held).await?;
@@ -215,7 +232,8 @@ async fn trim<O>(
         if !trimmer.step(log, hold, &holds, target, owners).await? {
             let is_idle = |it: &&HeldCursor| {
                 let distance = (at - it.hold.min(at)).get();
-                is_hold_name(&it.name) && is_idle(distance, options.snapshot_every, it.live_bytes)
+                let is_other = it.name != *hold && service_of(&it.name).is_some();
+                is_other && is_idle(distance, options.snapshot_every, it.live_bytes)
             };
             let idle = holds.holds.iter().find(is_idle).map(|it| {
                 format!("{:?} holds it from offset {} on: start that service", it.name, it.hold)

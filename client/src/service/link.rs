@@ -2,26 +2,37 @@
 
 use std::fmt;
 use std::future::pending;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_proto::Offset;
+use loglog_proto::parts::service_of;
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::error::{ProposeError, ServiceError};
-use super::feed::{Feed, Notice};
-use super::format::{COMMAND_BYTES_MAX, hold_name};
-use super::keeper;
+use super::feed::{Feed, Notice, Wish};
+use super::format::{COMMAND_BYTES_MAX, Note, Stop, hold_name};
+use super::health::Health;
+use super::keeper::{self, Save};
 use super::options::ServiceOptions;
 use super::proposals::{self, Proposals};
 use super::saved::SavedState;
+use super::turns::{answer_time, hand_over_time};
 use crate::client::Client;
 use crate::error::Error;
 use crate::patience::timeout;
 
+/// A replica that has stopped tries so long to say so, in the log and to the leader.
+const FAREWELL_WAIT: Duration = Duration::from_secs(1);
+
 /// Waits for the log's end.
 type Asker = oneshot::Sender<Result<Offset, Error>>;
+
+/// A small entry, and what is to be done with the outcome of its append.
+type Post<O> = (Bytes, Box<dyn FnOnce(&Shared<O>, Result<(), ServiceError>) + Send>);
 
 /// What the callers, the feed and the tasks of one replica share. `O` is the output of `apply`.
 pub(super) struct Shared<O> {
@@ -29,32 +40,66 @@ pub(super) struct Shared<O> {
     pub(super) hold: String,
     /// A random number, by which this replica knows its own entries.
     pub(super) replica: u64,
+    /// The version of the program.
+    pub(super) version: u32,
     pub(super) options: ServiceOptions,
     pub(super) proposals: Proposals<O>,
     /// The state has all commands before this offset.
     pub(super) applied: watch::Sender<Offset>,
     /// Counts the changes of the state.
-    pub(super) version: watch::Sender<u64>,
+    pub(super) changes: watch::Sender<u64>,
+    pub(super) health: Health,
     notices: mpsc::UnboundedSender<Notice>,
-    /// With the offset of the snapshot that has met it.
-    trouble: Mutex<Option<(Offset, String)>>,
+    posts: mpsc::UnboundedSender<Post<O>>,
     failure: OnceLock<ServiceError>,
+    /// The command that has caused the failure.
+    farewell: OnceLock<Stop>,
     has_stopped: CancellationToken,
+    /// The others have been told of the stop, or cannot be.
+    has_left: CancellationToken,
+    /// The program no longer has the replica. Until then a stopped one reports its trouble.
+    is_released: CancellationToken,
+}
+
+/// What the tasks of a replica take their work from.
+struct Inboxes<O> {
+    askers: mpsc::UnboundedReceiver<Asker>,
+    posts: mpsc::UnboundedReceiver<Post<O>>,
+    saves: mpsc::UnboundedReceiver<Save>,
 }
 
 impl<O> Shared<O> {
+    pub(super) fn name(&self) -> &str {
+        service_of(&self.hold).unwrap_or_default()
+    }
+
     pub(super) fn tell(&self, notice: Notice) {
         // Without its feed the replica has stopped.
         drop(self.notices.send(notice));
     }
 
-    pub(super) fn set_trouble(&self, at: Offset, trouble: Option<String>) {
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble.map(|why| (at, why));
+    /// Appends an entry in the background, unless the replica never writes.
+    pub(super) fn post(
+        &self,
+        payload: Bytes,
+        then: impl FnOnce(&Self, Result<(), ServiceError>) + Send + 'static,
+    ) {
+        if !self.options.is_read_only {
+            drop(self.posts.send((payload, Box::new(then))));
+        }
     }
 
-    /// The writer of a later snapshot knows better.
-    pub(super) fn end_trouble_before(&self, at: Offset) {
-        self.trouble.lock().unwrap_or_else(PoisonError::into_inner).take_if(|it| it.0 < at);
+    pub(super) fn set_farewell(&self, stop: Stop) {
+        drop(self.farewell.set(stop));
+    }
+
+    /// As [`Self::stop`]. If the proposals in flight `are_void`, their callers learn that first.
+    pub(super) fn stop_with_void_proposals(&self, why: ServiceError, are_void: bool) {
+        if are_void {
+            self.proposals.pause(Instant::now() + hand_over_time(0));
+            self.proposals.void_sent(&why);
+        }
+        self.stop(why);
     }
 
     /// Stops the replica. Every call gets the first reason from now on.
@@ -83,6 +128,51 @@ impl<O> Shared<O> {
             why = self.stopped() => Err(why),
         }
     }
+
+    /// The replica's tasks, from its start until the program lets go of it.
+    async fn run(&self, Inboxes { askers, mut posts, saves }: Inboxes<O>) {
+        let posting = async {
+            while let Some((payload, then)) = posts.recv().await {
+                then(self, self.log.append(payload).await.map(drop).map_err(Into::into));
+            }
+        };
+        let reporting = async || {
+            self.keep_reporting().await;
+            pending::<()>().await;
+        };
+        tokio::select! {
+            biased;
+            _ = self.stopped() => {}
+            () = proposals::send(self) => {}
+            () = ask_for_ends(self, askers) => {}
+            () = keeper::run(self, saves) => {}
+            () = posting => {}
+            () = reporting() => {}
+        }
+        let is_closed = self.check() == Err(ServiceError::Closed);
+        let _ = timeout(FAREWELL_WAIT, self.say_farewell(is_closed)).await;
+        self.has_left.cancel();
+        if !is_closed {
+            self.is_released.run_until_cancelled(reporting()).await;
+            let _ = timeout(FAREWELL_WAIT, self.log.report(self.last_report())).await;
+        }
+    }
+
+    async fn say_farewell(&self, is_closed: bool) {
+        let note = self.farewell.get().cloned().map_or(Note::Leaves, Note::Stopped);
+        let is_missed = match (&note, self.check()) {
+            (_, Err(ServiceError::Deleted | ServiceError::Outdated { .. })) => false,
+            (Note::Leaves, _) => *self.applied.borrow() > Offset::ZERO,
+            _ => true,
+        };
+        let noting = async {
+            if is_missed && !self.options.is_read_only {
+                drop(self.log.append(note.encode(&self.hold, self.replica)).await);
+            }
+        };
+        let report = if is_closed { self.last_report() } else { self.report() };
+        let _ = tokio::join!(noting, self.log.report(report));
+    }
 }
 
 /// A handle of a replica. The replica stops when the last clone is dropped.
@@ -96,6 +186,7 @@ struct Owner<O> {
 impl<O> Drop for Owner<O> {
     fn drop(&mut self) {
         self.shared.stop(ServiceError::Closed);
+        self.shared.is_released.cancel();
     }
 }
 
@@ -121,51 +212,65 @@ impl<O: Send + 'static> Link<O> {
     pub async fn open(
         log: &Client,
         name: &str,
+        version: u32,
         first: SavedState,
         options: ServiceOptions,
     ) -> Result<(Self, Feed<O>), ServiceError> {
         let (log, hold) = (log.as_service(), hold_name(name)?);
         let runtime = log.hub().runtime().clone();
-        runtime.within(keeper::create(&log, &hold, first)).await?;
-        let (notices, noticed) = mpsc::unbounded_channel();
-        let ((askers, asked), (jobs, given)) =
-            (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        if options.must_exist || options.is_read_only {
+            keeper::require(&log, name).await?;
+        } else {
+            runtime.within(keeper::create(&log, &hold, version, first)).await?;
+        }
+        let (notices, askers) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        let (posts, saves) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
         let shared = Arc::new(Shared {
             log,
             hold,
-            replica: rand::random(),
+            replica: rand::random::<u64>().max(1),
+            version,
             options,
             proposals: Proposals::new(),
             applied: watch::Sender::new(Offset::ZERO),
-            version: watch::Sender::new(0),
-            notices,
-            trouble: Mutex::default(),
+            changes: watch::Sender::new(0),
+            health: Health::default(),
+            notices: notices.0,
+            posts: posts.0,
             failure: OnceLock::new(),
+            farewell: OnceLock::new(),
             has_stopped: CancellationToken::new(),
+            has_left: CancellationToken::new(),
+            is_released: CancellationToken::new(),
         });
-        let own = Arc::clone(&shared);
+        let inboxes = Inboxes { askers: askers.1, posts: posts.1, saves: saves.1 };
+        // The task may end with its runtime.
+        let (own, has_left) = (Arc::clone(&shared), shared.has_left.clone().drop_guard());
         runtime.spawn(async move {
-            tokio::select! {
-                biased;
-                _ = own.stopped() => {}
-                () = proposals::send(&own) => {}
-                () = ask_for_ends(&own, asked) => {}
-                () = keeper::run(&own, given) => {}
-            }
+            own.run(inboxes).await;
+            drop(has_left);
         });
-        let feed = Feed::new(Arc::clone(&shared), noticed, jobs);
-        Ok((Self(Arc::new(Owner { shared, askers })), feed))
+        let feed =
+            runtime.within(async { Feed::new(Arc::clone(&shared), notices.1, saves.0) }).await;
+        Ok((Self(Arc::new(Owner { shared, askers: askers.0 })), feed))
     }
 
-    /// Waits until the replica has caught up, however long its replay takes.
+    /// Waits until the replica has caught up, however long its replay takes, and however long an
+    /// earlier version counts.
     ///
     /// # Errors
     /// The replica has stopped, or the log does not tell its end.
     pub async fn ready(&self) -> Result<(), ServiceError> {
-        self.0.shared.unless_stopped(self.reach_end()).await?;
-        // Programs that end soon would otherwise never finish a snapshot. A failure is trouble.
-        let _ = self.wish_snapshot(true).await;
-        self.check()
+        let reached = self.0.shared.unless_stopped(self.reach_end()).await;
+        if reached.is_ok() {
+            self.0.shared.health.hurry();
+            // Programs that end soon would otherwise never finish a snapshot. A failure is trouble.
+            let _ = self.wish_snapshot(Wish::IfOverdue).await;
+        }
+        match self.check() {
+            Ok(()) => reached,
+            Err(_) => Err(self.stopped().await),
+        }
     }
 
     /// Appends an encoded command, and returns what was given to its [`Command::answer`].
@@ -173,9 +278,12 @@ impl<O: Send + 'static> Link<O> {
     /// # Errors
     /// [`ProposeError`].
     ///
-    /// [`Command::answer`]: super::feed::Command::answer
+    /// [`Command::answer`]: super::steps::Command::answer
     pub async fn propose(&self, command: Bytes) -> Result<O, ProposeError> {
         self.check().map_err(ProposeError::never)?;
+        if self.0.shared.options.is_read_only {
+            return Err(ProposeError::never(ServiceError::ReadOnly));
+        }
         if command.len() > COMMAND_BYTES_MAX {
             return Err(ProposeError::never(ServiceError::TooLarge { length: command.len() }));
         }
@@ -197,18 +305,18 @@ impl<O: Send + 'static> Link<O> {
 
     /// Grows with each change of the state.
     #[must_use]
-    pub fn version(&self) -> u64 {
-        *self.0.shared.version.borrow()
+    pub fn changes(&self) -> u64 {
+        *self.0.shared.changes.borrow()
     }
 
-    /// Waits until [`Link::version`] is above `version`.
+    /// Waits until [`Link::changes`] is above `changes`.
     ///
     /// # Errors
     /// The replica has stopped.
-    pub async fn changed_since(&self, version: u64) -> Result<(), ServiceError> {
-        let mut now = self.0.shared.version.subscribe();
+    pub async fn changed_since(&self, changes: u64) -> Result<(), ServiceError> {
+        let mut now = self.0.shared.changes.subscribe();
         let changed = async {
-            now.wait_for(|now| *now > version).await.map(drop).map_err(|_| ServiceError::Closed)
+            now.wait_for(|now| *now > changes).await.map(drop).map_err(|_| ServiceError::Closed)
         };
         self.0.shared.unless_stopped(changed).await
     }
@@ -219,14 +327,43 @@ impl<O: Send + 'static> Link<O> {
     /// [`ServiceError`].
     pub async fn snapshot(&self) -> Result<Offset, ServiceError> {
         self.catch_up().await?;
-        self.wish_snapshot(false).await
+        self.wish_snapshot(Wish::Now).await
     }
 
-    /// Why the last snapshot or its trim has failed, if this replica has tried it.
+    /// Stops the replica, after a last snapshot if commands lie behind the newest one.
+    ///
+    /// # Errors
+    /// Why that snapshot is missing. The replica has stopped all the same.
+    pub async fn close(&self) -> Result<(), ServiceError> {
+        let shared = &self.0.shared;
+        let closing = shared.unless_stopped(async {
+            if shared.options.is_read_only {
+                return Ok(());
+            }
+            let after = hand_over_time(shared.health.snapshot_bytes());
+            shared.proposals.pause(Instant::now() + 2 * after);
+            // During an outage it gives up early.
+            let reached = timeout(answer_time(0), self.reach_end()).await;
+            reached.unwrap_or(Err(ServiceError::TimedOut { after: answer_time(0) }))?;
+            let saved = timeout(after, self.wish_snapshot(Wish::AtClose)).await;
+            saved.unwrap_or(Err(ServiceError::TimedOut { after })).map(drop)
+        });
+        let closed = shared.log.hub().runtime().within(closing).await;
+        self.release();
+        self.stopped().await;
+        closed.or_else(|why| if why == ServiceError::Closed { Ok(()) } else { Err(why) })
+    }
+
+    /// Stops the replica at once, as dropping the last clone does.
+    pub fn release(&self) {
+        self.0.shared.stop(ServiceError::Closed);
+        self.0.shared.is_released.cancel();
+    }
+
+    /// Why the replica has stopped, or what else needs attention.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        let trouble = self.0.shared.trouble.lock().unwrap_or_else(PoisonError::into_inner);
-        trouble.as_ref().map(|(_, why)| why.clone())
+        self.0.shared.trouble()
     }
 
     /// # Errors
@@ -235,19 +372,16 @@ impl<O: Send + 'static> Link<O> {
         self.0.shared.check()
     }
 
-    /// Waits until the replica stops.
+    /// Waits until the replica stops, and has said so. The program may end then.
     pub async fn stopped(&self) -> ServiceError {
-        self.0.shared.stopped().await
+        let why = self.0.shared.stopped().await;
+        self.0.shared.has_left.cancelled().await;
+        why
     }
 
-    /// Stops the replica, unless it has stopped for another reason.
-    pub fn stop(&self, why: ServiceError) {
-        self.0.shared.stop(why);
-    }
-
-    async fn wish_snapshot(&self, only_if_overdue: bool) -> Result<Offset, ServiceError> {
+    async fn wish_snapshot(&self, wish: Wish) -> Result<Offset, ServiceError> {
         let (answer, answered) = oneshot::channel();
-        self.0.shared.tell(Notice::Wish { only_if_overdue, answer });
+        self.0.shared.tell(Notice::Wish(wish, answer));
         self.0.shared.unless_stopped(async { or_stop(answered).await }).await
     }
 

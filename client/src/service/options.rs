@@ -4,19 +4,22 @@ use std::time::Duration;
 
 use loglog_proto::Length;
 
-/// Options of one replica of a service. Give all replicas the same.
+/// Options of one replica of a service. Give all replicas the same `trim` and `snapshot_every`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct ServiceOptions {
     pub(super) trims: bool,
     pub(super) snapshot_every: Length,
     pub(super) timeout: Option<Duration>,
+    pub(super) must_exist: bool,
+    pub(super) is_read_only: bool,
 }
 
 impl Default for ServiceOptions {
     fn default() -> Self {
         let timeout = Some(Duration::from_secs(30));
-        Self { trims: false, snapshot_every: Length::new(16 << 20), timeout }
+        let snapshot_every = Length::new(16 << 20);
+        Self { trims: false, snapshot_every, timeout, must_exist: false, is_read_only: false }
     }
 }
 
@@ -39,6 +42,20 @@ impl ServiceOptions {
     /// only when the client gives up a request.
     pub const fn timeout(mut self, timeout: Option<Duration>) -> Self {
         self.timeout = timeout;
+        self
+    }
+
+    /// Whether opening fails if the log has no such service, as after a mistyped name. By default
+    /// it creates the service.
+    pub const fn must_exist(mut self, must_exist: bool) -> Self {
+        self.must_exist = must_exist;
+        self
+    }
+
+    /// Whether the replica never writes to the log: it creates no service, and refuses proposals
+    /// and snapshots. It needs only the permission `read`.
+    pub const fn read_only(mut self, is_read_only: bool) -> Self {
+        self.is_read_only = is_read_only;
         self
     }
 }

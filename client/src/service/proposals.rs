@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesOrdered;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::{Instant, sleep_until};
 
 use super::error::{Effect, ProposeError, ServiceError};
 use super::feed::Notice;
@@ -31,11 +32,14 @@ struct Unanswered<O> {
     queued: BTreeMap<u64, (Bytes, Caller<O>)>,
     /// By the number of their batch, which is that of its first proposal.
     sent: BTreeMap<u64, Vec<Caller<O>>>,
+    /// Nothing is sent until then, so that a snapshot can have all commands.
+    paused_until: Option<Instant>,
 }
 
 /// Somebody who waits for the output of a command.
 pub(super) struct Caller<O> {
     answer: oneshot::Sender<Result<O, ProposeError>>,
+    /// Set once the feed has reached the command. An order before it could still void it.
     is_committed: Arc<AtomicBool>,
 }
 
@@ -90,7 +94,8 @@ impl<O> Drop for Proposal<'_, O> {
 
 impl<O> Proposals<O> {
     pub(super) fn new() -> Self {
-        let waiting = Unanswered { last_number: 0, queued: BTreeMap::new(), sent: BTreeMap::new() };
+        let (queued, sent) = (BTreeMap::new(), BTreeMap::new());
+        let waiting = Unanswered { last_number: 0, queued, sent, paused_until: None };
         Self { waiting: Mutex::new(waiting), has_new: Notify::new() }
     }
 
@@ -117,8 +122,31 @@ impl<O> Proposals<O> {
         callers
     }
 
+    pub(super) fn pause(&self, until: Instant) {
+        let paused_until = &mut self.lock().paused_until;
+        *paused_until = Some(until).max(*paused_until);
+        self.has_new.notify_one();
+    }
+
+    /// Tells the callers of all batches that the feed has not reached that these have no effect.
+    pub(super) fn void_sent(&self, cause: &ServiceError) {
+        let callers = std::mem::take(&mut self.lock().sent).into_values().flatten();
+        callers.for_each(|it| drop(it.answer.send(Err(ProposeError::never(cause.clone())))));
+    }
+
+    /// Waits until there may be a batch to send.
+    async fn changed(&self) {
+        let paused_until = self.lock().paused_until;
+        match paused_until {
+            Some(until) => Box::pin(sleep_until(until)).await,
+            None => self.has_new.notified().await,
+        }
+    }
+
     fn next_batch(&self) -> Option<(u64, PackBuilder)> {
         let mut waiting = self.lock();
+        waiting.paused_until.take_if(|until| *until <= Instant::now());
+        waiting.paused_until.is_none().then_some(())?;
         let batch = *waiting.queued.first_key_value()?.0;
         let (mut pack, mut callers) = (PackBuilder::new(), Vec::new());
         while let Some(next) = waiting.queued.first_entry()
@@ -135,14 +163,14 @@ impl<O> Proposals<O> {
 
 /// Appends the proposals, for ever. The client repeats an append, and the log takes it once.
 pub(super) async fn send<O>(shared: &Shared<O>) {
-    let Shared { log, hold, replica, options, proposals, .. } = shared;
+    let Shared { log, hold, replica, version, options, proposals, .. } = shared;
     let mut in_flight = FuturesOrdered::new();
     loop {
         while in_flight.len() < ENTRIES_IN_FLIGHT_MAX
             && let Some((number, pack)) = proposals.next_batch()
         {
             let id = BatchId { replica: *replica, number };
-            let payload = encode_commands(hold, options.trims, id, pack);
+            let payload = encode_commands(hold, options.trims, *version, id, pack);
             in_flight
                 .push_back(async move { (number, log.append(payload.clone()).await, payload) });
         }
@@ -150,19 +178,10 @@ pub(super) async fn send<O>(shared: &Shared<O>) {
         let (batch, outcome, payload) = tokio::select! {
             biased;
             Some(ended) = in_flight.next() => ended,
-            () = proposals.has_new.notified(), if has_room => continue,
+            () = proposals.changed(), if has_room => continue,
         };
         match outcome {
-            Ok(appended) => {
-                proposals
-                    .lock()
-                    .sent
-                    .get(&batch)
-                    .into_iter()
-                    .flatten()
-                    .for_each(Caller::note_commit);
-                shared.tell(Notice::Committed { batch, appended, payload });
-            }
+            Ok(appended) => shared.tell(Notice::Committed { batch, appended, payload }),
             Err(error) => {
                 let effect =
                     if error.may_have_happened() { Effect::Unknown } else { Effect::Never };

@@ -29,6 +29,11 @@ impl SavedState {
         self.chunks.extend(both.into_iter().filter(|it| !it.is_empty()));
     }
 
+    /// The bytes that are not read yet, in their order.
+    pub fn chunks(&self) -> impl Iterator<Item = &[u8]> {
+        self.chunks.iter().map(|it| &it[..]).chain([&self.open[..]])
+    }
+
     pub(super) fn pop(&mut self) -> Option<Bytes> {
         self.push(Bytes::new());
         self.chunks.pop_front()

@@ -15,8 +15,35 @@ use crate::checkpoint::Piece;
 const DISTANCE_PER_BYTE: u64 = 4;
 /// How long the others wait for a sign of the replica that writes.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// They wait a second more for so many bytes, since the first piece follows the whole encoding.
+/// They wait a second more for so many bytes, since the first piece follows the whole encoding, and
+/// as long again for its check.
 const BYTES_PER_SECOND_MIN: u64 = 32 << 20;
+
+/// A replica that runs answers a note within this, unless it is busy with a large state.
+const ANSWER_TIME: Duration = Duration::from_secs(2);
+/// A replica that closes writes a snapshot of up to this size, and of as much again for each second
+/// that it has run. So programs that run briefly and often do not fill the log with a large state.
+const LAST_SNAPSHOT_BYTES: u64 = 64 << 10;
+/// The hold waits for a replica that catches up while that lags by at most so many snapshots.
+const LOADING_SNAPSHOTS_MAX: u64 = 16;
+
+fn encoding_time(snapshot_bytes: u64) -> Duration {
+    Duration::from_secs(snapshot_bytes / BYTES_PER_SECOND_MIN)
+}
+
+/// How long another replica's answer is waited for.
+pub(super) fn answer_time(snapshot_bytes: u64) -> Duration {
+    ANSWER_TIME + encoding_time(snapshot_bytes)
+}
+
+/// How long a snapshot and its migration may take.
+pub(super) fn hand_over_time(snapshot_bytes: u64) -> Duration {
+    PATIENCE + 4 * encoding_time(snapshot_bytes)
+}
+
+pub(super) fn loading_lag_max(every: Length, snapshot_bytes: u64) -> Length {
+    Length::new(due_after(every, snapshot_bytes).saturating_mul(LOADING_SNAPSHOTS_MAX))
+}
 
 /// Whether a service has missed several snapshots, since its hold lies so far back.
 pub(super) fn is_idle(distance: u64, every: Length, snapshot_bytes: u64) -> bool {
@@ -39,12 +66,30 @@ pub(super) struct Turns {
     /// The last piece, or claim that counts.
     last_sign: Offset,
     busy_until: Option<Instant>,
+    opened: Instant,
+    /// When a program with a later version has last said that it waits.
+    successor_seen: Option<Instant>,
+    hands_over_until: Option<Instant>,
 }
 
 impl Turns {
-    pub(super) const fn new(every: Length, snapshot_bytes: u64) -> Self {
-        let (last_sign, busy_until) = (Offset::ZERO, None);
-        Self { every, snapshot_bytes, distance: 0, replayed: 0, last_sign, busy_until }
+    pub(super) fn new(every: Length) -> Self {
+        Self {
+            every,
+            snapshot_bytes: 0,
+            distance: 0,
+            replayed: 0,
+            last_sign: Offset::ZERO,
+            busy_until: None,
+            opened: Instant::now(),
+            successor_seen: None,
+            hands_over_until: None,
+        }
+    }
+
+    /// The replica goes on from a snapshot of this size.
+    pub(super) fn restart(&mut self, snapshot_bytes: u64) {
+        *self = Self { snapshot_bytes, opened: self.opened, ..Self::new(self.every) };
     }
 
     /// Notes an entry that is no piece of any service's snapshot.
@@ -73,8 +118,9 @@ impl Turns {
     }
 
     /// When this replica is to claim the next snapshot, if one is due.
-    pub(super) fn claim_at(&self) -> Option<Instant> {
-        (self.distance >= self.due_after()).then(|| self.busy_until.unwrap_or_else(Instant::now))
+    pub(super) fn claim_at(&self, is_urgent: bool) -> Option<Instant> {
+        let is_due = is_urgent || self.distance >= self.due_after();
+        is_due.then(|| self.busy_until.unwrap_or(self.opened))
     }
 
     /// Returns what the claim must name.
@@ -88,12 +134,36 @@ impl Turns {
         self.replayed / 2 >= self.due_after()
     }
 
+    /// Whether a replica that closes is to write a snapshot, so that a new version can follow it.
+    pub(super) fn is_worth_a_last_snapshot(&self) -> bool {
+        let allowed = LAST_SNAPSHOT_BYTES.saturating_mul(1 + self.opened.elapsed().as_secs());
+        self.has_successor() || self.snapshot_bytes <= allowed.saturating_add(self.distance)
+    }
+
+    pub(super) fn note_successor(&mut self) {
+        self.successor_seen = Some(Instant::now());
+    }
+
+    fn has_successor(&self) -> bool {
+        self.successor_seen.is_some_and(|it| it.elapsed() < 3 * answer_time(self.snapshot_bytes))
+    }
+
+    /// Returns until when proposals wait for the successor, if there is one.
+    pub(super) fn begin_hand_over(&mut self) -> Option<Instant> {
+        let until = Instant::now() + hand_over_time(self.snapshot_bytes);
+        self.hands_over_until = self.has_successor().then_some(until);
+        self.hands_over_until
+    }
+
+    pub(super) fn is_handing_over(&self) -> bool {
+        self.hands_over_until.is_some_and(|until| Instant::now() < until)
+    }
+
     fn due_after(&self) -> u64 {
         due_after(self.every, self.snapshot_bytes)
     }
 
     fn wait(&mut self) {
-        let encoding = Duration::from_secs(self.snapshot_bytes / BYTES_PER_SECOND_MIN);
-        self.busy_until = Some(Instant::now() + PATIENCE + encoding);
+        self.busy_until = Some(Instant::now() + PATIENCE + 2 * encoding_time(self.snapshot_bytes));
     }
 }

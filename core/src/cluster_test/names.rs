@@ -48,7 +48,7 @@ fn s46_an_outcome_without_an_entry_waits_for_a_majority() {
         |request, dry_run| confirmed(&mut cluster.nodes[at].consensus, voter, &request, dry_run);
     let Answer::Managed(list) = ask(AdminRequest::Names, false) else { panic!() };
     assert_eq!(list.names[0].offset, Some(40));
-    let open = OpenCursor { name: "reader".into(), start: Some(Offset::ZERO) };
+    let open = OpenCursor { name: "reader".into(), start: Some(Offset::ZERO), reads_all: false };
     assert_eq!(ask(AdminRequest::OpenCursor(open), false), Answer::Cursor(Offset::new(40)));
     let writer = NameChange::Writer { name: "reader".into(), id: WriterId::new(7) };
     let refused = ask(AdminRequest::Name(writer), false);

@@ -10,6 +10,7 @@
 //!                                                  or 3 cursor's offset u64
 //!                                                  or 4 cursor's offset, hold, live bytes, all u64
 //!                                                  or 5 opened cursor's offset u64
+//!                                                  or 6 offset u64 of a cursor of all entries
 //!     seal        5
 //!     late seal   5, end of the last client's entry u64
 //!     users' end  6, end of the last user's entry u64
@@ -283,6 +284,10 @@ fn put_name(out: &mut BytesMut, name: &str, named: Option<Named>) {
             out.put_u8(5);
             out.put_u64_le(offset.get());
         }
+        Some(Named::OfAll(offset)) => {
+            out.put_u8(6);
+            out.put_u64_le(offset.get());
+        }
     }
 }
 
@@ -380,6 +385,7 @@ impl Fields<'_> {
                     live_bytes: self.u64()?,
                 }),
                 5 => Some(Named::Opened(Offset::new(self.position()?))),
+                6 => Some(Named::OfAll(Offset::new(self.position()?))),
                 _ => return None,
             };
             names.push((name, named));

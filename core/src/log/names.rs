@@ -41,6 +41,8 @@ pub enum Named {
     /// A cursor that its reader has opened and never saved. So it is no archiver's, even at the
     /// base of a segment.
     Opened(Offset),
+    /// A cursor whose reader also reads service entries, so that no trim moves it (S48).
+    OfAll(Offset),
     /// A cursor with a hold (S47).
     Held { cursor: Offset, hold: Offset, live_bytes: u64 },
 }
@@ -50,7 +52,10 @@ impl Named {
     pub(crate) const fn cursor(self) -> Option<Offset> {
         match self {
             Self::Writer { .. } => None,
-            Self::Cursor(cursor) | Self::Opened(cursor) | Self::Held { cursor, .. } => Some(cursor),
+            Self::Cursor(cursor)
+            | Self::Opened(cursor)
+            | Self::OfAll(cursor)
+            | Self::Held { cursor, .. } => Some(cursor),
         }
     }
 
@@ -168,7 +173,7 @@ impl Names {
         let released = self.names.remove(name);
         match released {
             Some(Named::Writer { id, .. }) => drop(Arc::make_mut(&mut self.writers).remove(&id)),
-            Some(Named::Cursor(offset) | Named::Opened(offset)) => {
+            Some(Named::Cursor(offset) | Named::Opened(offset) | Named::OfAll(offset)) => {
                 self.cursors.remove(&(offset, name.into()));
             }
             Some(Named::Held { hold, .. }) => {
@@ -177,6 +182,10 @@ impl Names {
             None => {}
         }
         released
+    }
+
+    pub(crate) fn is_of_all(&self, name: &str) -> bool {
+        matches!(self.names.get(name), Some(Named::OfAll(_)))
     }
 
     pub(crate) fn cursors(&self) -> impl Iterator<Item = &Cursor> {
@@ -324,6 +333,9 @@ impl Names {
             }
             (NameChange::Cursor { offset, .. }, Some(Named::Held { hold, live_bytes, .. })) => {
                 Some(Named::Held { cursor: *offset, hold, live_bytes })
+            }
+            (NameChange::Cursor { offset, .. }, Some(Named::OfAll(_))) => {
+                Some(Named::OfAll(*offset))
             }
             (NameChange::Cursor { offset, .. }, _) => Some(Named::Cursor(*offset)),
         };

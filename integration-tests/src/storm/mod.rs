@@ -22,6 +22,7 @@ mod state;
 mod strokes;
 mod told;
 mod trio;
+mod versions;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -47,6 +48,7 @@ pub use self::replicated::run_replicated;
 pub use self::services::run_services;
 pub use self::state::Report;
 use self::state::{Operator, Storm};
+pub use self::versions::run_versions;
 
 /// One round of faults.
 const ROUND: Duration = Duration::from_secs(300);

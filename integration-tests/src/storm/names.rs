@@ -228,7 +228,7 @@ fn begin(step: Step, told: &Told, shared: &Shared) -> (usize, RequestBody) {
             (CursorAction::Save(offset), manage(Change::Name(NameChange::Cursor { name, offset })))
         }
         Step::Open => {
-            let open = OpenCursor { name, start: Some(offset) };
+            let open = OpenCursor { name, start: Some(offset), reads_all: false };
             (CursorAction::Open(offset), RequestBody::OpenCursor(open))
         }
         Step::List => (CursorAction::Look, manage(Change::Names)),

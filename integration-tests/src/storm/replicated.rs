@@ -23,7 +23,7 @@ use super::{Counts, Fault, Options, Report, Verdict};
 const PROGRAMS: usize = 3;
 const CALLERS: usize = 3;
 /// How long a fault lasts.
-const LASTS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(4));
+pub(super) const LASTS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(4));
 /// Within this, a cluster without faults must do what it is asked.
 const CALM_MAX: Duration = Duration::from_secs(120);
 
@@ -106,7 +106,7 @@ async fn live(world: World, time: Duration) -> Result<Report, String> {
     Ok(Report { nodes: NODES, operations, acknowledged, counts, ..Report::default() })
 }
 
-async fn strike(
+pub(super) async fn strike(
     cluster: &mut Cluster,
     log: &Client,
     at: usize,
@@ -152,7 +152,10 @@ async fn replace(cluster: &mut Cluster, log: &Client, at: usize) -> Result<(), S
     calmly("the member votes again", async || log.promote(id).await.ok()).await.map(drop)
 }
 
-async fn calmly<T>(what: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> Result<T, String> {
+pub(super) async fn calmly<T>(
+    what: &str,
+    mut attempt: impl AsyncFnMut() -> Option<T>,
+) -> Result<T, String> {
     let trying = async {
         loop {
             match attempt().await {
@@ -164,11 +167,11 @@ async fn calmly<T>(what: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> R
     timeout(CALM_MAX, trying).await.map_err(|_| format!("not in time: {what}"))
 }
 
-async fn rest(chance: &mut StdRng, ms_max: u64) {
+pub(super) async fn rest(chance: &mut StdRng, ms_max: u64) {
     sleep(Duration::from_millis(chance.random_range(1..=ms_max))).await;
 }
 
-async fn connect(append_timeout: Option<Duration>) -> Client {
+pub(super) async fn connect(append_timeout: Option<Duration>) -> Client {
     loop {
         let builder = Client::builder().endpoints(endpoints(1..=NODES));
         match builder.append_timeout(append_timeout).connect().await {
@@ -179,7 +182,7 @@ async fn connect(append_timeout: Option<Duration>) -> Client {
 }
 
 /// Trims all that the hold allows.
-async fn trim(mut chance: StdRng) {
+pub(super) async fn trim(mut chance: StdRng) {
     let log = connect(None).await;
     loop {
         rest(&mut chance, 3000).await;

@@ -27,6 +27,8 @@ pub struct Report {
     pub operations: u64,
     /// How often another node led, or the same in another term.
     pub leaders: u64,
+    /// How often a new version of a service took over.
+    pub takeovers: u64,
     /// Faults that took effect.
     pub counts: Counts,
     /// Longest time from calm to convergence.

@@ -132,6 +132,27 @@ fn s48_users_do_not_notice_service_entries_across_trims_and_restarts() {
 }
 
 #[test]
+fn s48_no_trim_moves_the_cursor_of_a_reader_of_service_entries() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = small_segments(&dir).start();
+    let log = connect(&node);
+    let reader = log.with_service_entries();
+    block_on(log.as_service().append("first")).unwrap();
+    // One that a release before has saved becomes such a cursor when it is opened.
+    block_on(log.set_cursor("audit", Offset::ZERO)).unwrap();
+    let mut cursor = block_on(reader.cursor("audit")).unwrap();
+    let first = block_on(reader.entries(cursor.at()..).next()).unwrap().unwrap();
+    block_on(cursor.save(&first)).unwrap();
+    assert!(block_on(log.trim(serve(&log))).unwrap().start > first.end.get());
+    block_on(cursor.save(&first)).unwrap();
+    node.kill();
+    let node = small_segments(&dir).start();
+    assert_eq!(block_on(connect(&node).cursor("audit")).unwrap().at(), first.end);
+    let (output, said) = run(node.address(), &["tail", "--service-entries", "--cursor", "audit"]);
+    assert!(output.status.code() == Some(6) && said.contains("were trimmed"), "{said}");
+}
+
+#[test]
 fn s48_only_saved_cursors_are_told_to_services() {
     let dir = tempfile::tempdir().unwrap();
     let node = small_segments(&dir).start();

@@ -29,8 +29,8 @@ pub(super) struct Plan<S> {
     pub(super) new: Box<dyn Fn() -> S + Send + Sync>,
     pub(super) programs: Vec<Program>,
     pub(super) invariants: Vec<Invariant<S>>,
-    /// The name of the service whose commands the state gets, in place of plain entries.
-    pub(super) service: Option<String>,
+    /// The name and version of the service whose commands the state gets, in place of plain entries.
+    pub(super) service: Option<(String, u32)>,
 }
 
 pub(super) struct Invariant<S> {

@@ -35,7 +35,7 @@ where
     S: Service + PartialEq + Debug,
 {
     let mut check = check(move || ByEntries(first()));
-    check.0.service = Some(name.to_owned());
+    check.0.service = Some((name.to_owned(), S::VERSION));
     ServiceCheck(check)
 }
 
@@ -134,13 +134,14 @@ pub(super) async fn watch<S>(
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {
-    let name = states.plan.service.as_deref().expect("the plan is that of a service");
+    let (name, version) = states.plan.service.as_ref().expect("the plan is that of a service");
+    let version = *version;
     let first = save(&(states.plan.new)()).map_err(|why| format!("snapshot fails: {why}"))?;
     let log = connect(Duration::from_secs(1)).await;
     let options = ServiceOptions::default().snapshot_every(SNAPSHOT_EVERY).trim(true);
     loop {
         let running = async {
-            let (link, feed) = Link::open(&log, name, first.clone(), options).await?;
+            let (link, feed) = Link::open(&log, name, version, first.clone(), options).await?;
             tokio::select! {
                 biased;
                 why = follow(states, feed, number) => Err(why),
@@ -181,7 +182,11 @@ where
                     states.compare(&readable(entry), &state, &origin);
                 }
             }
-            Ok(Step::Snapshot) => feed.save(save(&state)),
+            Ok(Step::Snapshot) => feed.save(None).finish(save(&state)),
+            // The check compares whole states after every command.
+            Ok(Step::Digest) => feed.compare(None),
+            Ok(Step::Migrate(..)) => feed.migrate(Err("a check runs only one version".to_owned())),
+            Ok(Step::Reveal) => {}
             Err(why) => return why,
         }
     }

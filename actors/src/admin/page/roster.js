@@ -1,4 +1,4 @@
-// The gateways and archivers of the log, and how far each archive lags.
+// The gateways, archivers and services of the log, and how far each archive lags.
 
 import { make, say } from "./dom.js";
 import { bytes } from "./format.js";
@@ -16,6 +16,7 @@ import { name } from "./text.js";
  * @property {{name: string, trouble: string | null}[]} [own]
  * @property {Reported[] | null} [reported]
  * @property {Record<string, number>} [archive_lag_bytes]
+ * @property {{name: string, replicas: number}[]} [services]
  *
  * @typedef {object} Line
  * @property {string} key
@@ -31,6 +32,8 @@ const TITLES = new Map([
   ["streams", "HTTP gateway"],
   ["archive", "Archiver"],
 ]);
+
+const SERVICE_SUFFIX = "/snapshot";
 
 /** @type {import("./table.js").Column[]} */
 const COLUMNS = [
@@ -49,7 +52,8 @@ const rows = table(COLUMNS);
 section.append(make("div", { class: "wide" }, rows));
 
 /** @param {{parts: Parts}} answers */
-export function roster({ parts: { own = [], reported, archive_lag_bytes: lags = {} } }) {
+export function roster({ parts }) {
+  const { own = [], reported, archive_lag_bytes: lags = {}, services = [] } = parts;
   // A part that has failed cannot report, so only its node knows why.
   const local = own.filter((it) => !reported || it.trouble).map(ownLine);
   const isReported = (cursor) => reported?.some((it) => it.report.cursor === cursor);
@@ -60,6 +64,7 @@ export function roster({ parts: { own = [], reported, archive_lag_bytes: lags = 
     ...unattended.map(([key, lag]) => {
       return { key, title: "Archive", summary: key, words: "no archiver", kind: "quiet", lag };
     }),
+    ...services.filter((it) => !isReported(it.name + SERVICE_SUFFIX)).map(idleLine),
   ];
   section.hidden = !lines.length;
   const note = "of this node; the leader's page has all, and the archive's lag";
@@ -73,15 +78,24 @@ function ownLine({ name: key, trouble }) {
   return { key, title, words: trouble ?? "running", kind: trouble ? "bad" : "good" };
 }
 
+/** @type {(service: {name: string}) => Line} */
+function idleLine({ name: service }) {
+  const key = service + SERVICE_SUFFIX;
+  return { key, title: `Service ${service}`, words: "no replica", kind: "quiet" };
+}
+
 /** @type {(part: Reported, lags: Record<string, number>) => Line} */
 function reportedLine({ report, host, is_silent: isSilent, lag_bytes: lag }, lags) {
   const { cursor, instance, summary, trouble } = report;
-  const title = TITLES.get(cursor.split("/")[0]) ?? cursor;
+  const isReplica = cursor.endsWith(SERVICE_SUFFIX);
+  const title = isReplica
+    ? `Service ${cursor.slice(0, -SERVICE_SUFFIX.length)}, replica`
+    : (TITLES.get(cursor.split("/")[0]) ?? cursor);
   return {
     key: JSON.stringify([cursor, instance, host]),
     title: `${title} ${instance}${host && ` on ${host}`}`,
     summary,
-    words: isSilent ? "silent" : (trouble ?? "running"),
+    words: isSilent && !isReplica ? "silent" : (trouble ?? "running"),
     kind: isSilent ? "bad" : trouble ? "fair" : "good",
     lag: Object.hasOwn(lags, cursor) ? lags[cursor] : lag,
   };

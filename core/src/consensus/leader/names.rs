@@ -7,7 +7,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::{Managed, NameChange};
 use loglog_proto::request::OpenCursor;
-use loglog_proto::versions::{SERVICE_ENTRIES, TIMES_AND_NAMES};
+use loglog_proto::versions::{CURSORS_OF_ALL, SERVICE_ENTRIES, TIMES_AND_NAMES};
 use loglog_proto::{Offset, Term, WriterId, service};
 use rand::Rng;
 
@@ -141,15 +141,22 @@ impl<T> Consensus<T> {
         open: &OpenCursor,
         changes: &mut NameChanges<T>,
     ) -> Result<Decided, Refusal> {
-        let saved = self.named_at_end(&open.name, changes).and_then(Named::cursor);
+        let (known, level) =
+            (self.named_at_end(&open.name, changes), self.local.meta.membership.level);
+        let saved = known.and_then(Named::cursor);
+        let becomes_of_all = open.reads_all
+            && level >= CURSORS_OF_ALL
+            && matches!(known, None | Some(Named::Cursor(_) | Named::Opened(_)));
         let offset = saved.or(open.start).unwrap_or(self.local.meta.start.offset);
-        let save = self.moved_to_start(&NameChange::Cursor { name: open.name.clone(), offset });
-        match (self.decide_name(&save, changes)?, saved) {
+        let save = NameChange::Cursor { name: open.name.clone(), offset };
+        let save = if becomes_of_all { save } else { self.moved_to_start(&save) };
+        match (self.decide_name(&save, changes)?, saved.filter(|_| !becomes_of_all)) {
             (Decided::Propose { .. }, Some(offset)) => Ok(Decided::Found(offset)),
             (Decided::Propose { control: Control::Names(mut change), message }, None) => {
-                if self.local.meta.membership.level >= SERVICE_ENTRIES {
+                if level >= SERVICE_ENTRIES {
+                    let kind = if becomes_of_all { Named::OfAll } else { Named::Opened };
                     for (_, named) in &mut change.names {
-                        *named = named.and_then(Named::cursor).map(Named::Opened);
+                        *named = named.and_then(Named::cursor).map(kind);
                     }
                 }
                 Ok(Decided::Propose { control: Control::Names(change), message })

@@ -84,7 +84,8 @@ impl<T> Consensus<T> {
 
     /// Before a trim, moves the cursors in `passed` to its end. They have missed no user's entry,
     /// and this way readers of earlier releases go on, too. One at the new `start` stays, since it
-    /// may be an archiver's, and is known as such only at the base of a segment.
+    /// may be an archiver's, and is known as such only at the base of a segment. So does one whose
+    /// reader also reads service entries, since it has missed some.
     pub(super) fn move_cursors(
         &mut self,
         passed: Range<Offset>,
@@ -96,6 +97,7 @@ impl<T> Consensus<T> {
         }
         let (names, mut moved) = (self.names_at_end(), Names::default());
         let cursors = names.cursors().filter(|(at, _)| passed.contains(at) && *at != start);
+        let cursors = cursors.filter(|(_, name)| !names.is_of_all(name));
         let names = cursors.map(|(_, name)| (name.to_string(), Some(Named::Cursor(passed.end))));
         moved.apply(passed.end, Statement { is_full: false, names: names.collect() });
         if moved.is_empty() {
@@ -113,7 +115,8 @@ impl<T> Consensus<T> {
     /// As [`Self::move_cursors`], for a cursor that is saved after that trim.
     pub(super) fn moved_to_start(&self, change: &NameChange) -> NameChange {
         let (mut change, passed) = (change.clone(), self.times.before_seal());
-        if let NameChange::Cursor { offset, .. } = &mut change
+        if let NameChange::Cursor { name, offset } = &mut change
+            && !self.writers.names.is_of_all(name)
             && passed.end == self.local.meta.start.offset
             && passed.contains(offset)
         {

@@ -23,7 +23,11 @@ fn save(reader: u64, offset: u64) -> AdminRequest {
 }
 
 fn open(reader: u64, start: Option<u64>) -> AdminRequest {
-    AdminRequest::OpenCursor(OpenCursor { name: reader.to_string(), start: start.map(Offset::new) })
+    AdminRequest::OpenCursor(OpenCursor {
+        name: reader.to_string(),
+        start: start.map(Offset::new),
+        reads_all: false,
+    })
 }
 
 fn opened(shell: &Shell, token: u64) -> Option<u64> {

@@ -85,7 +85,14 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
         (RequestBody::Status, None),
         (READ, Some("read")),
         (CHECK, Some("read")),
-        (RequestBody::OpenCursor(OpenCursor { name: name.into(), start: None }), Some("read")),
+        (
+            RequestBody::OpenCursor(OpenCursor {
+                name: name.into(),
+                start: None,
+                reads_all: false,
+            }),
+            Some("read"),
+        ),
         (upload(writer, 1), Some("append")),
         (append(writer, 1, b"bytes"), Some("append")),
         (RequestBody::Fault { actor: "none".into(), how: "handler".into() }, Some("manage")),

@@ -1,3 +1,7 @@
+mod differences;
+mod orders;
+mod versions;
+
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::time::Duration;
@@ -9,7 +13,7 @@ use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
-use super::format::{BatchId, Record, encode_claim, encode_commands};
+use super::format::{BatchId, Header, Record, encode_claim, encode_commands};
 use super::untyped::{Link, SavedState, Step, commands_in};
 use super::*;
 use crate::checkpoint::{self, Named, Owners, Piece, Trimmer};
@@ -184,13 +188,16 @@ async fn a_read_waits_for_the_commands_before_it_and_passes_internal_entries() {
     let log = MemoryLog::new();
     let list = open(log.client(), often()).await;
     let (link, mut feed) =
-        Link::<()>::open(log.client(), "list", SavedState::default(), often()).await.unwrap();
+        Link::<()>::open(log.client(), "list", 0, SavedState::default(), often()).await.unwrap();
     assert!(matches!(feed.next().await, Ok(Step::Restore(..))));
     list.propose(push("a")).await.unwrap();
     log.set_cursor("reader", Offset::ZERO).await.unwrap();
+    assert!(matches!(feed.next().await, Ok(Step::Reveal)));
     assert!(matches!(feed.next().await, Ok(Step::Apply(commands)) if commands.len() == 1));
     // The step is not done yet.
     assert!(matches!(link.catch_up().await, Err(ServiceError::TimedOut { .. })));
+    assert!(matches!(feed.next().await, Ok(Step::Digest)));
+    feed.compare(None);
     tokio::select! {
         step = feed.next() => panic!("{step:?}"),
         read = link.catch_up() => read.unwrap(),
@@ -248,6 +255,7 @@ async fn an_error_or_panic_in_apply_reaches_every_caller() {
         assert_eq!(here.read_local(|_| ()), Err(cause.clone()));
         assert_eq!(there.read(|_| ()).await, Err(cause.clone()));
         assert_eq!(there.stopped().await, cause);
+        assert!(there.trouble().unwrap().contains(words));
         let again = Replicated::open(log.client(), "list", List::default()).await;
         assert_eq!(again.unwrap_err(), cause);
     }
@@ -274,9 +282,9 @@ async fn another_programs_snapshot_or_command_is_an_error() {
     let opened = Replicated::open(log.client(), "list", List::default()).await;
     assert!(matches!(opened, Err(ServiceError::Restore { .. })), "{opened:?}");
     let (link, _feed) =
-        Link::<()>::open(log.client(), "list", SavedState::default(), often()).await.unwrap();
+        Link::<()>::open(log.client(), "list", 0, SavedState::default(), often()).await.unwrap();
     let text = rmp_serde::to_vec("text").unwrap();
-    assert_eq!(link.propose(text.into()).await.unwrap_err().effect, Effect::Once);
+    assert_eq!(link.propose(text.into()).await.unwrap_err().effect, Effect::Unknown);
     assert!(matches!(count.stopped().await, ServiceError::Decode { .. }));
 
     let end = log.client().end().await.unwrap();
@@ -301,7 +309,7 @@ async fn one_of_many_replicas_writes_each_snapshot_and_the_history_stays() {
 async fn another_replica_writes_the_snapshot_if_its_claimant_has_died() {
     let log = MemoryLog::new();
     let list = open(log.client(), often()).await;
-    let last_piece = entries(log.client()).await.pop().unwrap().offset;
+    let last_piece = entries(log.client()).await[0].offset;
     log.client().as_service().append(encode_claim(HOLD, 7, last_piece)).await.unwrap();
     list.propose(push("x".repeat(3000))).await.unwrap();
     sleep(Duration::from_secs(9)).await;
@@ -344,8 +352,9 @@ async fn an_outdated_replica_takes_the_snapshot_and_says_whose_output_is_lost() 
     let list = open(log.client(), often().trim(true)).await;
     let patient = often().timeout(None);
     let (link, mut feed) =
-        Link::<()>::open(log.client(), "list", SavedState::default(), patient).await.unwrap();
+        Link::<()>::open(log.client(), "list", 0, SavedState::default(), patient).await.unwrap();
     assert!(matches!(feed.next().await, Ok(Step::Restore(..))));
+    assert!(matches!(feed.next().await, Ok(Step::Reveal)));
     let mut proposal = Box::pin(link.propose(rmp_serde::to_vec(&push("a")).unwrap().into()));
     assert!(timeout(Duration::from_secs(1), &mut proposal).await.is_err());
     churn(&list).await;
@@ -353,6 +362,7 @@ async fn an_outdated_replica_takes_the_snapshot_and_says_whose_output_is_lost() 
     list.snapshot().await.unwrap();
     let Ok(Step::Restore(_, mut saved)) = feed.next().await else { panic!("no snapshot") };
     assert_eq!(List::restore(&mut saved).unwrap().0, ["b"]);
+    assert!(matches!(feed.next().await, Ok(Step::Reveal)));
     let lost = ProposeError { effect: Effect::Once, cause: ServiceError::OutputLost };
     tokio::select! {
         step = feed.next() => panic!("{step:?}"),
@@ -441,26 +451,64 @@ async fn the_last_handle_ends_the_replicas_tasks() {
 #[tokio::test(start_paused = true)]
 async fn entries_have_the_documented_bytes() {
     let log = MemoryLog::new();
-    open(log.client(), often()).await.propose(push("a")).await.unwrap();
-    let [snapshot, commands] = &entries(log.client()).await[..] else { panic!("two entries") };
+    let list = open(log.client(), often()).await;
+    settle().await;
+    list.propose(push("a")).await.unwrap();
+    let [snapshot, runs, commands] = &entries(log.client()).await[..] else { panic!("not three") };
     assert_eq!(Piece::of(snapshot, HOLD).unwrap().data, &b"\x01\x01\x90"[..]);
+    assert_eq!(Header { is_first: false, version: 7 }.encode(), b"\x02\x00\0\0\0\x07");
     let header = b"\xffLLserv\x01\x0dlist/snapshot";
+    assert!(runs.payload.starts_with(&[&header[..], b"\x02"].concat()));
+    assert!(runs.payload.ends_with(b"\xff\xff\xff\xff\xff\xff\xff\xff\xa4runs"));
     assert!(commands.payload.starts_with(&[&header[..], b"\xff"].concat()));
     let mut pack = PackBuilder::new();
     pack.push(b"\x81\xa4Push\xa1a").unwrap();
-    assert!(
-        commands.payload.ends_with(&[&1_u64.to_be_bytes(), &pack.clone().finish()[..]].concat())
-    );
-    let numbers = [2_u64.to_be_bytes(), 3_u64.to_be_bytes()].concat();
-    let trimmed = encode_commands(HOLD, true, BatchId { replica: 2, number: 3 }, pack.clone());
-    assert_eq!(trimmed, [&header[..], b"\x01", &numbers, &pack.finish()].concat());
-    assert_eq!(encode_claim(HOLD, 2, Offset::new(3)), [&header[..], b"\x02", &numbers].concat());
+    let packed = pack.clone().finish();
+    assert!(commands.payload.ends_with(&[b"\x40\0\0\0\0\0\0\x01", &packed[..]].concat()));
+    let replica = &2_u64.to_be_bytes()[..];
+    let trimmed = encode_commands(HOLD, true, 7, BatchId { replica: 2, number: 3 }, pack);
+    let number_and_version = b"\xc0\0\0\0\0\0\0\x03\0\0\0\x07";
+    assert_eq!(trimmed, [&header[..], b"\x01", replica, number_and_version, &packed].concat());
+    let claim = [&header[..], b"\x02", replica, &3_u64.to_be_bytes()].concat();
+    assert_eq!(encode_claim(HOLD, 2, Offset::new(3)), claim);
+}
+
+#[tokio::test(start_paused = true)]
+async fn options_keep_a_program_from_creating_a_service_and_from_writing() {
+    let log = MemoryLog::new();
+    for options in [often().must_exist(true), often().read_only(true)] {
+        let opened = Replicated::open_with(log.client(), "lsit", List::default(), options).await;
+        assert_eq!(opened.unwrap_err(), ServiceError::Missing { name: "lsit".to_owned() });
+    }
+    assert_eq!(log.client().holds().await.unwrap().holds, []);
+    let writer = open(log.client(), ServiceOptions::default()).await;
+    churn(&writer).await;
+    writer.propose(push("a")).await.unwrap();
+    drop(writer);
+    settle().await;
+    let end = log.client().end().await.unwrap();
+    let reader = open(log.client(), often().read_only(true)).await;
+    assert_eq!(items(&reader).await, ["a"]);
+    assert_eq!(reader.propose(push("b")).await, Err(ProposeError::never(ServiceError::ReadOnly)));
+    assert_eq!(reader.snapshot().await, Err(ServiceError::ReadOnly));
+    sleep(Duration::from_secs(60)).await;
+    reader.close().await.unwrap();
+    assert_eq!(log.client().end().await.unwrap(), end);
+}
+
+#[test]
+fn a_proposal_inside_a_read_is_refused_at_once() {
+    let log = MemoryLog::new();
+    let list = crate::block_on(open(log.client(), often()));
+    let inside = list.read_local(|_| crate::block_on(list.propose(push("a")))).unwrap();
+    assert_eq!(inside, Err(ProposeError::never(ServiceError::Nested)));
+    assert_eq!(crate::block_on(list.propose(push("b"))), Ok(1));
 }
 
 proptest! {
     #[test]
     fn no_bytes_make_the_decoder_panic(
-        kind in prop::sample::select(&[0, 1, 2, 3, 0xff][..]),
+        kind in prop::sample::select(&[0, 1, 2, 3, 4, 0xff][..]),
         body: Vec<u8>,
     ) {
         let entry = Entry {
@@ -473,7 +521,7 @@ proptest! {
             payload: [Named::header(HOLD, kind), body].concat().into(),
         };
         let record = Record::of(&entry, HOLD);
-        prop_assert!(kind != 3 || record.is_err());
+        prop_assert!(kind != 4 || record.is_err());
         prop_assert!(matches!(Record::of(&entry, "other/snapshot"), Ok(None)));
     }
 

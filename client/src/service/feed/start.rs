@@ -1,0 +1,210 @@
+//! Finds where a replica goes on: at its start, after a trim has passed it, and at an order.
+
+use std::io::{self, Read, Write};
+
+use loglog_proto::Offset;
+use tokio::time::sleep;
+
+use super::Feed;
+use crate::backoff;
+use crate::checkpoint::Owners;
+use crate::client::Client;
+use crate::error::Error;
+use crate::read::Entry;
+use crate::service::checker::Checker;
+use crate::service::error::ServiceError;
+use crate::service::format::{Header, Order, Record};
+use crate::service::keeper;
+use crate::service::ledger::Ledger;
+use crate::service::link::Shared;
+use crate::service::saved::SavedState;
+use crate::service::standby::Standby;
+use crate::service::steps::Step;
+use crate::state_machine::{ApplyError, Replica, ReplicaError, ReplicaOptions, StateMachine};
+
+/// Reads the log, and checks its history.
+pub(super) type Reader = Replica<Client, Elsewhere>;
+
+/// The state of the [`Reader`]. The real one lies with the feed's owner.
+#[derive(Debug)]
+pub(super) struct Elsewhere;
+
+impl StateMachine for Elsewhere {
+    fn apply(&mut self, _: &Entry) -> Result<(), ApplyError> {
+        Ok(())
+    }
+
+    fn snapshot(&self, _: &mut dyn Write) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Start {
+    /// Whether the feed's ledger is good for the next start.
+    has_ledger: bool,
+    /// Whether the feed has taken all entries before an order, and that order is next.
+    is_at_order: bool,
+    /// The offset of the first snapshot that this replica has loaded.
+    began_at: Option<Offset>,
+    /// The end of the last order that the state obeys.
+    obeyed: Offset,
+    has_served: bool,
+    standby: Standby,
+    migrated: Option<Result<SavedState, String>>,
+    /// The first entry behind the replay, until the replay is judged.
+    held_back: Option<Entry>,
+}
+
+impl Start {
+    pub(super) const fn note_order(&mut self) {
+        (self.has_ledger, self.is_at_order) = (true, true);
+    }
+
+    pub(super) fn note_migrated(&mut self, state: Result<SavedState, String>) {
+        self.migrated = Some(state);
+    }
+
+    pub(super) fn began_before(&self, offset: Offset) -> bool {
+        self.began_at.is_some_and(|at| at < offset)
+    }
+
+    pub(super) const fn has_served(&self) -> bool {
+        self.has_served
+    }
+
+    /// Returns whether that is new.
+    pub(super) const fn note_serving(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_served, true)
+    }
+
+    pub(super) fn hold_back(&mut self, entry: Entry) {
+        self.held_back = Some(entry);
+    }
+
+    pub(super) const fn take_held_back(&mut self) -> Option<Entry> {
+        self.held_back.take()
+    }
+}
+
+impl<O> Feed<O> {
+    /// Only the first start gives up during an outage, since somebody waits for that.
+    pub(super) async fn start_reading(&mut self) -> Result<Option<Step<O>>, ServiceError> {
+        let mut failures = 0;
+        loop {
+            let started = self.try_start().await;
+            let is_patient = self.at > Offset::ZERO || self.start.standby.has_begun();
+            match started {
+                // Another replica has written a newer snapshot meanwhile.
+                Err(ServiceError::Log(Error::Trimmed { .. })) => {
+                    (self.start.has_ledger, self.start.is_at_order) = (false, false);
+                }
+                Err(error) if error.is_retryable() && is_patient => {}
+                started => return started,
+            }
+            let pause = backoff::wait(failures, &mut rand::rng());
+            failures += 1;
+            sleep(pause).await;
+        }
+    }
+
+    async fn try_start(&mut self) -> Result<Option<Step<O>>, ServiceError> {
+        let shared = std::sync::Arc::clone(&self.shared);
+        let Shared { log, hold, version, .. } = &*shared;
+        if let Some(migrated) = self.start.migrated.take() {
+            self.take_over(migrated).await?;
+        }
+        if !self.start.has_ledger {
+            self.ledger = Ledger::begin(log, hold).await?;
+            let mut standby = (self.ledger.version() < *version).then_some(&mut self.start.standby);
+            let note = |_: &Entry, record: &Record, _| {
+                standby.iter_mut().for_each(|it| it.note_presence(record));
+            };
+            self.ledger.catch_up(log, hold, note).await?;
+            self.start.has_ledger = true;
+        }
+        if self.ledger.version() < *version {
+            // No version ever falls.
+            self.start.began_at.map_or(Ok(()), |_| Err(ServiceError::Deleted))?;
+            self.start.standby.wait(&shared, &mut self.ledger).await?;
+        }
+        shared.health.set_ledger(&self.ledger);
+        let (current, base) = (self.ledger.version(), self.ledger.base());
+        if current > *version {
+            let outdated = ServiceError::Outdated { own: *version, current };
+            shared.stop_with_void_proposals(outdated.clone(), self.start.is_at_order);
+            return Err(outdated);
+        } else if current < *version {
+            let (_, state) = keeper::load(log, hold, base.checkpoint).await?;
+            return Ok(Some(Step::Migrate(current, state)));
+        }
+        self.read_from_base().await
+    }
+
+    /// Begins at the ledger's base, unless the state is at least as new.
+    async fn read_from_base(&mut self) -> Result<Option<Step<O>>, ServiceError> {
+        let Shared { log, hold, health, replica, applied, .. } = &*self.shared;
+        let (base, order_end) = (self.ledger.base(), self.ledger.order_end());
+        if self.ledger.has_lost_base() {
+            let why = "a trim has removed it during a rebuild: order another one".to_owned();
+            return Err(ServiceError::Restore { at: base.checkpoint.first, why });
+        }
+        let mut loaded = None;
+        if base.at > self.at || order_end > self.start.obeyed {
+            health.begin_loading(base.at, !self.start.is_at_order);
+            loaded = Some(keeper::load(log, hold, base.checkpoint).await?);
+        }
+        let at = if loaded.is_some() { base.at } else { self.at };
+        let reader = Replica::restore(log.clone(), Elsewhere, ReplicaOptions::default().at(at));
+        self.reader = Some(reader.await.map_err(|error| log_error(error, at))?);
+        (self.start.has_ledger, self.start.is_at_order) = (false, false);
+        (self.at, self.owners, self.is_replaying) = (at, Owners::since(at), true);
+        self.unread.clear();
+        self.snapshots.forget_note();
+        let Some((header, state)) = loaded else { return Ok(None) };
+        self.start.began_at.get_or_insert(at);
+        self.start.obeyed = self.start.obeyed.max(order_end);
+        self.reveal_at = Some(at.max(order_end).max(*applied.borrow()));
+        self.turns.restart(base.bytes);
+        (self.checker, self.unknown_field) = (Checker::new(*replica, at), None);
+        (self.existed_at, self.has_changed) = ((!header.is_first).then_some(at), true);
+        Ok(Some(Step::Restore(base.checkpoint.first, state)))
+    }
+
+    /// Appends the state that the owner has made of the ledger's base, and the order to go on from
+    /// it. The ledger will tell whether that counts.
+    async fn take_over(
+        &mut self,
+        migrated: Result<SavedState, String>,
+    ) -> Result<(), ServiceError> {
+        let Shared { log, hold, version, .. } = &*self.shared;
+        let (version, from) = (*version, self.ledger.version());
+        let state = migrated.map_err(|why| ServiceError::Migration { from, why })?;
+        let header = Header { is_first: false, version };
+        let written = keeper::write(log, hold, Offset::ZERO, header, state).await?;
+        let order = Order {
+            version,
+            since: self.ledger.end(),
+            snapshot: written.cursor,
+            snapshot_bytes: written.live_bytes,
+            replay_from: None,
+            skips: Vec::new(),
+            is_migration: true,
+            text: format!("version {version} has taken over from version {from}"),
+        };
+        Ok(log.append(order.encode(hold)).await.map(drop)?)
+    }
+}
+
+/// A replica without a file, whose `apply` never fails, has only the log's errors.
+pub(super) fn log_error(error: ReplicaError, offset: Offset) -> Error {
+    match error {
+        ReplicaError::Log(error) => error,
+        ReplicaError::Trimmed { at, start } => Error::Trimmed { offset: at, start },
+        _ => Error::OtherHistory { offset },
+    }
+}

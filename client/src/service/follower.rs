@@ -1,0 +1,162 @@
+//! The task that has a Rust service's state, and carries out the feed's steps on it.
+
+use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
+
+use loglog_platform::machine;
+use loglog_proto::Offset;
+
+use super::Service;
+use super::digest::Digest;
+use super::error::ServiceError;
+use super::feed::Feed;
+use super::saved::SavedState;
+use super::steps::{Command, Step};
+use super::values::{self, caught, encode_state, read_back, state_digest};
+
+/// After a step with so many commands, the runtime's other tasks get a turn.
+const LONG_STEP: usize = 64;
+
+pub(super) struct Follower<S: Service> {
+    feed: Feed<S::Output>,
+    /// What callers see.
+    shown: Arc<RwLock<S>>,
+    /// What gets the commands: the same, or a draft.
+    state: Arc<RwLock<S>>,
+    /// In a strict log: a second replica, which comes from a snapshot after each command.
+    twin: Option<S>,
+}
+
+fn write<S>(state: &RwLock<S>) -> RwLockWriteGuard<'_, S> {
+    state.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl<S: Service> Follower<S> {
+    pub(super) fn new(feed: Feed<S::Output>, shown: Arc<RwLock<S>>) -> Self {
+        Self { feed, state: Arc::clone(&shown), shown, twin: None }
+    }
+
+    /// Ends when the replica stops.
+    pub(super) async fn run(mut self) {
+        while let Ok(step) = self.feed.next().await
+            && self.carry_out(step).await.is_some()
+        {}
+    }
+
+    /// `None` if the runtime has ended.
+    async fn carry_out(&mut self, step: Step<S::Output>) -> Option<()> {
+        match step {
+            Step::Apply(mut commands) => {
+                self.apply_all(&mut commands);
+                if commands.len() >= LONG_STEP {
+                    tokio::task::yield_now().await;
+                }
+            }
+            Step::Restore(at, saved) => self.restore(at, saved).await?,
+            Step::Migrate(version, old) => {
+                let migrated =
+                    machine::blocking(move || values::migrate::<S>(version, old)).await?;
+                self.feed.migrate(migrated);
+            }
+            Step::Reveal => {
+                let draft = std::mem::replace(&mut self.state, Arc::clone(&self.shown));
+                let shown = Arc::clone(&self.shown);
+                // Readers may have the lock, and the old state may be large.
+                let swap = move || std::mem::swap(&mut *write(&shown), &mut *write(&draft));
+                machine::blocking(swap).await?;
+            }
+            Step::Digest => {
+                let digest = self.look(state_digest).await?;
+                self.feed.compare(digest);
+            }
+            Step::Snapshot => self.save().await?,
+        }
+        Some(())
+    }
+
+    /// Local reads go on meanwhile.
+    async fn look<T: Send + 'static>(&mut self, look: fn(&S) -> T) -> Option<T> {
+        let state = Arc::clone(&self.state);
+        machine::blocking(move || look(&state.read().unwrap_or_else(PoisonError::into_inner))).await
+    }
+
+    async fn restore(&mut self, at: Offset, saved: SavedState) -> Option<()> {
+        let for_twin = self.feed.is_strict().then(|| saved.clone());
+        match machine::blocking(move || values::restore(saved)).await? {
+            Ok((draft, has_unknown_field)) => {
+                self.state = Arc::new(RwLock::new(draft));
+                self.twin = for_twin.and_then(|it| read_back(&it, None).ok());
+                if has_unknown_field {
+                    self.feed.note_unknown_field(at);
+                }
+            }
+            Err(why) => self.feed.stop(ServiceError::Restore { at, why }),
+        }
+        Some(())
+    }
+
+    async fn save(&mut self) -> Option<()> {
+        let (saved, digest) = self.look(|it| (encode_state(it), state_digest(it))).await?;
+        let (saver, state) = (self.feed.save(digest), Arc::clone(&self.state));
+        if S::IS_PLAIN_DATA {
+            let check = move |saved| read_back::<S>(&saved, digest).map(|_| saved);
+            machine::spawn(machine::blocking(move || saver.finish(saved.and_then(check))));
+            return Some(());
+        }
+        // `restore` may replace the file that the state has open, so the state must be the new one.
+        let adopt = move |saved| {
+            let mut state = write(&state);
+            read_back(&saved, digest).map(|again| *state = again).map(|()| saved)
+        };
+        machine::blocking(move || saver.finish(saved.and_then(adopt))).await
+    }
+
+    fn apply_all(&mut self, commands: &mut [Command<S::Output>]) {
+        let Self { feed, state, twin, .. } = self;
+        let mut state = write(state);
+        for command in commands {
+            match apply(feed, &mut *state, twin.as_mut(), command) {
+                Ok(output) => command.answer(output),
+                // Under the lock, since the state may have half of the command.
+                Err(why) => return feed.stop_at(command.number, why),
+            }
+        }
+    }
+}
+
+fn apply<S: Service>(
+    feed: &mut Feed<S::Output>,
+    state: &mut S,
+    twin: Option<&mut S>,
+    Command { at, bytes, is_own, .. }: &Command<S::Output>,
+) -> Result<S::Output, ServiceError> {
+    let (at, failed) = (*at, |why| ServiceError::Apply { at: *at, why });
+    let decoded = caught(|| rmp_serde::from_slice(bytes));
+    let decoded = decoded.map_err(|why| ServiceError::Decode { at, why })?;
+    if !is_own && values::has_unknown_field::<S>(&decoded, bytes) {
+        feed.note_unknown_field(at);
+    }
+    let applying = || state.apply(decoded).map(|output| (S::output_digest(&output), output));
+    let (digest, output) = caught(applying).map_err(failed)?;
+    digest.iter().for_each(|digest| feed.note_output(at, digest));
+    twin.map_or(Ok(()), |twin| try_on_twin(twin, state, bytes, digest)).map_err(failed)?;
+    Ok(output)
+}
+
+/// `state` has applied the command already, with an output of this `digest`.
+fn try_on_twin<S: Service>(
+    twin: &mut S,
+    state: &S,
+    command: &[u8],
+    digest: Option<Digest>,
+) -> Result<(), String> {
+    let output = caught(|| twin.apply(rmp_serde::from_slice(command)?));
+    let expected = state_digest(state);
+    if !output.is_ok_and(|it| S::output_digest(&it) == digest) || state_digest(twin) != expected {
+        let why = "two replicas differ after it. Either apply uses a clock, a random number or the \
+            order of a hash table, or the snapshot leaves out a field";
+        return Err(why.to_owned());
+    }
+    let again = encode_state(twin).and_then(|saved| read_back(&saved, expected));
+    *twin = again.map_err(|why| format!("the snapshot after it is wrong, since {why}"))?;
+    Ok(())
+}

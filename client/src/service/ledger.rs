@@ -1,0 +1,258 @@
+//! What the log says of a service: which version counts, and from which snapshot and commands its
+//! state comes.
+//!
+//! A ledger begins at any snapshot, and all ledgers must agree on which orders count. So an order
+//! is void if a snapshot was taken after its writer last looked: who begins at that snapshot cannot
+//! know what came before.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::ops::Range;
+
+use loglog_proto::{Length, Offset};
+
+use super::comparison::Comparison;
+use super::error::ServiceError;
+use super::format::{CommandId, Header, Note, Order, Record, Stop};
+use super::keeper;
+use crate::checkpoint::{Checkpoint, Piece};
+use crate::client::Client;
+use crate::read::Entry;
+
+/// So many snapshots may be written at once. A further one is found by the hold's cursor alone.
+const BEGUN_MAX: usize = 8;
+
+/// The snapshot from which a replica starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Base {
+    /// One that an order has brought along has the offset 0, so that no search for the newest
+    /// snapshot finds it while its order is missing or void.
+    pub(super) checkpoint: Checkpoint,
+    /// The commands from here on are applied to it.
+    pub(super) at: Offset,
+    pub(super) bytes: u64,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Ledger {
+    /// The start of the log when the ledger began.
+    log_start: Offset,
+    /// It has noted all entries before this offset.
+    end: Offset,
+    version: u32,
+    base: Base,
+    skips: BTreeSet<CommandId>,
+    /// The snapshots that may become the base once they are whole.
+    begun: VecDeque<Checkpoint>,
+    /// The end of the last order that counts, or 0.
+    order_end: Offset,
+    /// The end of that order or of the last note at which a snapshot was taken.
+    fence: Offset,
+    /// The end of the last commands that count.
+    commands_end: Offset,
+    snapshot_wanted_at: Offset,
+    may_hand_over: bool,
+    /// Whether the last sign of a replica was of one that knows orders.
+    knows_orders: bool,
+    /// The end of the last commands of a replica that does not.
+    older_release_end: Offset,
+    stop: Option<Stop>,
+    comparison: Comparison,
+}
+
+impl Ledger {
+    /// Begins at a snapshot of this `version`.
+    pub(super) fn new(checkpoint: Checkpoint, version: u32, bytes: u64) -> Self {
+        let at = checkpoint.at;
+        Self {
+            log_start: Offset::ZERO,
+            end: at,
+            version,
+            base: Base { checkpoint, at, bytes },
+            skips: BTreeSet::new(),
+            begun: VecDeque::new(),
+            order_end: Offset::ZERO,
+            fence: at,
+            commands_end: at,
+            snapshot_wanted_at: Offset::ZERO,
+            may_hand_over: false,
+            knows_orders: false,
+            older_release_end: Offset::ZERO,
+            stop: None,
+            comparison: Comparison::since(at),
+        }
+    }
+
+    /// Begins at the snapshot that the service's hold protects.
+    pub(super) async fn begin(log: &Client, hold: &str) -> Result<Self, ServiceError> {
+        let holds = log.holds().await?;
+        let held = holds.get(hold).ok_or(ServiceError::Deleted)?;
+        let found = keeper::find(log, held, holds.end).await?;
+        let first = log.entries(found.first..found.first + Length::new(1)).next().await;
+        let header = first.transpose()?.and_then(|it| Header::of(&Piece::of(&it, hold)?));
+        let version = header.ok_or_else(|| keeper::of_later_release(found))?.version;
+        Ok(Self { log_start: holds.start, ..Self::new(found, version, held.live_bytes) })
+    }
+
+    /// Notes all entries up to the log's present end. `visit` gets each record, and whether it is
+    /// an order that counts.
+    pub(super) async fn catch_up(
+        &mut self,
+        log: &Client,
+        hold: &str,
+        mut visit: impl FnMut(&Entry, &Record, bool),
+    ) -> Result<(), ServiceError> {
+        let end = log.end().await?;
+        if self.end < end {
+            let mut entries = log.entries(self.end..end);
+            while let Some(entry) = entries.next().await.transpose()? {
+                if let Some(record) = Record::of(&entry, hold)? {
+                    visit(&entry, &record, self.note(entry.offset..entry.end, &record));
+                }
+                self.end = entry.end;
+            }
+            self.end = end;
+        }
+        Ok(())
+    }
+
+    /// Notes the record of the next entry. Returns whether it is an order that counts.
+    pub(super) fn note(&mut self, place: Range<Offset>, record: &Record) -> bool {
+        self.end = place.end;
+        match record {
+            Record::Commands(batch) if batch.version == self.version => {
+                (self.commands_end, self.knows_orders) = (place.end, batch.knows_orders);
+                if !batch.knows_orders {
+                    self.older_release_end = place.end;
+                }
+            }
+            Record::Commands(_) | Record::Claim { .. } => {}
+            Record::Piece(piece) => self.note_piece(piece),
+            Record::Note { replica, note } => self.take_note(place.end, *replica, note),
+            Record::Order(order) => return self.take_order(place.end, order),
+        }
+        false
+    }
+
+    fn note_piece(&mut self, piece: &Piece) {
+        if Header::of(piece) == Some(Header { is_first: false, version: self.version }) {
+            self.begun.truncate(BEGUN_MAX - 1);
+            self.begun.push_front(piece.of);
+            // A replica of 0.2.0 takes its snapshot without a note.
+            self.fence = self.fence.max(piece.of.at);
+        }
+        let (checkpoint, at) = (piece.of, piece.of.at);
+        if piece.is_last
+            && self.begun.contains(&checkpoint)
+            && at >= self.order_end.max(self.base.at)
+        {
+            let bytes = piece.position.saturating_add(piece.data.len() as u64);
+            self.base = Base { checkpoint, at, bytes };
+        }
+    }
+
+    fn take_note(&mut self, end: Offset, replica: u64, note: &Note) {
+        match note {
+            Note::Waits { .. } | Note::Deleted { .. } => return,
+            Note::HandOver => return self.may_hand_over = true,
+            Note::SnapshotWanted => return self.snapshot_wanted_at = self.commands_end,
+            Note::Runs | Note::Leaves | Note::Compare { snapshots: false } => {}
+            Note::Compare { snapshots: true } => self.fence = end,
+            Note::Stopped(stop) => self.stop = Some(stop.clone()),
+            Note::Digests(digests) => {
+                self.stop.take_if(|it| it.command.at < digests.at);
+                self.comparison.note(replica, digests);
+            }
+        }
+        self.knows_orders = true;
+    }
+
+    fn take_order(&mut self, end: Offset, order: &Order) -> bool {
+        let is_overtaken = order.since < self.fence
+            || order.version < self.version
+            || (order.is_migration
+                && (order.since < self.commands_end || order.version == self.version));
+        if is_overtaken {
+            return false;
+        }
+        // A snapshot that an order has brought lies before the commands that follow it.
+        let at = order.replay_from.filter(|from| *from <= order.snapshot).unwrap_or_default();
+        let checkpoint = Checkpoint { at, first: order.snapshot };
+        self.base =
+            Base { checkpoint, at: order.replay_from.unwrap_or(end), bytes: order.snapshot_bytes };
+        self.skips = order.skips.iter().copied().collect();
+        (self.version, self.order_end, self.fence) = (order.version, end, end);
+        (self.stop, self.may_hand_over, self.knows_orders) = (None, false, true);
+        self.older_release_end = Offset::ZERO;
+        self.comparison = Comparison::since(end);
+        true
+    }
+
+    pub(super) const fn end(&self) -> Offset {
+        self.end
+    }
+
+    /// The version that counts.
+    pub(super) const fn version(&self) -> u32 {
+        self.version
+    }
+
+    pub(super) const fn base(&self) -> Base {
+        self.base
+    }
+
+    /// Whether a trim has taken what a rebuild needs. The hold protects every other base.
+    pub(super) fn has_lost_base(&self) -> bool {
+        self.base.at.min(self.base.checkpoint.first) < self.log_start
+    }
+
+    pub(super) const fn order_end(&self) -> Offset {
+        self.order_end
+    }
+
+    pub(super) const fn skips(&self) -> &BTreeSet<CommandId> {
+        &self.skips
+    }
+
+    pub(super) const fn commands_end(&self) -> Offset {
+        self.commands_end
+    }
+
+    /// Whether the base has all commands.
+    pub(super) fn is_settled(&self) -> bool {
+        self.commands_end <= self.base.at
+    }
+
+    /// Whether a snapshot was taken that is not whole yet. It may have failed.
+    pub(super) fn awaits_snapshot(&self) -> bool {
+        self.fence > self.base.at.max(self.order_end) && self.comparison.difference().is_none()
+    }
+
+    /// Whether a snapshot is due, however few commands have come.
+    pub(super) fn wants_snapshot(&self) -> bool {
+        self.base.checkpoint.at < self.order_end || self.base.at < self.snapshot_wanted_at
+    }
+
+    /// Whether a replica of 0.2.0 may run, which an order would stop. These show themselves only by
+    /// their commands, and are remembered until a snapshot has those.
+    pub(super) fn may_have_older_release(&self) -> bool {
+        self.version == 0 && (!self.knows_orders || self.older_release_end > self.base.at)
+    }
+
+    /// Whether an operator has allowed the next version to stop such replicas.
+    pub(super) const fn may_hand_over(&self) -> bool {
+        self.may_hand_over
+    }
+
+    /// The command at which replicas stop.
+    pub(super) const fn stop(&self) -> Option<&Stop> {
+        self.stop.as_ref()
+    }
+
+    pub(super) const fn comparison(&self) -> &Comparison {
+        &self.comparison
+    }
+
+    pub(super) const fn comparison_mut(&mut self) -> &mut Comparison {
+        &mut self.comparison
+    }
+}

@@ -1,0 +1,62 @@
+//! What the feed asks of the owner of a state.
+//!
+//! The owner may have two states: the one that callers see, and a draft. A restore begins the
+//! draft, which gets the commands until it is revealed. So callers never see a state go back.
+
+use std::fmt;
+
+use bytes::Bytes;
+use loglog_proto::Offset;
+
+use super::proposals::Caller;
+use super::saved::SavedState;
+
+/// What the owner of the state must do next. All but the first two are about the draft, if there is
+/// one.
+#[derive(Debug)]
+pub enum Step<O> {
+    /// Read the snapshot that lies at this offset into a new draft.
+    Restore(Offset, SavedState),
+    /// Turn the snapshot of this earlier version into one of the program's, and give that to
+    /// [`Feed::migrate`](super::feed::Feed::migrate).
+    Migrate(u32, SavedState),
+    /// Apply these in order.
+    Apply(Vec<Command<O>>),
+    /// Let callers see the draft in place of their state.
+    Reveal,
+    /// Give the state's digest to [`Feed::compare`](super::feed::Feed::compare).
+    Digest,
+    /// Give the state's digest to [`Feed::save`](super::feed::Feed::save), and its bytes to the
+    /// result.
+    Snapshot,
+}
+
+/// A committed command.
+pub struct Command<O> {
+    /// The offset of its entry.
+    pub at: Offset,
+    /// Its number in that entry.
+    pub number: u32,
+    /// As they were proposed.
+    pub bytes: Bytes,
+    /// Whether this replica has proposed it, and so knows all its fields.
+    pub is_own: bool,
+    /// Whether a replica of 0.2.0 has proposed it.
+    pub is_of_older_release: bool,
+    pub(super) caller: Option<Caller<O>>,
+}
+
+impl<O> Command<O> {
+    /// Gives the output to the proposer, if that waits at this replica.
+    pub fn answer(&mut self, output: O) {
+        if let Some(caller) = self.caller.take() {
+            caller.answer(output);
+        }
+    }
+}
+
+impl<O> fmt::Debug for Command<O> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Command({}:{})", self.at, self.number)
+    }
+}

@@ -1,0 +1,104 @@
+//! Turns a Rust service's commands and states into bytes and back, and checks that nothing changes
+//! on the way. It runs the user's code, and turns its panics into errors.
+
+use std::any::Any;
+use std::fmt;
+use std::io::{self, Read};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use bytes::Bytes;
+
+use super::Service;
+use super::digest::Digest;
+use super::fields::FieldCount;
+use super::saved::SavedState;
+
+const LOSSES: &str = "MessagePack turns Some(None), Some(()) and Some of JSON's null into None, \
+    and serde's attributes may leave out a field";
+
+pub(super) fn caught<T, E: fmt::Display>(work: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
+    let result = catch_unwind(AssertUnwindSafe(work)).map_err(|panic| describe(&*panic))?;
+    result.map_err(|error| error.to_string())
+}
+
+fn describe(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    format!("panic: {}", text.or_else(|| panic.downcast_ref().copied()).unwrap_or("no message"))
+}
+
+pub(super) fn state_digest<S: Service>(state: &S) -> Option<Digest> {
+    catch_unwind(AssertUnwindSafe(|| state.state_digest())).ok()?
+}
+
+/// A command that cannot be read again would stop every replica, and one that changes would do what
+/// nobody has asked for. So both are refused here.
+pub(super) fn encode_command<S: Service>(command: &S::Command) -> Result<Bytes, String> {
+    let mut bytes = Vec::with_capacity(256);
+    rmp_serde::encode::write_named(&mut bytes, command).map_err(|error| error.to_string())?;
+    let again = rmp_serde::from_slice::<S::Command>(&bytes).map_err(|error| error.to_string())?;
+    match Digest::of(command) == Digest::of(&again) {
+        true => Ok(bytes.into()),
+        false => Err(format!("it would arrive as another value. {LOSSES}")),
+    }
+}
+
+/// Whether `bytes`, from which `command` was decoded, have a field that it lacks.
+pub(super) fn has_unknown_field<S: Service>(command: &S::Command, bytes: &[u8]) -> bool {
+    let mut known = FieldCount::default();
+    let written = caught(|| rmp_serde::encode::write_named(&mut known, command));
+    written.is_ok() && known.get() < FieldCount::of(bytes)
+}
+
+pub(super) fn encode_state<S: Service>(state: &S) -> Result<SavedState, String> {
+    let mut saved = SavedState::default();
+    caught(|| state.snapshot(&mut saved)).map(|()| saved)
+}
+
+/// For the state with which a service is created. No replica goes on with that state itself, so it
+/// only has to be readable.
+pub(super) fn encode_first<S: Service>(first: &S) -> Result<SavedState, String> {
+    let saved = encode_state(first)?;
+    read_back::<S>(&saved, None).map(|_| saved)
+}
+
+/// Fails unless the bytes give the state back whose `digest` this is.
+pub(super) fn read_back<S: Service>(
+    saved: &SavedState,
+    digest: Option<Digest>,
+) -> Result<S, String> {
+    let again = caught(|| S::restore(&mut saved.clone()));
+    let again = again.map_err(|why| format!("its bytes cannot be read again: {why}"))?;
+    match digest.is_none() || digest == state_digest(&again) {
+        true => Ok(again),
+        false if S::IS_PLAIN_DATA => Err(format!("its bytes give another state. {LOSSES}")),
+        false => Err("its bytes give another state: let it write and read every field".to_owned()),
+    }
+}
+
+/// Returns the state, and whether the bytes have a field that it lacks.
+pub(super) fn restore<S: Service>(mut saved: SavedState) -> Result<(S, bool), String> {
+    let (mut written, mut known) = (FieldCount::default(), FieldCount::default());
+    saved.chunks().filter(|_| S::IS_PLAIN_DATA).for_each(|it| written.add(it));
+    let state = caught(|| S::restore(&mut saved))?;
+    let is_counted = S::IS_PLAIN_DATA && caught(|| state.snapshot(&mut known)).is_ok();
+    Ok((state, is_counted && known.get() < written.get()))
+}
+
+/// The migration of a service that has none of its own.
+pub(super) fn restore_whole<S: Service>(from: &mut dyn Read) -> io::Result<S> {
+    let mut saved = SavedState::default();
+    io::copy(from, &mut saved)?;
+    match restore(saved).map_err(io::Error::other)? {
+        (state, false) => Ok(state),
+        (_, true) => Err(io::Error::other(
+            "the state lacks a field of the snapshot: implement `migrate`, to keep it or to drop it",
+        )),
+    }
+}
+
+pub(super) fn migrate<S: Service>(version: u32, mut old: SavedState) -> Result<SavedState, String> {
+    let state = caught(|| S::migrate(version, &mut old))?;
+    let (saved, digest) = (encode_state(&state)?, state_digest(&state));
+    drop(state);
+    read_back::<S>(&saved, digest).map(|_| saved)
+}

@@ -1,0 +1,453 @@
+"""Tests that commands and states of services keep their values, and that replicas compare them."""
+
+import collections
+import enum
+import faulthandler
+import functools
+import importlib.util
+import json
+import math
+import os
+import pickle
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+import uuid
+from dataclasses import dataclass, field, make_dataclass
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from pathlib import Path
+from typing import Any, Generic, NamedTuple, Optional, TypedDict, TypeVar, Union
+from zoneinfo import ZoneInfo
+
+import loglog
+
+HAS_PYDANTIC = importlib.util.find_spec("pydantic") is not None
+
+
+class Size(str, enum.Enum):
+    SMALL = "small"
+    LARGE = "large"
+
+
+class Right(enum.Flag):
+    READ = 1
+    WRITE = 2
+
+
+class Point(NamedTuple):
+    x: int
+    size: Size
+
+
+@dataclass(frozen=True)
+class Item:
+    price: Decimal
+    size: Optional[Size] = None  # noqa: UP045 (for Python 3.9)
+
+
+@dataclass(frozen=True)
+class Gift(Item):
+    note: str = ""
+
+
+class Sized(TypedDict):
+    size: Size
+    at: tuple[int, int]
+
+
+T = TypeVar("T")
+
+
+@dataclass
+class Box(Generic[T]):
+    content: T
+
+
+class Maybe(enum.Enum):
+    UNKNOWN = None
+
+
+@dataclass
+class Account:
+    balance: int = 0
+    limit: int = 100
+
+
+BERLIN = ZoneInfo("Europe/Berlin")
+# Each value with an annotation that fits it.
+VALUES = [
+    (Size.LARGE, Size), (Right.READ | Right.WRITE, Right), (Decimal("1.50"), Decimal),
+    (datetime(2027, 1, 3, 4, 5, 6, 7), datetime),
+    (datetime(2027, 1, 3, tzinfo=timezone(timedelta(hours=-3))), datetime),
+    (datetime(2026, 10, 25, 2, 30, tzinfo=BERLIN, fold=1), datetime),
+    (date(2027, 1, 3), date), (timedelta(days=-1, microseconds=1), timedelta),
+    (uuid.UUID(int=7), uuid.UUID), ((1, Size.SMALL), tuple[int, Size]), ((1, 2), tuple[int, ...]),
+    ({Size.SMALL}, set[Size]), (frozenset([(1, 2)]), frozenset[tuple[int, int]]),
+    ({(1, 2): [Item(Decimal(1))]}, dict[tuple[int, int], list[Item]]),
+    ({Size.SMALL: 1}, dict[Size, int]), ({7: "seat"}, dict), (Point(1, Size.SMALL), Point),
+    (Gift(Decimal(2), Size.LARGE, "for you"), Item), (Size.SMALL, Union[Size, Decimal]),  # noqa: UP007
+    (collections.deque([1], 5), collections.deque),
+    (collections.Counter("aab"), collections.Counter),
+    (collections.defaultdict(list, a=[1]), dict), ({"\0set": [1]}, dict), (2**70, int),
+    (math.nan, float), (bytearray(b"x"), bytearray), (None, Item), (5, float),
+    ({"size": Size.SMALL, "at": (1, 2)}, Sized), (Box(Size.SMALL), Box[Size]),
+    ([Size.SMALL], Union[list[Size], Size]), (Maybe.UNKNOWN, Maybe),  # noqa: UP007
+    (collections.defaultdict(list, a=[(1, 2)]), collections.defaultdict[str, list[tuple]]),
+    (Size.SMALL, "Unknown"),
+    # These annotations are wrong.
+    (30, timedelta), ("extra large", Size), ([2, 1, 1], set[int]), ("7", Decimal),
+]
+
+
+class Keeper:
+    def __init__(self):
+        self.kept = []
+
+    def apply(self, command):
+        self.kept.append(command)
+        return command
+
+
+def service_of(*commands, base=Keeper):
+    return type("Service", (base,), {"commands": commands})
+
+
+class Values(unittest.TestCase):
+    def setUp(self):
+        faulthandler.dump_traceback_later(400, exit=True)
+
+    def test_a_command_arrives_as_it_was_by_its_annotation(self):
+        for value, hint in VALUES:
+            with self.subTest(value=value):
+                kind = make_dataclass("Put", [("value", hint)])
+                with loglog.MemoryLog(strict=True).replicated("s", service_of(kind)) as service:
+                    self.assertEqual(repr(service.propose(kind(value)).value), repr(value))
+
+    def test_a_state_keeps_every_type_with_any_annotation_and_without(self):
+        for value, fitting in VALUES:
+            for hint in [fitting, Any, Decimal, list[Item]]:
+
+                class State:
+                    __annotations__ = {"value": hint}
+
+                    def apply(self, _, new=value):
+                        self.value = new
+
+                with self.subTest(value=value, hint=hint):
+                    log = loglog.MemoryLog()
+                    with log.replicated("s", State) as service:
+                        service.propose(None)
+                        service.snapshot()
+                    with log.replicated("s", State) as service:
+                        self.assertEqual(service.read(lambda it: repr(it.value)), repr(value))
+
+    def test_annotated_values_lie_in_the_log_as_serde_writes_them(self):
+        class Shop:
+            def apply(self, item: Item) -> None:
+                pass
+
+        log = loglog.MemoryLog()
+        log.replicated("s", Shop).propose(Item(Decimal("1.50"), Size.LARGE))
+        written = b"\x81\xa4Item\x82\xa5price\xa41.50\xa4size\xa5large"
+        self.assertTrue(any(it.payload.endswith(written) for it in log.read(service_entries=True)))
+
+    def test_a_command_that_the_last_release_could_send_has_the_fields_that_it_had(self):
+        kind = make_dataclass("Put", [("size", Union[Size, int]), "at"])  # noqa: UP007
+        log = loglog.MemoryLog()
+        with log.replicated("s", service_of(kind)) as service:
+            arrived = service.propose(kind(Size.LARGE, (1, 2)))
+        self.assertEqual(repr(arrived), repr(kind(Size.LARGE, [1, 2])))
+        written = b"\xa3Put\x83\xa4size\xa5large\xa2at\x92\x01\x02\xa8__dict__"
+        self.assertTrue(any(written in it.payload for it in log.read(service_entries=True)))
+
+    def test_a_version_without_a_migration_drops_no_attribute(self):
+        class Renamed:
+            service_version = 1
+
+            def __init__(self):
+                self.orders = []
+
+            apply = Keeper.apply
+
+        log = loglog.MemoryLog()
+        with log.replicated("s", Keeper) as service:
+            service.propose(1)
+        self.assertRaisesRegex(loglog.Error, "lacks a field", log.replicated, "s", Renamed)
+
+    def test_a_pickle_is_not_taken_for_an_empty_state(self):
+        class Pickled(Keeper):
+            def snapshot(self):
+                return pickle.dumps(self.kept)
+
+            def restore(self, data):
+                self.kept = pickle.loads(data)
+
+        log = loglog.MemoryLog()
+        log.replicated("s", Pickled).close()
+        self.assertRaisesRegex(loglog.Error, "not one value", log.replicated, "s", Keeper)
+
+    def test_what_cannot_be_kept_is_refused(self):
+        kind, endless = make_dataclass("Put", ["value"]), []
+        endless.append(endless)
+        with loglog.MemoryLog().replicated("s", service_of(kind)) as service:
+            local = make_dataclass("Local", [])
+            for value in [object(), print, local(), endless, collections.defaultdict(lambda: 1)]:
+                self.assertRaises(TypeError, service.propose, kind(value))
+
+        class Twice(Keeper):
+            def apply(self, command):
+                self.kept += [command, command]
+
+        service = loglog.MemoryLog().replicated("s", Twice)
+        service.propose([1])
+        self.assertWarnsRegex(RuntimeWarning, "lies in two places", service.close)
+
+    def test_attributes_from_post_init_arrive_and_it_runs_once(self):
+        @dataclass
+        class Pay:
+            amount: int
+
+            def __post_init__(self):
+                self.amount *= 100
+                self.id = uuid.uuid4()
+
+            @functools.cached_property
+            def opener(self):
+                return open
+
+        with loglog.MemoryLog().replicated("s", service_of(Pay)) as service:
+            sent = Pay(1)
+            self.assertIs(sent.opener, open)
+            self.assertEqual(vars(service.propose(sent)), {"amount": 100, "id": sent.id})
+
+    def test_only_a_plain_factory_fills_a_missing_field_and_an_unknown_one_stops_snapshots(self):
+        def version(*fields):
+            return make_dataclass("Order", ["product", *fields])
+
+        old, log = version(), loglog.MemoryLog()
+        here = log.replicated("s", service_of(old))
+        here.propose(old("tea"))
+        timed = version(("at", float, field(default_factory=time.time)))
+        with self.assertRaisesRegex(loglog.Error, "fixed default"):
+            log.replicated("s", service_of(timed))
+        new = version(("tags", list, field(default_factory=lambda: ["new"])))
+        with log.replicated("s", service_of(new)) as there:
+            there.propose(new("milk", ["cold"]))
+            self.assertRaisesRegex(loglog.Error, "does not know a field", here.snapshot)
+        self.assertIn("does not know a field", log.replicated("s", service_of(old)).trouble)
+        kept = log.replicated("s", service_of(new)).read(lambda it: it.kept)
+        self.assertEqual(kept, [new("tea"), new("milk", ["cold"])])
+
+    @unittest.skipUnless(HAS_PYDANTIC, "needs pydantic")
+    def test_models_arrive_as_they_were_without_a_second_validation(self):
+        import pydantic
+
+        class Line(pydantic.BaseModel):
+            item: Item
+            link: Optional[pydantic.HttpUrl] = None  # noqa: UP045 (for Python 3.9)
+
+        class Order(pydantic.BaseModel):
+            id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+            at: datetime
+            cents: int = pydantic.Field(alias="euros")
+            lines: list[Line] = []
+            secret: Optional[pydantic.SecretStr] = None  # noqa: UP045 (for Python 3.9)
+
+            @pydantic.field_validator("cents")
+            @classmethod
+            def to_cents(cls, euros):
+                return 100 * euros
+
+        lines = [{"item": {"price": "1.5", "size": "small"}, "link": "https://example.com/a"}]
+        sent = Order(at="2027-01-03T04:05:06Z", euros=2, lines=lines)
+        log = loglog.MemoryLog(strict=True)
+        with log.replicated("s", service_of(Order)) as service:
+            arrived = service.propose(sent)
+            self.assertEqual((arrived, arrived.model_fields_set), (sent, sent.model_fields_set))
+            self.assertRaises(TypeError, service.propose, Order(at=0, euros=1, secret="hidden"))
+        self.assertEqual(log.replicated("s", service_of(Order)).read(lambda it: it.kept), [sent])
+
+    @unittest.skipUnless(importlib.util.find_spec("mypy"), "needs mypy")
+    def test_a_type_checker_knows_the_command_and_the_output(self):
+        program = """import loglog
+class Shop:
+    def apply(self, product: str) -> bool:
+        return True
+shop = loglog.MemoryLog().replicated("shop", Shop)
+is_sold: bool = shop.propose("tea")
+shop.propose(7)
+count: str = shop.propose("tea")
+"""
+        with tempfile.TemporaryDirectory() as folder:
+            command = [sys.executable, "-m", "mypy", "--strict", "--follow-imports=silent"]
+            package = str(Path(__file__).resolve().parents[1])
+            environment = {**os.environ, "MYPYPATH": package, "PYTHONPATH": ""}
+            said = subprocess.run(
+                [*command, "-c", program], cwd=folder, env=environment, capture_output=True,
+                text=True, check=False,
+            ).stdout
+        errors = [line.split(":")[1] for line in said.splitlines() if ": error:" in line]
+        self.assertEqual(errors, ["7", "8"], said)
+
+
+class Seats:
+    def __init__(self):
+        self.taken, self._reads = {}, 0
+
+    def apply(self, seat):
+        self.taken[seat] = True
+
+    def snapshot(self):
+        return json.dumps(self.taken).encode()
+
+    def restore(self, data):
+        self.taken = json.loads(data)
+
+
+class Checks(unittest.TestCase):
+    def setUp(self):
+        faulthandler.dump_traceback_later(400, exit=True)
+
+    def test_a_snapshot_that_gives_another_state_is_refused_and_a_private_cache_is_none(self):
+        with loglog.MemoryLog().replicated("s", Seats) as seats:
+            seats.propose("7a")
+            seats.read(lambda it: setattr(it, "_reads", 1))
+            seats.snapshot()
+            seats.propose(7)
+            self.assertRaisesRegex(loglog.Error, "`taken` comes back as another", seats.snapshot)
+            self.assertIn("`taken`", seats.trouble)
+
+    def test_so_is_one_that_changes_a_class_or_an_order_or_a_private_table(self):
+        for name, value in [("a", {1}), ("a", Decimal(1)), ("a", [2, 1]), ("_a", {7: True})]:
+
+            class State:
+                def apply(self, _, name=name, value=value):
+                    setattr(self, name, value)
+
+                def snapshot(self):
+                    plain = {
+                        name: sorted(it) if isinstance(it, (set, list)) else it
+                        for name, it in vars(self).items()
+                    }
+                    return json.dumps(plain, default=str).encode()
+
+                def restore(self, data):
+                    vars(self).update(json.loads(data))
+
+            with self.subTest(value=value), loglog.MemoryLog().replicated("s", State) as service:
+                service.propose(None)
+                self.assertRaisesRegex(loglog.Error, "comes back as another", service.snapshot)
+
+    def test_what_a_constructor_has_set_up_is_neither_compared_nor_replaced(self):
+        class Local(Seats):
+            def __init__(self):
+                super().__init__()
+                self.started, self._since = time.time_ns(), time.time_ns()
+                self._lock, self._watchers = threading.Lock(), []
+
+        log = loglog.MemoryLog(strict=True)
+        here, there = log.replicated("s", Local), log.replicated("s", Local)
+        here.read(lambda it: it._watchers.append(sys.stdout))
+        there.propose("7a")
+        here.snapshot()
+        self.assertEqual((here.trouble, here.read(lambda it: it._watchers)), (None, [sys.stdout]))
+
+    def test_a_read_of_a_missing_key_is_no_difference(self):
+        class Counts:
+            def __init__(self):
+                self.counts = collections.defaultdict(int)
+                self.accounts = collections.defaultdict(Account)
+
+            def apply(self, key):
+                self.counts[key] += 1
+
+        log = loglog.MemoryLog()
+        here, there = log.replicated("s", Counts), log.replicated("s", Counts)
+        there.propose("a")
+        here.read(lambda it: (it.counts["b"], it.accounts["b"]))
+        here.snapshot()
+        self.assertIsNone(here.trouble)
+        there.propose("a")
+        here.read(lambda it: setattr(it.accounts["b"], "limit", 5))
+        self.assertRaisesRegex(loglog.Error, "differ", here.snapshot)
+
+    def test_a_check_does_not_take_a_states_file_away(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        path, aside = Path(folder.name, "state"), Path(folder.name, "aside")
+
+        class OnDisk:
+            def __init__(self):
+                self.file = path.open("ab", buffering=0)
+
+            def __del__(self):
+                self.file.close()
+
+            def apply(self, line):
+                self.file.write(line)
+
+            def snapshot(self):
+                return path.read_bytes()
+
+            def restore(self, data):
+                aside.write_bytes(data)
+                aside.replace(path)
+                self.file.close()
+                self.__init__()
+
+        log = loglog.MemoryLog()
+        with log.replicated("s", OnDisk) as service:
+            for line in [b"one ", b"two"]:
+                service.propose(line)
+                service.snapshot()
+        log.replicated("s", OnDisk).close()
+        self.assertEqual(path.read_bytes(), b"one two")
+
+    def test_a_strict_log_finds_mistakes_with_one_replica(self):
+        class Jobs:
+            def __init__(self):
+                self.open, self.done = set(), []
+
+            def apply(self, number):
+                self.open.update(f"job {number}.{it}" for it in range(5))
+                self.done.append(self.take())
+
+            def take(self):
+                return min(self.open)
+
+        def fails(**methods):
+            with loglog.MemoryLog(strict=True).replicated("s", type("S", (Jobs,), methods)) as jobs:
+                try:
+                    for number in range(30):
+                        jobs.propose(number)
+                except loglog.Error as error:
+                    return str(error)
+
+        self.assertIsNone(fails())
+        for take in [lambda it: it.open.pop(), lambda _: time.time_ns(), lambda _: random.random()]:
+            self.assertIn("two replicas differ", fails(take=take))
+        self.assertIn("`open` comes back", fails(snapshot=lambda _: b"", restore=lambda *_: None))
+
+    def test_a_proposal_inside_a_read_fails_at_once_and_is_not_sent(self):
+        with loglog.MemoryLog().replicated("s", Keeper) as service:
+            with self.assertRaisesRegex(loglog.Error, "inside a read"):
+                service.read(lambda _: service.propose(1))
+            self.assertEqual(service.read(lambda it: it.kept), [])
+
+    def test_options_and_a_closed_log_keep_a_replica_from_writing(self):
+        log = loglog.MemoryLog()
+        with self.assertRaisesRegex(loglog.Error, "no service"):
+            log.replicated("s", Keeper, must_exist=True)
+        writer, reader = log.replicated("s", Keeper), log.replicated("s", Keeper, read_only=True)
+        self.assertRaisesRegex(loglog.Error, "read-only", reader.propose, 1)
+        log.close()
+        self.assertRaisesRegex(loglog.Error, "closed", writer.propose, 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
