@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use loglog_integration_tests::storm::{
     Counts, Detail, Fault, Options, Report, Verdict, run, run_replicated, run_services,
+    run_versions,
 };
 use parking_lot::Mutex;
 
@@ -45,6 +46,9 @@ struct Args {
     /// Runs the storm of a replicated key-value service, which has faults of its own, too.
     #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink", "services"])]
     replicated: bool,
+    /// Runs the storm in which three versions of a service are rolled out and back.
+    #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink", "services", "replicated"])]
+    versions: bool,
     /// Fails if fewer hours than these count.
     #[arg(long, default_value_t = 0.0)]
     at_least: f64,
@@ -101,6 +105,7 @@ struct Total {
     operations: u64,
     acknowledged: u64,
     leaders: u64,
+    takeovers: u64,
     healed: Duration,
     violations: u64,
 }
@@ -114,6 +119,7 @@ impl Total {
         self.operations += report.operations;
         self.acknowledged += report.acknowledged;
         self.leaders += report.leaders;
+        self.takeovers += report.takeovers;
         self.healed = self.healed.max(report.healed);
     }
 }
@@ -151,6 +157,7 @@ fn main() -> ExitCode {
                     let (verdict, flag) = match (args.services, args.replicated) {
                         (true, _) => (run_services(&options), Some("--services")),
                         (_, true) => (run_replicated(&options), Some("--replicated")),
+                        _ if args.versions => (run_versions(&options), Some("--versions")),
                         _ => (run(&options), None),
                     };
                     let mut total = total.lock();
@@ -189,6 +196,9 @@ fn main() -> ExitCode {
         total.leaders,
         total.healed.as_secs_f64()
     );
+    if args.versions {
+        println!("a new version took over {} times", total.takeovers);
+    }
     println!("faults that took effect:");
     for (fault, count) in &total.counts.0 {
         println!("  {:20} {count}", fault.name());
