@@ -53,6 +53,7 @@ mod read_only;
 mod recover;
 mod repair;
 mod retired;
+mod service_mistakes;
 mod snapshots;
 mod start_order;
 mod stranger;
