@@ -35,6 +35,7 @@ mod notice;
 mod retry;
 mod scan;
 mod serve;
+mod simulated;
 mod source;
 mod store;
 mod transport;

@@ -6,6 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use loglog_client::{Client, ClientBuilder, LocalEndpoint, LocalNode, LocalSocket};
+use loglog_platform::machine;
 use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{PAYLOAD_BYTES_MAX, READ_WAIT_MS_MAX};
@@ -150,11 +151,11 @@ impl LocalNode for Server {
         let (to_server, mut requests) = unbounded_channel::<Vec<Request>>();
         let (to_client, responses) = unbounded_channel();
         let server = self.clone();
-        tokio::spawn(async move {
+        machine::spawn(async move {
             while let Some(requests) = requests.recv().await {
                 for Request { id, body } in requests {
                     let (server, to_client) = (server.clone(), to_client.clone());
-                    tokio::spawn(async move {
+                    machine::spawn(async move {
                         let answer = timeout(FORGOTTEN_AFTER, server.answer(body)).await;
                         let Ok(answer) = answer else { return };
                         let body = answer.unwrap_or_else(ResponseBody::Refused);
@@ -194,7 +195,7 @@ impl Server {
     async fn search(&self, unix_ms: u64, end: Offset) -> Result<Offset, Refusal> {
         let begin = || {
             let (server, (done, search)) = (self.clone(), watch::channel(None));
-            tokio::spawn(async move {
+            machine::spawn(async move {
                 let searching = async {
                     server.newest_end().await?;
                     let time = UNIX_EPOCH + Duration::from_millis(unix_ms);

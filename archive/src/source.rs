@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use loglog_client::{ArchiveSource, Client};
+use loglog_platform::machine;
 use loglog_proto::Offset;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -27,7 +28,7 @@ impl LazyArchive {
     pub async fn open(url: &str) -> Self {
         let (tell, mut state) = watch::channel(Err(format!("{url} has not answered yet")));
         let url = url.to_owned();
-        tokio::spawn(async move {
+        machine::spawn(async move {
             let mut pause = PAUSES.start;
             while !tell.is_closed() {
                 let opened = Archive::open(&url).await.map_err(|error| error.cause());

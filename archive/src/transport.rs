@@ -38,6 +38,9 @@ pub(crate) struct Connector {
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
+        if loglog_platform::machine::here().is_some() {
+            return Ok(HttpClient::new(crate::simulated::Transport));
+        }
         let plain = options.clone().with_timeout_disabled();
         let options =
             self.authorities.iter().cloned().fold(plain, ClientOptions::with_root_certificate);
@@ -125,7 +128,7 @@ fn pieces(all: Bytes) -> PutPayload {
     all.chunks(PIECE_BYTES).map(|piece| all.slice_ref(piece)).collect()
 }
 
-async fn within<T>(
+pub(crate) async fn within<T>(
     limit: Duration,
     waiting: impl Future<Output = Result<T, HttpError>>,
 ) -> Result<T, HttpError> {

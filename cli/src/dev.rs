@@ -219,7 +219,9 @@ async fn start_kafka(args: &Args, logging: &Logging) -> Outcome {
 #[cfg(feature = "gateways")]
 async fn start_streams(args: &Args) -> Outcome<String> {
     let failed = |error: loglog_streams::GatewayError| Stop::failed(error.to_string());
-    let server = Server::new(connect(args).await?, args.streams_options()).map_err(failed)?;
+    let server =
+        Server::new(connect(args).await?, args.streams_options(), loglog_streams::plain_logger())
+            .map_err(failed)?;
     let (url, ready) = (server.url(), server.ready());
     let mut serving = Box::pin(server.serve(std::future::pending()));
     tokio::select! {

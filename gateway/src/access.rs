@@ -13,13 +13,13 @@ use loglog_ingress::hosts::{self, HostPattern};
 use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::{AccessFile, Rights};
 use loglog_ingress::scram::{Mechanism, Verifier};
+use loglog_platform::machine;
 use loglog_platform::tls::{Certificate, Credentials, CredentialsDir, Oldest};
 use loglog_platform::{FileError, LOOK_INTERVAL, Watched};
 use loglog_proto::certificates::{is_of_a_node, owner};
 use loglog_proto::health::Trouble;
 use parking_lot::Mutex;
 use slog::{Discard, Logger, o};
-use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::members::{Holder, Members};
@@ -249,7 +249,7 @@ impl Gate {
             self.refusals.count_left_out();
             // A large access file takes a second, which the gateway's thread does not have.
             let gate = Arc::clone(&self);
-            let _ = spawn_blocking(move || gate.reload()).await;
+            machine::blocking(move || gate.reload()).await;
         }
     }
 

@@ -6,7 +6,8 @@
 use bytes::{Bytes, BytesMut};
 use loglog_client::checkpoint::{Checkpoint, Writer};
 use loglog_client::{Client, Offset};
-use tokio::sync::mpsc;
+use loglog_platform::machine;
+use tokio::sync::mpsc::{self, error::TrySendError};
 
 use crate::cleaner::Setback;
 use crate::rows::Field;
@@ -22,7 +23,8 @@ pub struct Cutter {
 impl Cutter {
     /// It comes with the receiver of its full pieces.
     pub fn new() -> (Self, mpsc::Receiver<Bytes>) {
-        let (pieces, receiver) = mpsc::channel(1);
+        // A simulated thread cannot wait.
+        let (pieces, receiver) = mpsc::channel(if machine::here().is_some() { 1 << 20 } else { 1 });
         (Self { rest: BytesMut::new(), pieces }, receiver)
     }
 
@@ -34,7 +36,10 @@ impl Cutter {
             self.rest.extend_from_slice(part);
         }
         while self.rest.len() > PIECE_BYTES {
-            drop(self.pieces.blocking_send(self.rest.split_to(PIECE_BYTES).freeze()));
+            let sent = self.pieces.try_send(self.rest.split_to(PIECE_BYTES).freeze());
+            if let Err(TrySendError::Full(piece)) = sent {
+                drop(self.pieces.blocking_send(piece));
+            }
         }
         !self.pieces.is_closed()
     }

@@ -57,3 +57,11 @@ impl<E: Into<redb::Error>> From<E> for StoreError {
 pub fn contained<T>(work: impl FnOnce() -> Result<T, StoreError>) -> Result<T, StoreError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Damage::Index.into()))
 }
+
+/// Runs `work` on a thread that may wait for the disk, and [`contained`].
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, StoreError> {
+    let done = loglog_platform::machine::blocking(|| contained(work)).await;
+    done.ok_or_else(|| std::io::Error::other("the gateway stops"))?
+}

@@ -24,7 +24,7 @@ pub mod topics;
 mod waiters;
 
 pub use access::{Gate, Secret, bearer_token};
-pub use error::{Damage, StoreError, contained};
+pub use error::{Damage, StoreError, blocking, contained};
 pub use feed::{Feed, OwnEntries};
 pub use folder::{DraftFile, Folder};
 pub use follow::{LastEntry, resume_at};

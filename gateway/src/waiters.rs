@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash};
 
-use foldhash::quality::RandomState;
+use foldhash::quality::FixedState;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -24,7 +24,7 @@ pub struct Awaited<'a, K: Hash + Eq, O> {
 /// cleaning up.
 pub struct WaitLists {
     lists: Vec<Notify>,
-    hasher: RandomState,
+    hasher: FixedState,
 }
 
 impl<K, O> Default for Outcomes<K, O> {
@@ -72,7 +72,8 @@ impl Default for WaitLists {
     fn default() -> Self {
         Self {
             lists: (0..WAIT_LISTS).map(|_| Notify::new()).collect(),
-            hasher: RandomState::default(),
+            // Its own random state takes addresses, which differ between equal simulations.
+            hasher: FixedState::with_seed(rand::random()),
         }
     }
 }

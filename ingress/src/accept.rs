@@ -5,6 +5,7 @@ use std::io;
 use std::pin::{Pin, pin};
 use std::time::Duration;
 
+use loglog_platform::machine;
 use loglog_platform::{Acceptor, Listener, Socket};
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
@@ -132,7 +133,7 @@ impl ConnectionTasks {
         F: Future<Output = ()> + Send + 'static,
     {
         while self.tasks.try_join_next().is_some() {}
-        self.tasks.spawn(until_evicted(socket, slot, serve));
+        machine::spawn_in(&mut self.tasks, until_evicted(socket, slot, serve));
     }
 
     /// Waits until all connections have ended.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use loglog_ingress::AUDIT_TAG;
 use loglog_ingress::audit::escaped;
+use loglog_platform::machine;
 use slog::info;
 
 use crate::command::{Command, Tenure};
@@ -46,7 +47,7 @@ pub(crate) async fn submit(
 ) -> Verdict<Outcome> {
     let (gateway, from) = (Arc::clone(gateway), from.to_owned());
     let who = if who.is_empty() { "anyone" } else { who }.to_owned();
-    let submitting = tokio::spawn(async move {
+    let submitting = machine::spawn(async move {
         let outcome = gateway.submit_within(tenure, command).await;
         let answer = outcome.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
         info!(gateway.logger, #AUDIT_TAG, "a change was asked for";

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use loglog_client::Client;
 use loglog_client::checkpoint::{Checkpoint, ReadError, Reader};
 use loglog_gateway::StoreError;
+use loglog_gateway::blocking;
 use loglog_gateway::checkpoint::{self, Cutter};
 use loglog_gateway::cleaner::{KAFKA, Setback};
 use loglog_gateway::rows::Field;
@@ -15,7 +16,7 @@ use redb::Durability;
 use slog::info;
 
 use crate::error::GatewayError;
-use crate::gateway::{Gateway, Snapshot, blocking};
+use crate::gateway::{Gateway, Snapshot};
 use crate::replica::{Replica, is_shared};
 use crate::store::{Changes, Store, StoreResult};
 

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use loglog_client::checkpoint::{self as found, Checkpoint};
 use loglog_client::{Client, Ends, Offset};
+use loglog_gateway::blocking;
 use loglog_gateway::cleaner::KAFKA;
 use loglog_gateway::runner::Beginning;
 use loglog_gateway::{DraftFile, resume_at};
@@ -11,7 +12,6 @@ use redb::Durability;
 use slog::{Logger, info, warn};
 
 use crate::error::GatewayError;
-use crate::gateway::blocking;
 use crate::replica::Replica;
 use crate::store::{Store, StoreResult};
 use crate::{checkpoint, legacy};

@@ -11,6 +11,7 @@ use loglog_client::{AppendError, Client, Offset, Pipeline, PipelineOptions, Tick
 use loglog_gateway::blocks::{Cache, Recent, Row};
 use loglog_gateway::cleaner::{Cleaner, KAFKA, Purpose};
 use loglog_gateway::{Feed, LastEntry, Outcomes, Progress, StoreError, WaitLists, contained};
+use loglog_platform::machine;
 use loglog_proto::marks::millis;
 use parking_lot::{Mutex, MutexGuard};
 use redb::Durability;
@@ -129,13 +130,6 @@ pub(crate) struct Snapshot {
 pub(crate) fn timed_out() -> Refusal {
     let why = "the log does not answer in time: see `loglog status`. A change may still be made";
     Refusal::new(Code::RequestTimedOut, why)
-}
-
-/// Runs `work` on a thread that may wait for the disk.
-pub(crate) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> StoreResult<T> + Send + 'static,
-) -> StoreResult<T> {
-    tokio::task::spawn_blocking(|| contained(work)).await.map_err(std::io::Error::other)?
 }
 
 impl Submitted {
@@ -444,7 +438,7 @@ impl Gateway {
         // The thread reports the error, since the caller may be gone by then.
         let work =
             move || contained(|| work(&gateway)).map_err(|it| drop(gateway.failures.try_send(it)));
-        let done = tokio::task::spawn_blocking(work).await.ok().and_then(Result::ok);
+        let done = machine::blocking(work).await.and_then(Result::ok);
         Ok(done.ok_or(Code::KafkaStorageError)?)
     }
 

@@ -18,6 +18,7 @@ use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::gateway::BUFFER_BYTES_MAX;
 use loglog_ingress::limits::kafka::OWN_BYTES;
 use loglog_ingress::rights::Right;
+use loglog_platform::machine;
 use loglog_platform::tls::Certificate;
 use loglog_proto::crc32c_append;
 use parking_lot::Mutex;
@@ -127,7 +128,7 @@ async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<C
             permit(Some(Right::Manage))?;
             let gateway = ready().await?;
             // In a task of its own: apply waits for it, and must not wait for this client's turn.
-            let digesting = tokio::spawn(async move { digest(&gateway).await });
+            let digesting = machine::spawn(async move { digest(&gateway).await });
             let (offset, digest) = digesting.await.map_err(|it| unavailable(&it.to_string()))??;
             json(json!({ "offset": offset, "digest": format!("{digest:08x}") }))
         }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
 use loglog_ingress::Owner;
+use loglog_platform::machine;
 use tokio::time::timeout;
 
 use crate::cleaning::is_sound;
@@ -26,11 +27,11 @@ impl Asker<'_> {
         work: impl FnOnce() -> Verdict<T> + Send + 'static,
     ) -> Verdict<T> {
         let permit = self.service.quotas.unpacking.take(self.owner, 1).await;
-        let done = tokio::task::spawn_blocking(move || {
+        let done = machine::blocking(move || {
             let _permit = permit;
             work()
         });
-        done.await.map_err(|error| Refusal::new(Code::InvalidRecord, error))?
+        done.await.ok_or_else(|| Refusal::new(Code::InvalidRecord, "unpacking has panicked"))?
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use loglog_gateway::blocks::Block;
+use loglog_platform::machine;
 
 use crate::log_reads::Asker;
 use crate::replays;
@@ -43,7 +44,7 @@ pub(crate) fn begin(session: &Session, mut blocks: Vec<Block>) {
     if permit.grow_modestly(bytes) < bytes {
         return;
     }
-    tokio::spawn(async move {
+    machine::spawn(async move {
         let (_permit, asker) = (permit, Asker { gateway: &gateway, service: &service, owner });
         let preparing = join_all(blocks.iter().map(|it| replays::prepare(asker, it)));
         // The Fetch that needs a block meets its error again, and tells it.

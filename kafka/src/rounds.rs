@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use loglog_platform::machine;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::sync::oneshot;
@@ -85,7 +86,7 @@ pub(crate) fn join(
     let waiter = Waiter { tell: Some(tell), batches: draft.batches.len(), until };
     let entries = &mut *gateway.rounds[thread].0.lock();
     if entries.is_empty() {
-        tokio::spawn(close(Arc::clone(gateway), thread));
+        machine::spawn(close(Arc::clone(gateway), thread));
     }
     match entries.last_mut() {
         Some(last) if last.terms == terms && last.draft.bytes + draft.bytes <= SHARED_BYTES_MAX => {

@@ -13,6 +13,7 @@ use loglog_gateway::{Port, SocketThreads, cleaner};
 use loglog_ingress::Incoming;
 use loglog_ingress::console::Console;
 use loglog_ingress::limits::BACKLOG;
+use loglog_platform::machine;
 use redb::Durability;
 use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
@@ -142,11 +143,11 @@ impl Server {
         gates.sort_by_key(Arc::as_ptr);
         gates.dedup_by_key(|it| Arc::as_ptr(it));
         for (gate, logger) in gates.into_iter().zip(std::iter::repeat(logger)) {
-            helpers.spawn(Arc::clone(&gate).follow_members(runner.log.clone()));
-            helpers.spawn(gate.watch(move |why| warn!(logger, "{}", why)));
+            machine::spawn_in(&mut helpers, Arc::clone(&gate).follow_members(runner.log.clone()));
+            machine::spawn_in(&mut helpers, gate.watch(move |why| warn!(logger, "{}", why)));
         }
         let offering = crate::web::offer(Arc::clone(service), runner.options.topics.clone());
-        helpers.spawn(async { match offering.await {} });
+        machine::spawn_in(&mut helpers, async { match offering.await {} });
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
         let serving = async {
@@ -289,9 +290,9 @@ impl Runner {
         let presence = Presence::new(self.options.id, self.advertised[0].clone());
         let (gateway, inboxes) =
             Gateway::new(log, logger, presence, (store, replica), &self.options, self.threads);
-        applying.spawn(Arc::clone(&gateway).run(inboxes));
+        machine::spawn_in(applying, Arc::clone(&gateway).run(inboxes));
         let progress = Arc::clone(&gateway.progress).run();
-        applying.spawn(async {
+        machine::spawn_in(applying, async {
             progress.await;
             std::future::pending().await
         });

@@ -9,10 +9,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
-use tokio::task::{AbortHandle, JoinHandle};
+use tokio::task::{AbortHandle, JoinHandle, JoinSet};
 
 pub use crate::simulated::{SimulatedListener, SimulatedSocket};
 
@@ -31,6 +31,9 @@ pub trait Machine: Debug + Send + Sync {
 
     /// Registers a task of the runtime that must end with the machine.
     fn adopt(&self, task: AbortHandle);
+
+    /// Pending while the machine stands still, and with it the tasks that it has adopted.
+    fn poll_awake(&self, task: &Context<'_>) -> Poll<()>;
 
     /// Connects to `host:port`.
     fn connect(&self, address: &str) -> Connecting;
@@ -57,6 +60,18 @@ where
     spawn_boxed(Box::pin(task))
 }
 
+/// As [`spawn`], for a task that ends with `set`.
+pub fn spawn_in<T: Send + 'static>(
+    set: &mut JoinSet<T>,
+    task: impl Future<Output = T> + Send + 'static,
+) {
+    let task: BoxFuture<'static, T> = Box::pin(task);
+    match here() {
+        Some(machine) => machine.adopt(set.spawn(simulated(&machine, task))),
+        None => drop(set.spawn(task)),
+    }
+}
+
 /// Runs `work` where it may block. `None` if it has panicked, or the runtime or machine has ended.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     let (sender, result) = tokio::sync::oneshot::channel();
@@ -72,10 +87,20 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 /// type of result.
 fn spawn_boxed<T: Send + 'static>(task: BoxFuture<'static, T>) -> JoinHandle<T> {
     let Some(machine) = here() else { return tokio::spawn(task) };
-    let task: BoxFuture<'static, T> = Box::pin(OnMachine::new(Arc::clone(&machine), task));
-    let task = tokio::spawn(task);
+    let task = tokio::spawn(simulated(&machine, task));
     machine.adopt(task.abort_handle());
     task
+}
+
+fn simulated<T: 'static>(
+    machine: &Arc<dyn Machine>,
+    task: BoxFuture<'static, T>,
+) -> BoxFuture<'static, T> {
+    let mut task = OnMachine::new(Arc::clone(machine), task);
+    Box::pin(std::future::poll_fn(move |context| {
+        ready!(task.machine.poll_awake(context));
+        Pin::new(&mut task).poll(context)
+    }))
 }
 
 /// A future that runs on a simulated machine, and so does its destructor.
@@ -150,6 +175,10 @@ mod tests {
 
         fn adopt(&self, task: AbortHandle) {
             self.tasks.lock().unwrap().push(task);
+        }
+
+        fn poll_awake(&self, _: &Context<'_>) -> Poll<()> {
+            Poll::Ready(())
         }
 
         fn connect(&self, _address: &str) -> Connecting {

@@ -112,7 +112,7 @@ impl Machine {
         self.0.lock().os.clock_error = seconds;
     }
 
-    /// All threads stand still for so long. What is sent to the machine waits for them.
+    /// All threads and tasks stand still for so long. What is sent to the machine waits for them.
     pub fn pause(&self, time: Duration) {
         self.0.lock().paused_until = Some(Instant::now() + time);
     }
@@ -225,6 +225,11 @@ impl Shared {
         state.running.push(task);
     }
 
+    fn pause_left(&self) -> Option<Duration> {
+        let until = self.lock().paused_until?;
+        Some(until - Instant::now()).filter(|it| !it.is_zero())
+    }
+
     /// Waits for the disk, or for the end of a pause.
     fn wait(&self, time: Duration) -> impl Future<Output = ()> + use<> {
         let recovered = Arc::clone(&self.is_well).notified_owned();
@@ -277,6 +282,16 @@ impl machine::Machine for Shared {
         self.keep(task);
     }
 
+    fn poll_awake(&self, task: &Context<'_>) -> Poll<()> {
+        let Some(time) = self.pause_left() else { return Poll::Ready(()) };
+        let (wait, waker) = (self.wait(time), task.waker().clone());
+        tokio::spawn(async {
+            wait.await;
+            waker.wake();
+        });
+        Poll::Pending
+    }
+
     fn connect(&self, address: &str) -> Connecting {
         match address.parse::<SocketAddr>() {
             Ok(address) => Box::pin(self.network.clone().connect(self.address, address)),
@@ -314,10 +329,8 @@ impl Future for Thread {
                 ready!(busy.as_mut().poll(task));
                 self.busy = None;
             }
-            let paused_until =
-                self.machine.lock().paused_until.filter(|until| *until > Instant::now());
-            let Some(until) = paused_until else { break };
-            self.busy = Some(Box::pin(self.machine.wait(until - Instant::now())));
+            let Some(time) = self.machine.pause_left() else { break };
+            self.busy = Some(Box::pin(self.machine.wait(time)));
         }
         let this = &mut *self;
         let (polled, busy) = this.machine.run_turn(|| Pin::new(&mut this.body).poll(task));

@@ -181,6 +181,18 @@ pub(crate) unsafe extern "C" fn fsync(file: c_int) -> c_int {
     unsafe { real(file) }
 }
 
+/// # Safety
+/// As the C library's.
+#[unsafe(no_mangle)]
+pub(crate) unsafe extern "C" fn fdatasync(file: c_int) -> c_int {
+    if is_simulated() {
+        return 0;
+    }
+    let real = real!(c"fdatasync" as fn(c_int) -> c_int);
+    // SAFETY: the caller's.
+    unsafe { real(file) }
+}
+
 /// A simulated thread sleeps after the code that asked for it: nothing else could run meanwhile.
 fn sleep_later(wanted: timespec) {
     let mut machine = MACHINE.get();

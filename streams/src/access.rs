@@ -23,7 +23,7 @@ use crate::jwt::Jwt;
 use crate::options::Options;
 use crate::origins::Origin;
 use crate::reply::Failure;
-use crate::{headers, notices, paths};
+use crate::{headers, paths};
 
 pub(crate) struct Access {
     pub(crate) gate: Arc<Gate>,
@@ -63,13 +63,13 @@ fn unauthorized(why: impl std::fmt::Display) -> Failure {
 }
 
 impl Access {
-    pub(crate) fn new(options: &Options) -> Result<Self, GatewayError> {
+    pub(crate) fn new(options: &Options, logger: &slog::Logger) -> Result<Self, GatewayError> {
         if !options.listen.ip().is_loopback() && options.serve_tls.is_none() && !options.open {
             return Err(GatewayError::Unprotected { address: options.listen });
         }
         let gate = Gate::open(options.serve_tls.as_deref(), options.access.as_deref())?;
         let gate = gate.with_hosts(options.allow_host.clone(), options.open);
-        let gate = gate.with_audit(&notices::logger());
+        let gate = gate.with_audit(logger);
         Ok(Self { gate: Arc::new(gate), origins: options.allow_origin.clone() })
     }
 

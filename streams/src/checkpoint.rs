@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use loglog_client::Client;
 use loglog_client::checkpoint::{Checkpoint, ReadError, Reader};
+use loglog_gateway::blocking;
 use loglog_gateway::checkpoint::{self, take_rows};
 use loglog_gateway::cleaner::{STREAMS, Setback};
 
 use crate::error::{GatewayError, StoreError};
-use crate::gateway::{Gateway, blocking};
+use crate::gateway::Gateway;
 use crate::store::{Draft, Store};
 use crate::tables::{Layout, TABLES, has_data};
 

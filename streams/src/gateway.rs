@@ -11,12 +11,14 @@ use loglog_client::{AppendError, Client, Entry, Error, Offset, Trouble};
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_gateway::cleaner::{Cleaner, Purpose, STREAMS};
 use loglog_gateway::setting::ARCHIVE;
-use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, contained};
+use loglog_gateway::{APPLY_TIMEOUT, Feed, Outcomes, Progress, WaitLists, blocking};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;
+use loglog_platform::machine;
 use loglog_proto::entry::PREFIX;
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
+use slog::{Logger, warn};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -27,7 +29,7 @@ use crate::command::{Action, Command, Create, Fork, RequestKey};
 use crate::connections::Direction;
 use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, Fetcher, ForkBase};
-use crate::notices::{tell, tell_deletion};
+use crate::notices::tell_deletion;
 use crate::old_gateways::{OldGateways, Unmarked};
 use crate::options::Options;
 use crate::reply::Failure;
@@ -47,6 +49,7 @@ const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct Gateway {
     /// A service's client.
     pub(crate) log: Client,
+    pub(crate) logger: Logger,
     /// Whether its callers need not say who they are.
     pub(crate) admits_all: bool,
     appender: Appender,
@@ -76,13 +79,6 @@ pub(crate) struct Gateway {
     cursor_trouble: Mutex<Option<String>>,
 }
 
-/// Runs `work` on a thread that may wait for the disk.
-pub(crate) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
-) -> Result<T, StoreError> {
-    tokio::task::spawn_blocking(|| contained(work)).await.map_err(std::io::Error::other)?
-}
-
 pub(crate) fn now_ms() -> u64 {
     millis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
 }
@@ -101,11 +97,16 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
     }
 }
 
-fn note_deletion(path: &str, caller: &Caller, submitted: &Result<(Outcome, Offset), Failure>) {
+fn note_deletion(
+    logger: &Logger,
+    path: &str,
+    caller: &Caller,
+    submitted: &Result<(Outcome, Offset), Failure>,
+) {
     match submitted {
         Ok((Outcome::Refused(_), _)) => {}
-        Ok((_, at)) => tell_deletion(path, caller, Ok(*at)),
-        Err(failure) => tell_deletion(path, caller, Err(failure.to_string())),
+        Ok((_, at)) => tell_deletion(logger, path, caller, Ok(*at)),
+        Err(failure) => tell_deletion(logger, path, caller, Err(failure.to_string())),
     }
 }
 
@@ -116,6 +117,7 @@ impl Gateway {
         store: Arc<Store>,
         applied: Offset,
         options: &Options,
+        logger: Logger,
     ) -> Result<Arc<Self>, StoreError> {
         let (state, service) = (store.state()?, log.as_service());
         let progress = Progress::new(service.clone(), applied);
@@ -130,6 +132,7 @@ impl Gateway {
             appender: Appender::new(log.clone(), Arc::clone(&progress.own)),
             progress,
             log: service,
+            logger,
             admits_all: options.access.is_none() && options.serve_tls.is_none(),
             store,
             fetcher: Fetcher::default(),
@@ -150,6 +153,11 @@ impl Gateway {
         }))
     }
 
+    /// Tells the operator of a trouble.
+    pub(crate) fn tell(&self, text: &str) {
+        warn!(self.logger, "{}", text);
+    }
+
     /// Whether the log may have had streams before the switch, and so a released gateway.
     pub(crate) fn may_have_older_peers(&self) -> bool {
         self.has_history.load(SeqCst)
@@ -165,7 +173,7 @@ impl Gateway {
             return;
         };
         let warning = self.old_gateways.lock().note(Unmarked { at, sent_ms, is_applied }, now_ms());
-        warning.iter().for_each(|it| tell(it));
+        warning.iter().for_each(|it| self.tell(it));
     }
 
     /// Why an operator must look.
@@ -297,7 +305,7 @@ impl Gateway {
                     return Err(error.into());
                 }
                 Err(error) if !std::mem::replace(&mut is_told, true) => {
-                    tell(&format!("the fork at offset {} waits: {error}", entry.offset));
+                    warn!(self.logger, "the fork at offset {} waits: {}", entry.offset, error);
                 }
                 Err(_) => {}
             }
@@ -375,7 +383,7 @@ impl Gateway {
             };
             held = if trouble.is_none() { saved } else { held };
             let before = std::mem::replace(&mut *self.cursor_trouble.lock(), trouble.clone());
-            trouble.iter().filter(|_| trouble != before).for_each(|why| tell(why));
+            trouble.iter().filter(|_| trouble != before).for_each(|why| self.tell(why));
         }
     }
 
@@ -436,11 +444,11 @@ impl Gateway {
         // The command goes on if its client hangs up, and its pieces are freed only after it.
         let is_long = command.pieces > 0 || matches!(command.action, Action::Piece);
         let upload = is_long.then(|| self.uploads.open(command.request));
-        let submitted = tokio::spawn(async move {
+        let submitted = machine::spawn(async move {
             let _held = (credit, upload);
             let submitted = gateway.submit(&command, &data).await;
             if let Some(caller) = deleter {
-                note_deletion(&command.path, &caller, &submitted);
+                note_deletion(&gateway.logger, &command.path, &caller, &submitted);
             }
             submitted.map(|(outcome, _)| outcome)
         });
@@ -453,7 +461,7 @@ impl Gateway {
         let Ok(Some(stream)) = self.store.read(|view| view.stream(id)) else { return };
         if stream.deadline(now_ms()) > stream.expires_ms && self.touched.lock().insert(id) {
             let gateway = Arc::clone(self);
-            let touching = tokio::spawn(async move {
+            let touching = machine::spawn(async move {
                 // If it fails, the next read tries again.
                 let _ = gateway.submit(&command(&stream.path, Action::Touch), &[]).await;
                 gateway.touched.lock().remove(&id);

@@ -24,6 +24,7 @@ use loglog_ingress::limits::gateway::{
     BUFFER_BYTES_MAX, IDLE_MAX, MULTIPLEXED_MAX, REQUEST_WINDOW_BYTES, WINDOW_BYTES,
 };
 use loglog_platform::Socket;
+use loglog_platform::machine;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinSet;
@@ -236,7 +237,7 @@ pub(crate) async fn serve(
             biased;
             Some(request) = spawned.recv() => {
                 let connection = Arc::clone(connection);
-                requests.spawn(async move { connection.in_turns(request).await });
+                machine::spawn_in(&mut requests, async move { connection.in_turns(request).await });
             }
             Some(_) = requests.join_next() => {}
             // Behind these, so that a flood of requests cannot pile up before them.

@@ -63,7 +63,7 @@ mod write;
 pub use check::check;
 pub use error::{Damage, GatewayError, StoreError};
 pub use loglog_gateway::topics::TopicLink;
-pub use notices::log_to;
+pub use notices::plain_logger;
 pub use options::Options;
 pub use origins::Origin;
 pub use server::Server;

@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use loglog_client::checkpoint as found;
 use loglog_client::{Client, Error, Offset};
+use loglog_gateway::blocking;
 use loglog_gateway::cleaner::{self, STREAMS};
 use loglog_gateway::runner::{Beginning, Fault, Life, Remedy};
 use loglog_gateway::{Folder, resume_at};
+use loglog_platform::machine;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::error::{GatewayError, StoreError};
-use crate::gateway::{Gateway, blocking};
-use crate::notices::tell;
+use crate::gateway::Gateway;
+use crate::notices::teller;
 use crate::options::Options;
 use crate::store::{Draft, Store};
 use crate::{checkpoint, subjects, upgrade, upkeep, uploads};
@@ -22,6 +24,7 @@ const KEPT: &str = "streams-before-switch.redb";
 
 pub(crate) struct Runner<'a> {
     pub(crate) log: Client,
+    pub(crate) logger: slog::Logger,
     pub(crate) folder: Arc<Folder>,
     pub(crate) options: Options,
     /// The gateway that serves, if one does.
@@ -82,6 +85,7 @@ impl Life for Runner<'_> {
             None => self.without_cursor(is_faulty).await?,
         };
         let (old, folder) = (self.opened.lock().take(), Arc::clone(&self.folder));
+        let tell = teller(&self.logger);
         let replacing = move || {
             if let Some(path) = old.and_then(|old| only_in(&old, draft.store(), at).ok()?) {
                 let kept = folder.keep_store(KEPT)?;
@@ -111,7 +115,7 @@ impl Life for Runner<'_> {
     }
 
     fn warn(&self, text: &str) {
-        tell(text);
+        slog::warn!(self.logger, "{}", text);
     }
 }
 
@@ -199,27 +203,27 @@ impl Runner<'_> {
         if *self.is_stopping.borrow() {
             return std::future::pending().await;
         }
-        let gateway = Gateway::new(&self.log, store, applied, &self.options)?;
+        let gateway = Gateway::new(&self.log, store, applied, &self.options, self.logger.clone())?;
         self.current.send_replace(Some(Arc::clone(&gateway)));
         // In tasks of their own, so that no flood of connections delays them.
         let (follower, keeper) = (Arc::clone(&gateway), Arc::clone(&gateway));
         let progress = Arc::clone(&gateway.progress).run();
-        tasks.spawn(async move { follower.follow().await.unwrap_err() });
-        tasks.spawn(upkeep::run(keeper));
-        tasks.spawn(async {
+        machine::spawn_in(tasks, async move { follower.follow().await.unwrap_err() });
+        machine::spawn_in(tasks, upkeep::run(keeper));
+        machine::spawn_in(tasks, async {
             progress.await;
             std::future::pending().await
         });
         let cleaning = Arc::clone(&gateway);
-        tasks.spawn(async move {
-            upgrade::run(&cleaning, tell).await;
+        machine::spawn_in(tasks, async move {
+            upgrade::run(&cleaning).await;
             tokio::select! {
-                never = cleaner::run(Arc::clone(&cleaning), tell) => match never {},
+                never = cleaner::run(Arc::clone(&cleaning), teller(&cleaning.logger)) => match never {},
                 never = Box::pin(subjects::run(&cleaning)) => match never {},
             }
         });
         let freeing = uploads::run(Arc::clone(&gateway));
-        tasks.spawn(async { match freeing.await {} });
+        machine::spawn_in(tasks, async { match freeing.await {} });
         tokio::select! {
             Some(ended) = tasks.join_next() => {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))

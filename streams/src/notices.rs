@@ -2,7 +2,6 @@
 
 use std::fmt::{self, Write as _};
 use std::io::{Write as _, stderr};
-use std::sync::OnceLock;
 
 use loglog_client::Offset;
 use loglog_ingress::AUDIT_TAG;
@@ -12,17 +11,10 @@ use slog::{Drain, KV as _, Key, Logger, Never, OwnedKVList, Record, Serializer, 
 
 use crate::command::TEXT_BYTES_MAX;
 
-static LOGGER: OnceLock<Logger> = OnceLock::new();
-
-/// Sends the messages of all gateways in this process to `logger`, and not to standard error. Only
-/// the first call counts.
-pub fn log_to(logger: Logger) {
-    let _ = LOGGER.set(logger);
-}
-
-/// The logger of [`log_to`], or else one that writes to standard error.
-pub(crate) fn logger() -> Logger {
-    LOGGER.get().cloned().unwrap_or_else(|| Logger::root(StandardError, o!()))
+/// Writes each message as a line of standard error, for the separate program.
+#[must_use]
+pub fn plain_logger() -> Logger {
+    Logger::root(StandardError, o!())
 }
 
 struct StandardError;
@@ -44,31 +36,28 @@ impl Drain for StandardError {
         let mut line = Line(record.msg().to_string());
         // A string takes all.
         let _ = record.kv().serialize(record, &mut line);
-        tell(&line.0);
+        drop(writeln!(stderr(), "loglog-streams: {}", line.0));
         Ok(())
     }
 }
 
-pub(crate) fn tell(text: &str) {
-    match LOGGER.get() {
-        Some(logger) => warn!(logger, "{}", text),
-        None => drop(writeln!(stderr(), "loglog-streams: {text}")),
-    }
+/// What the gateway's tasks call with each new trouble.
+pub(crate) fn teller(logger: &Logger) -> impl Fn(&str) + Clone + Send + Sync + use<> {
+    let logger = logger.clone();
+    move |text| warn!(logger, "{}", text)
 }
 
 /// Records who has asked to delete a stream. `done` is the offset of the deletion, or why there is
 /// none.
-pub(crate) fn tell_deletion(path: &str, caller: &Caller, done: Result<Offset, String>) {
-    let what = format!("delete stream {}", escaped(path, TEXT_BYTES_MAX));
-    let (who, from) = (caller.who(), &caller.from);
-    match (LOGGER.get(), done) {
-        (Some(logger), done) => info!(logger, #AUDIT_TAG, "a change was asked for";
-            "audit" => true, "who" => who, "from" => from, "what" => what,
-            "answer" => done.as_ref().err().map_or("done", String::as_str),
-            "offset" => done.as_ref().ok().map(|it| it.get())),
-        (None, Ok(at)) => {
-            tell(&format!("{who} at {from} has asked to {what}: done at offset {at}"))
-        }
-        (None, Err(why)) => tell(&format!("{who} at {from} has asked to {what}: {why}")),
-    }
+pub(crate) fn tell_deletion(
+    logger: &Logger,
+    path: &str,
+    caller: &Caller,
+    done: Result<Offset, String>,
+) {
+    info!(logger, #AUDIT_TAG, "a change was asked for";
+        "audit" => true, "who" => caller.who(), "from" => &caller.from,
+        "what" => format!("delete stream {}", escaped(path, TEXT_BYTES_MAX)),
+        "answer" => done.as_ref().err().map_or("done", String::as_str),
+        "offset" => done.as_ref().ok().map(|it| it.get()));
 }

@@ -8,6 +8,7 @@ use chrono::{DateTime, SecondsFormat};
 use futures_util::stream::{try_unfold, unfold};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
+use loglog_platform::machine;
 use tokio::time::{Instant, timeout_at};
 
 use crate::access::Permit;
@@ -213,7 +214,7 @@ impl Reader {
         self.memory.reserve_page(longest.try_into().expect("a page is small")).await?;
         // The work holds the credit, also if its client hangs up.
         let credit = connection.credit(Direction::FromStore, PAGE_BYTES).await?;
-        let reading = tokio::spawn(async move {
+        let reading = machine::spawn(async move {
             let _credit = credit;
             gateway.page(owner, id, from..to).await
         });

@@ -19,7 +19,9 @@ use loglog_ingress::counted::HTTP_REQUEST;
 use loglog_ingress::limits::gateway::{BUFFER_BYTES_MAX, IDLE_MAX};
 use loglog_ingress::{Incoming as IncomingConnections, Slot};
 use loglog_platform::Socket;
+use loglog_platform::machine;
 use loglog_platform::tls::HTTP_2;
+use slog::{Logger, warn};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, yield_now};
@@ -31,7 +33,7 @@ use crate::error::GatewayError;
 use crate::http2;
 use crate::life::Runner;
 use crate::metrics::Metrics;
-use crate::notices::tell;
+use crate::notices::teller;
 use crate::options::Options;
 use crate::routes::Routes;
 use crate::store::lock_folder;
@@ -53,6 +55,7 @@ pub struct Server {
     connections: SocketThreads,
     address: SocketAddr,
     log: Client,
+    logger: Logger,
     folder: Arc<Folder>,
     options: Options,
     routes: Arc<Routes>,
@@ -64,8 +67,8 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] says what to change.
-    pub fn new(log: Client, options: Options) -> Result<Self, GatewayError> {
-        let access = Arc::new(Access::new(&options)?);
+    pub fn new(log: Client, options: Options, logger: Logger) -> Result<Self, GatewayError> {
+        let access = Arc::new(Access::new(&options, &logger)?);
         let refused = |source| GatewayError::Listen { address: options.listen, source };
         let port = Port::new(Arc::clone(&access.gate));
         let (incoming, address) = Port::listen(options.listen, &access.gate).map_err(refused)?;
@@ -84,6 +87,7 @@ impl Server {
             connections,
             address,
             log,
+            logger,
             folder: lock_folder(&options.data)?,
             options,
             routes,
@@ -136,7 +140,7 @@ impl Server {
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
         let (report, serves, reporter) = (self.report(), self.ready(), self.log.clone());
-        let Self { mut incoming, mut connections, log, folder, options, routes, .. } = self;
+        let Self { mut incoming, mut connections, log, logger, folder, options, routes, .. } = self;
         let port = &routes.connections.port;
         let health = || async { routes.health().await.map_err(|it| it.to_string()) };
         let serving = async {
@@ -157,11 +161,13 @@ impl Server {
                 tokio::join!(timeout(DRAIN_MAX, connections.ended()), reporter.report_stop(report));
         };
         let mut helpers = JoinSet::new();
-        port.limits.warn_with(move |warning| tell(&warning.to_string()));
-        helpers.spawn(Arc::clone(&port.gate).watch(tell));
-        helpers.spawn(Arc::clone(&port.gate).follow_members(log.clone()));
+        let of_limits = logger.clone();
+        port.limits.warn_with(move |warning| warn!(of_limits, "{}", warning));
+        machine::spawn_in(&mut helpers, Arc::clone(&port.gate).watch(teller(&logger)));
+        machine::spawn_in(&mut helpers, Arc::clone(&port.gate).follow_members(log.clone()));
         let (current, is_stopping) = (&routes.gateway, routes.is_stopping.subscribe());
-        let life = Runner { log, folder, options, current, is_stopping, opened: None.into() };
+        let life =
+            Runner { log, logger, folder, options, current, is_stopping, opened: None.into() };
         tokio::select! {
             error = runner::run(life) => Err(error),
             () = serving => Ok(()),

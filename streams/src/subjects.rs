@@ -25,7 +25,6 @@ use tokio::time::{Instant, sleep};
 use crate::chunks::{Chunk, stream_id};
 use crate::command::{Action, Command, Create, Fork};
 use crate::gateway::{Gateway, command};
-use crate::notices::tell;
 
 /// How the paths of the switch's commands begin.
 pub(crate) const PATH: &str = "version 4 of ";
@@ -97,7 +96,7 @@ pub(crate) async fn switch_if_due(gateway: &Gateway) -> Result<bool, Setback> {
     let named = old.iter().filter(|_| is_wanted || has_switched);
     let troubles: Vec<_> = named.map(|it| trouble(it, has_switched)).collect();
     let before = std::mem::replace(&mut gateway.outdated.lock().troubles, troubles.clone());
-    troubles.iter().filter(|it| !before.contains(it)).for_each(|it| tell(&it.to_string()));
+    troubles.iter().filter(|it| !before.contains(it)).for_each(|it| gateway.tell(&it.to_string()));
     // A log without streams does not wait, so that its first write has version 4.
     let is_new_log = old.is_empty() && !gateway.may_have_older_peers();
     let is_alone = is_new_log || gateway.outdated.lock().is_surely_absent();

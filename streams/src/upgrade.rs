@@ -28,7 +28,7 @@ pub(crate) fn switch_of(entry: &Entry) -> Option<bool> {
 }
 
 /// Returns once the log has switched. Until then health says what stands in the way.
-pub(crate) async fn run(gateway: &Arc<Gateway>, tell: impl Fn(&str)) {
+pub(crate) async fn run(gateway: &Arc<Gateway>) {
     loop {
         let (trouble, wait) = match switch_if_due(gateway).await {
             Err(trouble) if trouble.is_passing() && !gateway.store.is_switched() => {
@@ -42,7 +42,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>, tell: impl Fn(&str)) {
             _ => (None, LEVEL_POLL),
         };
         let before = std::mem::replace(&mut *gateway.switch_trouble.lock(), trouble.clone());
-        trouble.iter().filter(|_| trouble != before).for_each(|why| tell(why));
+        trouble.iter().filter(|_| trouble != before).for_each(|why| gateway.tell(why));
         if gateway.store.is_switched() && !gateway.store.has_subjects() {
             // So the first write to a new log has version 4. If this fails, it is tried again.
             let _ = Box::pin(subjects::switch_if_due(gateway)).await;

@@ -16,7 +16,6 @@ use crate::command::Command;
 use crate::error::{Damage, GatewayError, StoreError};
 use crate::fetch::ForkBase;
 use crate::gateway::{Gateway, SYNC_INTERVAL};
-use crate::notices::tell;
 use crate::store::{Draft, Store};
 
 /// The wait after a failure, which may have cost a read of the whole log.
@@ -47,7 +46,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
         };
         shrink_wait = (2 * wait).min(SHRINK_WAIT_MAX);
         if failure != said {
-            tell(&format!("the store serves on, but {failure}"));
+            gateway.tell(&format!("the store serves on, but {failure}"));
             said = failure;
         }
         let began = Instant::now();

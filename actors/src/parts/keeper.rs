@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler};
+use futures_util::FutureExt as _;
+use loglog_platform::machine;
 use loglog_runtime::backoff::{Limits, Restart};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, Faults, How};
@@ -114,33 +116,47 @@ async fn keep(host: Host, faults: watch::Sender<Option<How>>) {
 async fn run_on_thread(host: Host, faults: watch::Receiver<Option<How>>) -> Ended {
     let (hosted, (tell, ended)) = (Arc::clone(&host.hosted), oneshot::channel());
     hosted.beat.send_replace(Some(Instant::now()));
-    let thread = std::thread::Builder::new().name(hosted.part.name().to_owned());
-    let ended =
-        match thread.spawn(|| tell.send(catch_unwind(AssertUnwindSafe(|| run(host, faults))))) {
-            Ok(_) => ended.await.expect("the thread catches its panics"),
-            Err(error) => Ok(Err(format!("cannot start its thread: {error}"))),
-        };
+    let ended = match start_thread(host, faults, tell) {
+        Ok(()) => ended.await.expect("the thread catches its panics"),
+        Err(error) => Ok(Err(format!("cannot start its thread: {error}"))),
+    };
     hosted.beat.send_replace(None);
     ended
 }
 
-fn run(host: Host, faults: watch::Receiver<Option<How>>) -> Result<(), String> {
+fn start_thread(
+    host: Host,
+    faults: watch::Receiver<Option<How>>,
+    tell: oneshot::Sender<Ended>,
+) -> std::io::Result<()> {
+    if let Some(machine) = machine::here() {
+        let running = AssertUnwindSafe(run(host, faults)).catch_unwind();
+        machine.start_thread(Box::pin(running.map(|ended| drop(tell.send(ended)))));
+        return Ok(());
+    }
+    let name = host.hosted.part.name();
+    let in_runtime = move || {
+        let runtime = Builder::new_current_thread()
+            .enable_all()
+            .thread_name(format!("{name}-store"))
+            .thread_keep_alive(THREAD_KEEP_ALIVE)
+            .build()
+            .map_err(|error| format!("cannot start its runtime: {error}"))?;
+        runtime.block_on(run(host, faults))
+    };
+    let thread = std::thread::Builder::new().name(name.to_owned());
+    thread.spawn(|| tell.send(catch_unwind(AssertUnwindSafe(in_runtime)))).map(drop)
+}
+
+async fn run(host: Host, faults: watch::Receiver<Option<How>>) -> Result<(), String> {
     let hosted = Arc::clone(&host.hosted);
-    let runtime = Builder::new_current_thread()
-        .enable_all()
-        .thread_name(format!("{}-store", hosted.part.name()))
-        .thread_keep_alive(THREAD_KEEP_ALIVE)
-        .build()
-        .map_err(|error| format!("cannot start its runtime: {error}"))?;
     let _offer = Offer(&hosted);
     let mut is_stopping = hosted.is_stopping.subscribe();
     let stop = Box::pin(async move { drop(is_stopping.wait_for(|it| *it).await) });
-    runtime.block_on(async {
-        tokio::select! {
-            ended = hosted.part.run(host, stop) => ended,
-            never = beat(&hosted.beat, faults) => match never {},
-        }
-    })
+    tokio::select! {
+        ended = hosted.part.run(host, stop) => ended,
+        never = beat(&hosted.beat, faults) => match never {},
+    }
 }
 
 /// Withdraws a run's console, which would keep its store open, and the trouble that it has noted.

@@ -53,7 +53,7 @@ async fn run(cli: Cli) -> Result<(), Box<dyn Error>> {
         return Ok(writeln!(stdout(), "the store in {} is sound", data.display())?);
     }
     let log = cli.log.connect("loglog-streams").await?;
-    let server = Server::new(log.clone(), cli.options)?;
+    let server = Server::new(log.clone(), cli.options, loglog_streams::plain_logger())?;
     signals::listen_without_limit();
     let (ready, url) = (server.ready(), server.url());
     tokio::spawn(async move {

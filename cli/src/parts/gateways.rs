@@ -10,6 +10,7 @@ use loglog::config::{KafkaListener, PartsConfig, host_of};
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::{Host, HostPattern, Part};
 use loglog_client::Client;
+use loglog_platform::machine;
 use slog::info;
 
 /// How a gateway reaches the log.
@@ -196,8 +197,8 @@ impl Part for Streams {
             error => error.to_string(),
         };
         Box::pin(async move {
-            loglog_streams::log_to(host.log.clone());
-            let server = Server::new(way.connect(&host).await?, options.clone()).map_err(failed)?;
+            let log = way.connect(&host).await?;
+            let server = Server::new(log, options.clone(), host.log.clone()).map_err(failed)?;
             host.offer(server.console());
             tell_when(server.ready(), host, "serving streams", server.url());
             server.serve(stop).await.map_err(failed)
@@ -206,7 +207,7 @@ impl Part for Streams {
 }
 
 fn tell_when(ready: impl Future + Send + 'static, host: Host, what: &'static str, at: String) {
-    tokio::spawn(async move {
+    machine::spawn(async move {
         ready.await;
         host.note_started();
         info!(host.log, "{}", what; "at" => at);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use futures_util::future::try_join_all;
-use tokio::task::spawn_blocking;
+use loglog_platform::machine;
 
 use super::plan::Piece;
 use super::runs::Run;
@@ -84,14 +84,14 @@ async fn rewrite<P: Copy>(
         });
         let (rows, name) = (try_join_all(reading).await?, cleaner.name);
         // This copies megabytes, for which apply must not wait.
-        let encoding = spawn_blocking(move || {
+        let encoding = machine::blocking(move || {
             let mut draft = Draft::default();
             for (rewrite, rows) in rewrites.into_iter().zip(rows) {
                 draft.add(rewrite, &rows, sizes.block());
             }
             (draft.bytes(), draft.encode(name))
         });
-        let (bytes, payload) = encoding.await.map_err(Setback::lasting)?;
+        let (bytes, payload) = encoding.await.ok_or_else(Setback::of_panic)?;
         written += bytes as u64;
         cleaner.append_encoded(payload).await?;
     }

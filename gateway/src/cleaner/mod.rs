@@ -108,6 +108,11 @@ impl Setback {
         Self { why: why.to_string(), is_passing: true, awaits_archive: false }
     }
 
+    /// For work on another thread. The panic's text is in the log.
+    pub fn of_panic() -> Self {
+        Self::lasting("its work has panicked")
+    }
+
     fn of_archive(why: impl ToString) -> Self {
         Self { awaits_archive: true, ..Self::passing(why) }
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use loglog_gateway::blocks::{Draft, Row};
 use loglog_gateway::cleaner::{Run, Setback, Sizes};
+use loglog_platform::machine;
 
 use super::Terms;
 use super::filter::Filter;
@@ -36,7 +37,7 @@ enum Phase {
 async fn unpacking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Setback> {
-    tokio::task::spawn_blocking(work).await.map_err(Setback::lasting)
+    machine::blocking(work).await.ok_or_else(Setback::of_panic)
 }
 
 impl Running {
