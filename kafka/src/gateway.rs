@@ -415,6 +415,7 @@ impl Gateway {
     /// Returns the entry's request, unless it is foreign.
     fn apply(&self, entry: LastEntry, content: Content<'_>) -> Result<Option<u64>, GatewayError> {
         let mut replica = self.replica();
+        assert!(replica.end() <= entry.offset, "an entry is applied twice");
         let applied = replica.apply(entry, content, |it| self.watchers.of(it).notify_waiters())?;
         self.progress.advance(entry.end);
         if replica.unsaved_bytes() >= UNSAVED_BYTES || replica.state.unsaved_rows() >= UNSAVED_ROWS

@@ -323,6 +323,8 @@ impl Gateway {
         let (entries, mut mended) = (Arc::new(entries), None);
         let applied = loop {
             let (mut position, batch) = (self.position.lock().await, Arc::clone(&entries));
+            let is_new = entries.first().is_none_or(|first| *position <= first.offset);
+            assert!(is_new, "an entry is applied twice");
             match self.with_store(move |store| store.apply(&batch, fork_base)).await {
                 Ok(applied) => {
                     *position = entries.last().map_or(*position, |last| last.end);

@@ -253,7 +253,9 @@ impl Sequences {
                         sequence.head.inherited_end = 0;
                     }
                     sequence.remove(id, range, removed);
+                    let count = sequence.blocks.len() + blocks.len();
                     sequence.blocks.extend(blocks);
+                    assert_eq!(sequence.blocks.len(), count, "a block has replaced a live one");
                     sequence.head.changed_at = entry_at;
                 });
             }

@@ -112,6 +112,8 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
         copy_limit: ahead.min(log.end.saturating_sub(sizes.margin())),
         ..Plan::default()
     };
+    let passes = |it: &Piece| it.extent.start.max(facts.hold) < plan.hold;
+    assert!(!plan.pieces.iter().any(passes), "the hold passes a live byte");
     plan.copy_before = worth_for_space(facts, &plan).min(plan.copy_limit);
 
     let overdue_before = ahead.min(*retention_start);
