@@ -1,0 +1,136 @@
+//! As much of S3 as an archive uses, on a simulated machine.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::rc::Rc;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full};
+use hyper::http::request::Parts;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use loglog_platform::Listener;
+use loglog_sim::{Machine, World};
+
+pub(crate) const URL: &str = "s3://bucket/log";
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
+/// The environment of the daemons.
+pub(crate) const VARIABLES: [(&str, &str); 5] = [
+    ("AWS_ENDPOINT", "http://127.0.0.9:9000"),
+    ("AWS_ALLOW_HTTP", "true"),
+    ("AWS_REGION", "us-east-1"),
+    ("AWS_ACCESS_KEY_ID", "simulated"),
+    ("AWS_SECRET_ACCESS_KEY", "simulated"),
+];
+/// Real pages have 1,000 keys, which no run reaches.
+const PAGE_KEYS: usize = 200;
+
+type Answer = Response<Full<Bytes>>;
+
+/// Its objects outlive its server.
+pub(crate) struct Bucket {
+    pub(crate) machine: Machine,
+    objects: Rc<RefCell<BTreeMap<String, Bytes>>>,
+}
+
+impl Bucket {
+    pub(crate) fn new(world: &World) -> Self {
+        Self { machine: world.machine(ADDRESS.into()), objects: Rc::default() }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.objects.borrow().values().map(Bytes::len).sum()
+    }
+
+    pub(crate) fn start(&self) {
+        let objects = Rc::clone(&self.objects);
+        drop(self.machine.run(async move {
+            let listener = Listener::bind(SocketAddr::new(ADDRESS.into(), 9000), 128).unwrap();
+            let acceptor = listener.accept().unwrap();
+            while let Ok(socket) = acceptor.next().await {
+                let objects = Rc::clone(&objects);
+                tokio::task::spawn_local(async move {
+                    let service = service_fn(|request: Request<hyper::body::Incoming>| async {
+                        let (head, body) = request.into_parts();
+                        let body = body.collect().await?.to_bytes();
+                        hyper::Result::Ok(answer(&mut objects.borrow_mut(), &head, body))
+                    });
+                    http1::Builder::new().serve_connection(TokioIo::new(socket), service).await
+                });
+            }
+        }));
+    }
+}
+
+fn answer(objects: &mut BTreeMap<String, Bytes>, head: &Parts, body: Bytes) -> Answer {
+    let key = head.uri.path().strip_prefix("/bucket/").unwrap_or_default();
+    let header = |name| head.headers.get(name).map(|it| it.to_str().unwrap());
+    match (head.method.as_str(), objects.get(key)) {
+        ("GET", _) if key.is_empty() => respond(200, list(objects, head.uri.query().unwrap())),
+        ("PUT", Some(_)) if header("if-none-match").is_some() => respond(412, ""),
+        ("PUT", _) => {
+            objects.insert(key.to_owned(), body);
+            respond(200, "")
+        }
+        ("DELETE", _) => {
+            objects.remove(key);
+            respond(204, "")
+        }
+        ("POST", _) => {
+            let asked = String::from_utf8_lossy(&body);
+            let key = asked.split_once("<Key>").and_then(|it| it.1.split_once('<')).unwrap().0;
+            objects.remove(key);
+            respond(
+                200,
+                format!("<DeleteResult><Deleted><Key>{key}</Key></Deleted></DeleteResult>"),
+            )
+        }
+        (_, None) => respond(404, ""),
+        (_, Some(object)) => match header("range") {
+            Some(range) => part(object, range),
+            None => respond(200, object.clone()),
+        },
+    }
+}
+
+fn respond(status: u16, body: impl Into<Bytes>) -> Answer {
+    let body = body.into();
+    let head = Response::builder().status(status).header("etag", "\"0\"");
+    head.header("content-length", body.len()).body(Full::new(body)).unwrap()
+}
+
+fn part(object: &Bytes, range: &str) -> Answer {
+    let (first, last) = range.strip_prefix("bytes=").unwrap().split_once('-').unwrap();
+    let (first, last): (usize, usize) = (first.parse().unwrap(), last.parse().unwrap());
+    if first >= object.len() {
+        return respond(416, "");
+    }
+    let last = last.min(object.len() - 1);
+    let mut answer = respond(206, object.slice(first..=last));
+    let told = format!("bytes {first}-{last}/{}", object.len());
+    answer.headers_mut().insert("content-range", told.parse().unwrap());
+    answer
+}
+
+fn list(objects: &BTreeMap<String, Bytes>, query: &str) -> String {
+    let value = |name| {
+        let found = query.split('&').find_map(|it| it.strip_prefix(name)?.strip_prefix('='));
+        found.map(|it| it.replace("%2F", "/"))
+    };
+    let after = value("continuation-token").or_else(|| value("start-after")).unwrap_or_default();
+    let prefix = value("prefix").unwrap_or_default();
+    let keys = objects.iter().filter(|(key, _)| key.starts_with(&prefix) && **key > after);
+    let mut page = "<ListBucketResult>".to_owned();
+    for (count, (key, object)) in (1..=PAGE_KEYS).zip(keys) {
+        let (size, time) = (object.len(), "<LastModified>2026-01-01T00:00:00Z</LastModified>");
+        write!(page, "<Contents><Key>{key}</Key><Size>{size}</Size>{time}</Contents>").unwrap();
+        if count == PAGE_KEYS {
+            write!(page, "<NextContinuationToken>{key}</NextContinuationToken>").unwrap();
+        }
+    }
+    page + "</ListBucketResult>"
+}

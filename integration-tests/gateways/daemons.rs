@@ -1,0 +1,86 @@
+//! Three daemons, with the parts that `loglogd` makes from its settings.
+//!
+//! A node's files lie on its simulated disk. The gateways' stores are real files, in the process's
+//! own folder.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use loglog::config::Sources;
+use loglog_client::Length;
+use loglog_sim::World;
+use loglog_sim::cluster::{SimulatedNode, node_address};
+use loglog_sim::faults::Cluster;
+
+use crate::bucket;
+use crate::shape::{FREE_MIN, SEGMENT, Shape, UNIT};
+
+pub(crate) const COUNT: u32 = 3;
+pub(crate) const KAFKA_PORT: u16 = 9092;
+pub(crate) const HTTP_PORT: u16 = 4437;
+/// How long a fault lasts. A gateway counts as gone after 6 s.
+const LASTS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(12));
+
+pub(crate) fn address(id: u32, port: u16) -> String {
+    format!("{}:{port}", node_address(id))
+}
+
+/// They do not run yet.
+pub(crate) fn cluster(world: &World, shape: &Shape) -> Cluster {
+    let nodes = (1..=COUNT).map(|id| daemon(world, shape, id)).collect();
+    Cluster::new(world, nodes, world.chance("faults"), LASTS)
+}
+
+fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
+    let mut set = vec![
+        "access.open=true".to_owned(),
+        "network.threads=1".to_owned(),
+        format!("kafka.listen={}", address(id, KAFKA_PORT)),
+        format!("streams.listen={}", address(id, HTTP_PORT)),
+        format!("debug.cleaner_unit={UNIT}"),
+    ];
+    if shape.has_archive {
+        set.extend([format!("archive.url={}", bucket::URL), "archive.serve=true".to_owned()]);
+        set.push("archive.every=1s".to_owned());
+    }
+    let sources = Sources { file: None, environment: Some(Default::default()), set };
+    let mut effective = sources.load().unwrap();
+    SimulatedNode::new(world, id, COUNT, |options| {
+        options.settings.segment.bytes_max = Length::new(SEGMENT);
+        options.settings.data.free_min = Length::new(FREE_MIN);
+        options.settings.network.threads = 1;
+        effective.config.settings = options.settings.clone();
+        effective.config.settings.data.dir = folder(id as usize - 1);
+        options.parts = loglog_cli::parts::of(&effective).unwrap();
+    })
+}
+
+fn folder(at: usize) -> PathBuf {
+    format!("daemon-{}", at + 1).into()
+}
+
+/// The files of a daemon's gateways at one moment.
+#[derive(Clone, Default)]
+pub(crate) struct Stores(Vec<(PathBuf, Vec<u8>)>);
+
+impl Stores {
+    /// What `kill -9` would leave now. A simulated kill runs destructors, which close the stores
+    /// in order, so this must be put back afterwards.
+    pub(crate) fn of(at: usize) -> Self {
+        let gateways = ["kafka", "streams"].map(|it| fs::read_dir(folder(at).join(it)));
+        let files = gateways.into_iter().flatten().flatten().map(|it| it.unwrap().path());
+        Self(files.map(|path| (path.clone(), fs::read(path).unwrap())).collect())
+    }
+
+    /// The daemon must not run.
+    pub(crate) fn put_back(&self, at: usize) {
+        if let Err(error) = fs::remove_dir_all(folder(at)) {
+            assert_eq!(error.kind(), io::ErrorKind::NotFound);
+        }
+        for (path, bytes) in &self.0 {
+            fs::create_dir_all(path.parent().unwrap_or(Path::new("."))).unwrap();
+            fs::write(path, bytes).unwrap();
+        }
+    }
+}

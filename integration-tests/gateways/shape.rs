@@ -1,0 +1,41 @@
+//! The sizes of one run. They are counted in the cleaner's units, so that their proportions are
+//! those of a real cluster, in which a unit has 256 MiB.
+
+use rand::Rng;
+use rand::rngs::StdRng;
+
+pub(crate) const UNIT: u64 = 64 << 10;
+pub(crate) const SEGMENT: u64 = UNIT / 4;
+/// The nodes' `data.free_min`.
+pub(crate) const FREE_MIN: u64 = 4 * UNIT;
+/// What each partition of the busy topic keeps.
+pub(crate) const HOT_BYTES: u64 = 2 * UNIT;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Shape {
+    /// The endless topic and the endless stream have so many bytes before the first fault.
+    pub(crate) cold_topic: u64,
+    pub(crate) cold_stream: u64,
+    /// Of each node, beyond [`FREE_MIN`].
+    pub(crate) disks: [u64; 3],
+    pub(crate) has_archive: bool,
+}
+
+impl Shape {
+    pub(crate) fn draw(chance: &mut StdRng) -> Self {
+        let (cold_topic, cold_stream) = match chance.random_range(0..4) {
+            0 => (chance.random_range(0..4), chance.random_range(0..4)),
+            1 => (chance.random_range(0..8), chance.random_range(50..60)),
+            _ => (chance.random_range(50..70), chance.random_range(0..8)),
+        };
+        // What the clients add in a storm, and the reserve, need about this much.
+        let needed = cold_topic + cold_stream + 48;
+        let least = if chance.random() { needed * 5 / 4 } else { needed * 6 };
+        Self {
+            cold_topic: cold_topic * UNIT,
+            cold_stream: cold_stream * UNIT,
+            disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),
+            has_archive: chance.random_ratio(1, 3),
+        }
+    }
+}

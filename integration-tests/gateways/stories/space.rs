@@ -1,0 +1,114 @@
+//! Stories without faults, in which the cleaner's policy decides whether producers go on.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use loglog_sim::World;
+use rand::Rng;
+use tokio::time::timeout;
+
+use super::{ENDLESS, partition};
+use crate::clients::records::Producer;
+use crate::clients::streams;
+use crate::model::{Checked, Lifetime, Progress, Stream, require};
+use crate::scene::{CALM_MAX, Scene};
+use crate::shape::{HOT_BYTES, Shape, UNIT};
+
+/// A producer that waits so long is refused for good.
+const REFUSED_AFTER: Duration = Duration::from_secs(40);
+
+async fn begin(world: World, disk_units: u64) -> Checked<Scene> {
+    let disks = [disk_units * UNIT; 3];
+    Scene::begin(world, Shape { cold_topic: 0, cold_stream: 0, disks, has_archive: false }).await
+}
+
+/// Creates a topic, and returns its producer.
+async fn create(
+    scene: &Scene,
+    name: &'static str,
+    (lifetime, value_bytes): (Lifetime, usize),
+    settings: &[(&str, &str)],
+) -> Checked<Producer> {
+    let mut link = scene.link(name);
+    link.create(name, 1, settings).await?;
+    Producer::open(link, partition((name, 0), lifetime, value_bytes)).await
+}
+
+/// Fails unless the gateways take so many units.
+async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
+    for _ in 0..units {
+        let Ok(sent) = timeout(REFUSED_AFTER, producer.fill(UNIT)).await else {
+            return Err(format!("full: records are refused. {}", scene.describe().await));
+        };
+        sent?;
+    }
+    Ok(())
+}
+
+async fn delete(scene: &Scene, name: &str) -> Checked {
+    match timeout(CALM_MAX, scene.link("operator").delete(name)).await {
+        Ok(deleted) => deleted,
+        Err(_) => Err(format!("full: {name} cannot be deleted. {}", scene.describe().await)),
+    }
+}
+
+/// A pass that drops little writes nearly the whole topic again. It must leave the room that copies
+/// from the log's start need, or no deletion brings the disk back.
+pub(super) async fn compaction(world: World) -> Checked<String> {
+    let cold = world.chance("shape").random_range(20..30);
+    let mut scene = begin(world, 100).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    let held_back = [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "30000")];
+    let mut table = create(&scene, "table", (Lifetime::Compacted(4000), 1400), &held_back).await?;
+    fill(&scene, &mut orders, cold).await?;
+    fill(&scene, &mut table, 70 - cold).await?;
+    let before = scene.holds().await?.end;
+    scene.pass(Duration::from_secs(300)).await?;
+    let written = (scene.holds().await?.end - before).get() / UNIT;
+    require!(written > 20, "untried: compaction has written only {written} units");
+    delete(&scene, "table").await?;
+    fill(&scene, &mut orders, 2).await?;
+    Ok(format!("the cleaner has written {written} units"))
+}
+
+/// No Produce may wait while a fifth of the cold data is copied.
+pub(super) async fn cold_data(world: World) -> Checked<String> {
+    let cold = world.chance("shape").random_range(50..70);
+    let scene = begin(world, 8 * cold).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    let (lifetime, bytes) = (Lifetime::Bytes(HOT_BYTES), HOT_BYTES.to_string());
+    let mut clicks =
+        create(&scene, "clicks", (lifetime, 5000), &[("retention.bytes", &bytes)]).await?;
+    fill(&scene, &mut orders, cold).await?;
+    let (mut holds, mut longest) = (scene.holds().await?, 0);
+    let cold_end = holds.end;
+    while holds.start < cold_end {
+        require!(holds.end.get() < 20 * cold * UNIT, "untried: the cold data is never copied");
+        clicks.send(1).await?;
+        let before = std::mem::replace(&mut holds, scene.holds().await?).end;
+        longest = longest.max((holds.end - before).get() / UNIT);
+    }
+    let summary = format!("a Produce has waited while {longest} of {cold} units were copied");
+    require!(longest < cold / 5, "waited: {summary}");
+    Ok(summary)
+}
+
+/// Each kind of gateway keeps room for its own checkpoints, so Kafka's is full first. Deleting a
+/// topic must bring the disk back, although the log begins with the data of a stream.
+pub(super) async fn full_for_one(world: World) -> Checked<String> {
+    let scratch_units = world.chance("shape").random_range(3..5);
+    let scene = begin(world, 100).await?;
+    let (mut writer, progress) = (scene.caller("writer"), Progress::default());
+    let files =
+        Rc::new(Stream { name: "files", chunk_bytes: 60_000, is_conditional: false, progress });
+    streams::create(&mut writer, &files).await?;
+    for _ in 0..10 {
+        streams::append(&mut writer, &files).await?;
+    }
+    let mut scratch = create(&scene, "scratch", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    fill(&scene, &mut scratch, scratch_units).await?;
+    require!(fill(&scene, &mut orders, 100).await.is_err(), "untried: the disk never fills");
+    delete(&scene, "scratch").await?;
+    fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
+}
