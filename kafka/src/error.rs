@@ -131,3 +131,10 @@ macro_rules! require {
     };
 }
 pub(crate) use require;
+
+/// The log does not answer, or the gateway stops. Health tells both by itself.
+impl From<Refusal> for loglog_gateway::cleaner::Setback {
+    fn from(refusal: Refusal) -> Self {
+        Self::passing(refusal)
+    }
+}

@@ -9,114 +9,47 @@
 //! ```
 //!
 //! Nothing is decided before the log has ordered it, so any gateway can serve any partition.
+//!
+//! A module imports only from those before it in this list:
+//!
+//! | Module | What it holds |
+//! | --- | --- |
+//! | `error`, `limits` | refusals, and the limits of the state |
+//! | `state` | commands, batches, and what apply makes of them |
+//! | `options` | what an operator can set |
+//! | `store` | the state in memory and in the gateway's file |
+//! | `gateway` | appending, applying and saving; tenures and timers |
+//! | `v1` | what runs only before the switch to blocks, and the switch |
+//! | `duties` | building a store, announcing, retention, compaction and cleaning |
+//! | `service` | what all connections share: quotas, health and metrics |
+//! | `reads` | records from memory, blocks or the store |
+//! | `requests` | Kafka's requests, and a connection's session |
+//! | `console` | operators' questions |
+//! | `port` | connections |
+//! | `server` | the life of a gateway |
 
 #![warn(missing_docs)]
 
-mod announcer;
-mod audit;
-mod checkpoint;
-mod cleaning;
-mod command;
-mod committed;
-mod compaction;
-mod connection;
 mod console;
-mod directory;
+mod duties;
 mod error;
-mod folder;
-mod forgetting;
 mod gateway;
-mod health;
-mod http;
-mod lag;
-mod legacy;
 mod limits;
-mod listeners;
-mod log_reads;
-mod metrics;
 mod options;
-mod presence;
-mod read_ahead;
-mod reader;
-mod records;
-mod replays;
-mod replica;
-mod reports;
+mod port;
+mod reads;
 mod requests;
-mod retention;
-mod rollouts;
-mod rounds;
-mod rows;
-mod sasl;
-mod series;
 mod server;
 mod service;
-mod session;
-mod settings;
-mod slices;
-mod stalls;
 mod state;
 mod store;
-mod survey;
-mod timers;
-mod timing;
-mod traffic;
-mod upgrade;
-mod web;
-
-pub use error::GatewayError;
-pub use options::{Address, Listener, Options};
-pub use server::Server;
-
-#[cfg(test)]
-mod checkpoint_test;
-#[cfg(test)]
-mod cleaning_test;
-#[cfg(test)]
-mod compaction_test;
-#[cfg(test)]
-mod console_test;
-#[cfg(test)]
-mod consumers_test;
-#[cfg(test)]
-mod declared_test;
-#[cfg(test)]
-mod fetch_test;
-#[cfg(test)]
-mod forgetting_test;
-#[cfg(test)]
-mod formats_test;
-#[cfg(test)]
-mod groups_test;
-#[cfg(test)]
-mod inspection_test;
-#[cfg(test)]
-mod lag_test;
-#[cfg(test)]
-mod outages_test;
-#[cfg(test)]
-mod permissions_test;
-#[cfg(test)]
-mod presence_test;
-#[cfg(test)]
-mod producers_test;
-#[cfg(test)]
-mod records_test;
-#[cfg(test)]
-mod replica_test;
-#[cfg(test)]
-mod requests_test;
-#[cfg(test)]
-mod retention_test;
-#[cfg(test)]
-mod rounds_test;
-#[cfg(test)]
-mod scale_test;
-#[cfg(test)]
-mod store_test;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
-mod time_test;
-#[cfg(test)]
-mod topics_test;
+mod tests;
+mod v1;
+
+pub use error::GatewayError;
+pub use options::{Listener, Options};
+pub use server::Server;
+pub use state::address::Address;

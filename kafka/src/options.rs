@@ -1,18 +1,17 @@
 //! What an operator can set of a gateway.
 
-use std::fmt;
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
+use loglog_gateway::setting::TOPIC_DEFAULTS;
 use loglog_gateway::topics::TopicLink;
 use loglog_ingress::hosts::HostPattern;
-use serde::{Deserialize, Serialize};
 
 use crate::error::GatewayError;
-use crate::service::NewTopics;
+use crate::state::address::Address;
+use crate::state::settings::Settings;
 
 /// The settings of a gateway.
 #[derive(Clone, Debug, Parser)]
@@ -127,38 +126,22 @@ impl Default for Options {
     }
 }
 
-/// Where clients reach a gateway.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Address {
-    /// A name or an IP address, without brackets.
-    pub host: String,
-    /// Its TCP port.
-    pub port: u16,
+/// What a topic gets that this gateway creates. They become its own settings, so a later change of
+/// the defaults deletes nothing.
+pub(crate) struct NewTopics {
+    pub(crate) partitions: i32,
+    pub(crate) settings: Settings,
+    /// Whether a client creates one by asking for its name.
+    pub(crate) on_first_use: bool,
 }
 
-impl FromStr for Address {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wrong = "write one HOST:PORT without a scheme, such as 10.0.0.1:9092 or [::1]:9092";
-        let (host, port) = text.trim().rsplit_once(':').ok_or(wrong)?;
-        let port = port.parse().ok().filter(|port| *port != 0).ok_or(wrong)?;
-        let is_of_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-        let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
-            Some(host) if host.parse::<Ipv6Addr>().is_ok() => host,
-            None if (1..=253).contains(&host.len()) && host.bytes().all(is_of_name) => host,
-            _ => return Err(wrong),
-        };
-        if host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
-            return Err("clients cannot connect to this address: name the machine");
+impl NewTopics {
+    pub(crate) fn of(options: &Options) -> Result<Self, GatewayError> {
+        let mut settings = Settings::of_new_topic();
+        for default in &options.topic_default {
+            let wrong = |why| GatewayError::Options(format!("{TOPIC_DEFAULTS}: {why}"));
+            settings.assign(default).map_err(wrong)?;
         }
-        Ok(Self { host: host.to_owned(), port })
-    }
-}
-
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { host, port } = self;
-        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+        Ok(Self { partitions: options.partitions, settings, on_first_use: !options.no_auto_create })
     }
 }

@@ -19,18 +19,23 @@ use slog::{Logger, info, warn};
 use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::announcer::Announcer;
-use crate::command::Command;
+use crate::duties::announcer::Announcer;
+use crate::duties::folder::Folder;
+use crate::duties::retention;
 use crate::error::GatewayError;
-use crate::folder::Folder;
 use crate::gateway::Gateway;
-use crate::listeners::{self, Entrance};
-use crate::options::{Address, Options};
-use crate::presence::{ALIVE_INTERVAL, DRAIN, GONE_AFTER, Presence};
-use crate::replica::Replica;
+use crate::gateway::presence::{ALIVE_INTERVAL, DRAIN, GONE_AFTER, Presence};
+use crate::gateway::timers;
+use crate::options::Options;
+use crate::port::connection;
 use crate::service::Service;
+use crate::service::health;
+use crate::service::listeners::{self, Entrance};
+use crate::state::address::Address;
+use crate::state::command::Command;
 use crate::store::Store;
-use crate::{connection, health, legacy, retention, timers, upgrade};
+use crate::store::replica::Replica;
+use crate::v1;
 
 /// How long a stop waits for the log, and again for connections.
 const GRACE: Duration = Duration::from_secs(2);
@@ -146,7 +151,7 @@ impl Server {
             machine::spawn_in(&mut helpers, Arc::clone(&gate).follow_members(runner.log.clone()));
             machine::spawn_in(&mut helpers, gate.watch(move |why| warn!(logger, "{}", why)));
         }
-        let offering = crate::web::offer(Arc::clone(service), runner.options.topics.clone());
+        let offering = crate::reads::web::offer(Arc::clone(service), runner.options.topics.clone());
         machine::spawn_in(&mut helpers, async { match offering.await {} });
         // These tasks go on during the stop, so that requests in flight get their answers.
         let mut applying = JoinSet::new();
@@ -333,10 +338,10 @@ impl Runner {
         }
         let own = || Arc::clone(&gateway);
         let cleaning = async {
-            legacy::run(&gateway).await;
+            v1::run(&gateway).await;
             let logger = gateway.logger.clone();
             tokio::join!(
-                legacy::sweep_out(&gateway),
+                v1::sweep_out(&gateway),
                 cleaner::run(own(), move |why| warn!(logger, "{}", why))
             )
             .1
@@ -345,7 +350,7 @@ impl Runner {
             // A new log gets its hold before anything is acknowledged. Otherwise the switch is
             // tried again while the gateway serves.
             if gateway.replica().state.topics.all().is_empty() {
-                let _ = upgrade::switch_if_due(&gateway).await;
+                let _ = v1::switch::switch_if_due(&gateway).await;
             }
             if self.advertised.len() > 1 {
                 hear_all(&gateway).await;

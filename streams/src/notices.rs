@@ -12,7 +12,6 @@ use slog::{Drain, KV as _, Key, Logger, Never, OwnedKVList, Record, Serializer, 
 use crate::command::TEXT_BYTES_MAX;
 
 /// Writes each message as a line of standard error, for the separate program.
-#[must_use]
 pub fn plain_logger() -> Logger {
     Logger::root(StandardError, o!())
 }

@@ -64,6 +64,31 @@ fn core_is_pure() {
 }
 
 #[test]
+fn no_module_of_the_kafka_gateway_imports_from_a_later_one() {
+    let source = crate::kit::root().join("kafka/src");
+    let list = std::fs::read_to_string(source.join("lib.rs")).unwrap();
+    let rows = list.lines().filter_map(|it| it.strip_prefix("//! | `")?.split('|').next());
+    let modules: Vec<_> = rows.flat_map(|it| it.split([',', '`', ' '])).collect();
+    let modules: Vec<_> = modules.into_iter().filter(|it| !it.is_empty()).collect();
+    assert!(modules.len() > 10);
+    for (at, module) in modules.iter().enumerate() {
+        for user in offenders(&["kafka"], &format!("crate::{module}"), "kafka/src/tests") {
+            let own = user.strip_prefix(&source).unwrap().iter().next().unwrap().to_str().unwrap();
+            let own = own.trim_end_matches(".rs");
+            assert!(own == "testing" || modules[at..].contains(&own), "{user:?} uses {module}");
+        }
+    }
+}
+
+#[test]
+fn gateways_start_no_task_that_a_simulated_machine_would_miss() {
+    for pattern in ["tokio::spawn(", "spawn_blocking("] {
+        let found = offenders(&["gateway", "kafka", "streams"], pattern, "kafka/src/tests");
+        assert!(found.iter().all(|it| it.iter().any(|part| part == "testing")), "{found:?}");
+    }
+}
+
+#[test]
 fn the_client_knows_nothing_of_a_nodes_inside() {
     for pattern in ["loglog_storage", "loglog_core", "loglog_actors"] {
         let found = offenders(&["client"], pattern, "nowhere");

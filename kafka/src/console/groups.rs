@@ -9,12 +9,12 @@ use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
 use super::{Asked, Found, no_topic};
-use crate::command::{ByTopic, Command, Membership, Position};
-use crate::lag;
-use crate::replica::Replica;
-use crate::reports::{self, Place};
 use crate::requests::list_offsets::offset_at;
+use crate::state::command::{ByTopic, Command, Membership, Position};
 use crate::state::group::Group;
+use crate::store::lag;
+use crate::store::replica::Replica;
+use crate::store::reports::{self, Place};
 
 /// Where a reset puts a group.
 #[derive(Clone, Copy)]

@@ -16,16 +16,16 @@ use loglog_ingress::permissions::Permissions;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::audit;
-use crate::command::Command;
 use crate::error::{Code, Refusal, Verdict};
 use crate::gateway::Gateway;
-use crate::health;
-use crate::log_reads::Asker;
-use crate::replica::Replica;
+use crate::reads::log_reads::Asker;
+use crate::requests::audit;
 use crate::service::Service;
-use crate::slices::{self, Walk};
+use crate::service::health;
 use crate::state::Outcome;
+use crate::state::command::Command;
+use crate::store::replica::Replica;
+use crate::store::slices::{self, Walk};
 
 const ROUTES: &str = "this port serves Kafka's clients, GET /health/live, /health/ready, /metrics, \
     /topics, /topic, /records, /groups, /group and /state, and POST /topics/create, /topics/set, \

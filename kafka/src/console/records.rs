@@ -8,9 +8,9 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{Asked, Found, no_topic};
-use crate::committed::{Sink, walk};
-use crate::records::Record;
+use crate::reads::committed::{Sink, walk};
 use crate::requests::list_offsets::offset_at;
+use crate::state::records::Record;
 
 const HEADERS_MAX: usize = 20;
 

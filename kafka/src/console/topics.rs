@@ -6,11 +6,11 @@ use loglog_ingress::rights::Right;
 use serde_json::json;
 
 use super::{Asked, Found, no_topic};
-use crate::command::Command;
-use crate::replica::Replica;
-use crate::reports;
-use crate::settings::Settings;
+use crate::state::command::Command;
+use crate::state::settings::Settings;
 use crate::state::topics::{Topic, check_not_internal};
+use crate::store::replica::Replica;
+use crate::store::reports;
 
 pub(super) async fn list(asked: &Asked<'_>) -> Answer {
     let report = |replica: &Replica, name: &str, topic: &Topic| {

@@ -14,10 +14,10 @@ use loglog_ingress::rights::Right;
 use super::decode::decode;
 use super::{codes, older, topic_ids};
 use crate::error::{Code, Refusal, Verdict, require};
+use crate::gateway::rounds::MostlyOne;
 use crate::gateway::timed_out;
 use crate::limits::COMMAND_BYTES_MAX;
-use crate::rounds::MostlyOne;
-use crate::session::{Close, Session};
+use crate::requests::session::{Close, Session};
 
 pub(super) struct Call<'a> {
     pub(super) session: &'a Session,

@@ -14,11 +14,11 @@ use tokio::time::{Instant, timeout_at};
 
 use super::topic_ids::{id_of, uuid};
 use super::{Call, acls, distinct, text, why};
-use crate::command::Command;
-use crate::directory::Directory;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
-use crate::session::Session;
+use crate::gateway::directory::Directory;
+use crate::requests::session::Session;
+use crate::state::command::Command;
 use crate::state::topics::{Topic, check_name, check_not_internal};
 
 /// After this time without the log, the gateway tells what it knows.

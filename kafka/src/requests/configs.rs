@@ -10,12 +10,12 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 
 use super::{Call, distinct, text, why};
-use crate::command::Command;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{SESSION_MS, TRANSACTION_MS_MAX};
-use crate::settings::Settings;
+use crate::state::command::Command;
 use crate::state::groups::check_name;
-use crate::timing::Timing;
+use crate::state::settings::Settings;
+use crate::state::timing::Timing;
 
 // Kinds of resources.
 const TOPIC: i8 = 2;

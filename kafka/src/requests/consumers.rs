@@ -14,15 +14,15 @@ use uuid::Uuid;
 use super::membership::enter;
 use super::topic_ids::{id_of, uuid};
 use super::{Call, acls, distinct, pattern, text, why};
-use crate::command::{Beat, Command, Pattern};
 use crate::error::{Code, Refusal, Verdict, require};
-use crate::rollouts::Protocol;
-use crate::slices::Pace;
+use crate::service::rollouts::Protocol;
 use crate::state::State;
 use crate::state::assignors::Assignor;
+use crate::state::command::{Beat, Command, Pattern};
 use crate::state::consumers::{Consumer, Holding, JOINS, PAUSES};
 use crate::state::group::Group;
 use crate::state::topics::PartitionId;
+use crate::store::slices::Pace;
 
 /// The `member_type` of a member with this protocol.
 const CONSUMER: i8 = 1;

@@ -24,14 +24,16 @@ use super::topic_ids::{self, resolve};
 use super::{Answer, Call, check_not_moved, fetch_gaps};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
-use crate::records::Batch;
-use crate::replica::{Bounds, Replica, Watched};
-use crate::rows::{Abort, Body, Row};
-use crate::session::{Close, Session};
+use crate::gateway::timers::duration;
+use crate::reads::log_reads;
+use crate::reads::read_ahead;
+use crate::reads::replays;
+use crate::requests::session::{Close, Session};
+use crate::state::records::Batch;
+use crate::state::rows::{Abort, Body, Row};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
-use crate::timers::duration;
-use crate::{log_reads, read_ahead, replays};
+use crate::store::replica::{Bounds, Replica, Watched};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 
@@ -211,7 +213,8 @@ async fn collect(
         }
         let takes_turns = query.takes_turns || !plan.unread.is_empty();
         let has_more = plan.has_more;
-        read_ahead::begin(call.session, next_blocks(call.session, query, &plan));
+        let (session, next) = (call.session, next_blocks(call.session, query, &plan));
+        read_ahead::begin(&session.gateway, &session.service, session.owner(), next);
         let (found, mut has_gap) = (load(call, plan).await, false);
         for (at, fetched) in found.iter().enumerate() {
             let Ok(fetched) = fetched else { continue };

@@ -7,9 +7,9 @@ use loglog_gateway::blocks::INLINE_BYTES_MAX;
 
 use super::{Call, topic_ids};
 use crate::error::Verdict;
-use crate::records::{self, HEAD_BYTES};
-use crate::replica::Bounds;
-use crate::rows::{Abort, Body, Row};
+use crate::state::records::{self, HEAD_BYTES};
+use crate::state::rows::{Abort, Body, Row};
+use crate::store::replica::Bounds;
 
 // The first versions with these fields.
 const HAS_START: i16 = 5;

@@ -6,9 +6,9 @@
 use bytes::Bytes;
 
 use super::fetch_answer::Fetched;
-use crate::log_reads::Asker;
-use crate::records::{Batch, Header};
-use crate::rows::Body;
+use crate::reads::log_reads::Asker;
+use crate::state::records::{Batch, Header};
+use crate::state::rows::Body;
 
 /// Each batch with its first offset.
 fn batches(fetched: &Fetched) -> impl Iterator<Item = (i64, Header, &[u8])> {

@@ -12,11 +12,11 @@ use loglog_ingress::rights::Right;
 use tokio::time::sleep;
 
 use super::{Call, acls, distinct, text};
-use crate::command::Command;
 use crate::error::{Code, require};
-use crate::slices::Pace;
+use crate::gateway::timers::LOOK_INTERVAL;
+use crate::state::command::Command;
 use crate::state::group::{Group, Phase};
-use crate::timers::LOOK_INTERVAL;
+use crate::store::slices::Pace;
 
 /// From this version on, DescribeGroups has an error for what is no group with the classic
 /// protocol.

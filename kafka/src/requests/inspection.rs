@@ -14,10 +14,10 @@ use loglog_platform::clock::unix_ms;
 
 use super::{Call, distinct, pattern, text};
 use crate::error::{Code, Verdict};
-use crate::reports;
 use crate::state::State;
 use crate::state::topics::PartitionId;
 use crate::state::transactions::Holder;
+use crate::store::reports;
 
 /// All partitions lie in the one log.
 const LOG_DIR: &str = "/loglog";

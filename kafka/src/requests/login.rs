@@ -15,8 +15,8 @@ use loglog_ingress::scram::Mechanism;
 use super::acls::shown_clients;
 use super::{Answer, Call, OFFERED, text, why};
 use crate::error::{Code, require};
-use crate::sasl::{Awaited, MECHANISMS};
-use crate::session::{Close, Session};
+use crate::requests::sasl::{Awaited, MECHANISMS};
+use crate::requests::session::{Close, Session};
 
 /// Each with its level. At that of transactions, clients add partitions by producing to them, and
 /// each end raises the epoch.

@@ -13,14 +13,14 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::{Call, text};
-use crate::command::{Command, Membership, Offer};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
 use crate::limits::SESSION_MS;
-use crate::replica::{Replica, Watched};
-use crate::rollouts::Protocol;
+use crate::service::rollouts::Protocol;
+use crate::state::command::{Command, Membership, Offer};
 use crate::state::group::{Group, Phase};
 use crate::state::groups::check_name;
+use crate::store::replica::{Replica, Watched};
 
 /// How often a request that waits looks whether this gateway still coordinates its group.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);

@@ -1,5 +1,9 @@
 //! Kafka's requests: which there are, and who answers each.
 
+pub(crate) mod audit;
+pub(crate) mod sasl;
+pub(crate) mod session;
+
 /// A message of the protocol with these fields. The library allows no struct expressions.
 macro_rules! message {
     ($kind:path { $($field:ident: $value:expr),* $(,)? }) => {{
@@ -50,9 +54,9 @@ use self::call::Call;
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::limits::COMMAND_BYTES_MAX;
-use crate::replica::Replica;
-use crate::session::{Close, Session};
+use crate::requests::session::{Close, Session};
 use crate::state::Outcome;
+use crate::store::replica::Replica;
 
 /// The characters of a `client.id` that reach the log and a member's id.
 const CLIENT_CHARS_MAX: usize = 100;

@@ -16,11 +16,11 @@ use uuid::Uuid;
 use super::membership::{enter, membership};
 use super::topic_ids::{self, resolve};
 use super::{Answer, Call, distinct, each_of, text};
-use crate::command::{ByTopic, Command, Membership, Position};
 use crate::error::{Code, Verdict, require};
-use crate::session::Close;
-use crate::slices::Pace;
+use crate::requests::session::Close;
 use crate::state::State;
+use crate::state::command::{ByTopic, Command, Membership, Position};
+use crate::store::slices::Pace;
 
 /// From this version on, OffsetFetch has a list of groups.
 const FETCHES_SEVERAL: i16 = 8;

@@ -14,14 +14,14 @@ use uuid::Uuid;
 
 use super::topic_ids::resolve;
 use super::{Answer, Begun, Call, check_not_moved, why};
-use crate::command::{Produced, Summary};
 use crate::error::{Code, Refusal, Verdict, require};
+use crate::gateway::rounds::{self, Draft, Joined, MostlyOne, Terms};
+use crate::gateway::timers::duration;
 use crate::gateway::{Gateway, timed_out};
 use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
-use crate::records::{self, Batch, Inspected};
-use crate::rounds::{self, Draft, Joined, MostlyOne, Terms};
-use crate::session::{Close, Session};
-use crate::timers::duration;
+use crate::requests::session::{Close, Session};
+use crate::state::command::{Produced, Summary};
+use crate::state::records::{self, Batch, Inspected};
 
 /// A batch without compression up to this size is checked on the network's thread, which takes
 /// less time than handing it to another.

@@ -15,9 +15,9 @@ use uuid::Uuid;
 use super::configs::source;
 use super::topic_ids::{self, uuid};
 use super::{Call, distinct, each_of, text, why};
-use crate::command::Command;
 use crate::error::{Code, Verdict, require};
 use crate::limits::PARTITIONS_MAX;
+use crate::state::command::Command;
 use crate::state::topics::{Topics, check_not_internal};
 
 /// In the place of a number of partitions it means the default, and in that of an offset the end.

@@ -10,10 +10,10 @@ use super::membership::membership;
 use super::offsets::positions;
 use super::topic_ids::resolve;
 use super::{Call, each_of};
-use crate::command::{ByTopic, Command, ProducerEpoch, Transactional};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{NAME_BYTES_MAX, TRANSACTION_MS_MAX};
 use crate::state::Outcome;
+use crate::state::command::{ByTopic, Command, ProducerEpoch, Transactional};
 
 /// From this version on, EndTxn and TxnOffsetCommit follow version 2 of transactions.
 const RAISES_EPOCHS: i16 = 5;

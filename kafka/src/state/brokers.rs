@@ -7,9 +7,9 @@ use loglog_proto::crc32c;
 use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
-use crate::command::Tenure;
 use crate::error::{Verdict, require};
-use crate::options::Address;
+use crate::state::address::Address;
+use crate::state::command::Tenure;
 
 pub(crate) struct Brokers {
     living: Table<i32, Broker>,

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::topics::PartitionId;
-use crate::command::Pass;
-use crate::rows::Abort;
+use crate::state::command::Pass;
+use crate::state::rows::Abort;
 
 /// More passes than run within the default `delete.retention.ms`. Beyond that, the newest
 /// tombstones stay a little longer.

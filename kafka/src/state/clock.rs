@@ -1,7 +1,7 @@
 //! How old entries are, by the log's time marks. It also knows that of trimmed entries.
 
 use super::table::{Stored, Table};
-use crate::command::TimeMark;
+use crate::state::command::TimeMark;
 
 /// An entry was appended within this time after its time mark.
 const MARK_INTERVAL_MS: u64 = 60_000;

@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use super::assignors::{Assignor, Share, Wanted};
 use super::group::{MEMBER_BYTES, check_room};
 use super::topics::{PartitionId, Topics};
-use crate::command::{Beat, Membership, Pattern};
 use crate::error::{Code, Verdict, require};
 use crate::limits::{MEMBERS_MAX, NAME_BYTES_MAX};
+use crate::state::command::{Beat, Membership, Pattern};
 
 // What a member sends in the place of its epoch.
 pub(crate) const JOINS: i32 = 0;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::State;
 use super::group::Phase;
 use super::topics::PartitionId;
-use crate::command::Expiry;
+use crate::state::command::Expiry;
 
 #[derive(Default, PartialEq, Eq)]
 struct Expired {

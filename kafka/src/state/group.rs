@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use super::consumers::Consumers;
-use crate::command::{Membership, Offer};
 use crate::error::{Code, Verdict, require};
 use crate::limits::{
     GROUP_BYTES_MAX, GROUPS_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX, PROTOCOLS_MAX,
 };
+use crate::state::command::{Membership, Offer};
 
 /// What a member takes in memory beside its texts.
 pub(super) const MEMBER_BYTES: usize = 1024;

@@ -6,10 +6,10 @@ use super::consumers::Consumers;
 use super::group::{Group, Phase};
 use super::table::{Stored, Table};
 use super::topics::PartitionId;
-use crate::command::Membership;
 use crate::error::{Code, Verdict, require};
 use crate::limits::{GROUP_BYTES_MAX, GROUPS_BYTES_MAX, GROUPS_MAX, NAME_BYTES_MAX};
-use crate::timing::Timing;
+use crate::state::command::Membership;
+use crate::state::timing::Timing;
 
 pub(crate) struct Groups {
     groups: Table<String, Group>,

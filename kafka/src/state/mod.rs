@@ -4,18 +4,25 @@
 //! `_at` is the offset of an entry in the log. The tables' rows are a format: they lie in stores
 //! and in checkpoints.
 
+pub(crate) mod address;
 pub(crate) mod assignors;
 mod blanks;
 pub(crate) mod brokers;
 pub(crate) mod cleaning;
 mod clock;
+pub(crate) mod command;
 pub(crate) mod consumers;
 mod expiry;
+pub(crate) mod filter;
 pub(crate) mod group;
 pub(crate) mod groups;
 mod offsets;
 mod producers;
+pub(crate) mod records;
+pub(crate) mod rows;
+pub(crate) mod settings;
 pub(crate) mod table;
+pub(crate) mod timing;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 
@@ -35,14 +42,14 @@ use self::producers::Producers;
 use self::table::{Stored, Table};
 use self::topics::{PartitionId, Topics};
 use self::transactions::{Ended, Transactions};
-use crate::command::{
-    ByTopic, Command, Membership, Position, Produced, ProducerEpoch, Transactional,
-};
 use crate::error::{Code, Verdict, require};
 use crate::limits::PRODUCERS_MAX;
-use crate::options::Address;
-use crate::records::crc_of_records;
-use crate::rows::{Abort, Row};
+use crate::state::address::Address;
+use crate::state::command::{
+    ByTopic, Command, Membership, Position, Produced, ProducerEpoch, Transactional,
+};
+use crate::state::records::crc_of_records;
+use crate::state::rows::{Abort, Row};
 
 /// The stored key of the state's version begins with this byte.
 pub(crate) const VERSION_TAG: u8 = b'V';

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::topics::PartitionId;
-use crate::command::Position;
 use crate::error::{Verdict, require};
 use crate::limits::{GROUPS_BYTES_MAX, METADATA_BYTES_MAX};
+use crate::state::command::Position;
 
 /// What a row takes in memory beside its texts.
 const ROW_BYTES: usize = 160;

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::topics::PartitionId;
-use crate::command::{ProducerEpoch, Summary};
 use crate::error::{Verdict, require};
 use crate::limits::{BATCHES_REMEMBERED, PRODUCERS_MAX, SEQUENCES_MAX};
+use crate::state::command::{ProducerEpoch, Summary};
 
 pub(crate) struct Producers {
     producers: Table<i64, Producer>,

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::{Data, Effects};
-use crate::command::{ByTopic, ProducerEpoch, Summary};
 use crate::error::{Code, Verdict, require};
 use crate::limits::{PARTITIONS_MAX, TOPIC_NAME_BYTES_MAX};
-use crate::records;
-use crate::rows::{Abort, Body, NO_TIMESTAMP, Row};
-use crate::settings::Settings;
+use crate::state::command::{ByTopic, ProducerEpoch, Summary};
+use crate::state::records;
+use crate::state::rows::{Abort, Body, NO_TIMESTAMP, Row};
+use crate::state::settings::Settings;
 
 pub(crate) struct Topics {
     topics: Table<String, Topic>,

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::topics::PartitionId;
-use crate::command::{ProducerEpoch, Transactional};
 use crate::error::{Code, Verdict, require};
 use crate::limits::{NAME_BYTES_MAX, SEQUENCES_MAX, TRANSACTIONAL_BYTES_MAX};
+use crate::state::command::{ProducerEpoch, Transactional};
 
 /// Kafka reserves the highest epoch, and clients may rely on that.
 const EPOCH_MAX: i16 = i16::MAX - 1;

@@ -1,9 +1,9 @@
 //! Commands in few words. Unless one is named, the topic is `t`, the group `g`, and the
 //! transactional id `x`.
 
-use crate::command::*;
-use crate::options::Address;
-use crate::settings::Settings;
+use crate::state::address::Address;
+use crate::state::command::*;
+use crate::state::settings::Settings;
 
 pub(crate) fn address() -> Address {
     "127.0.0.1:1".parse().unwrap()

@@ -12,12 +12,12 @@ use loglog_client::{Client, Offset};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
-use crate::command::{Command, ProducerEpoch, TimeMark};
+use crate::duties::folder::Folder;
 use crate::error::{Code, GatewayError};
-use crate::folder::Folder;
 use crate::gateway::Gateway;
-use crate::presence::Presence;
-use crate::rows::{Abort, Row};
+use crate::gateway::presence::Presence;
+use crate::state::command::{Command, ProducerEpoch, TimeMark};
+use crate::state::rows::{Abort, Row};
 use crate::state::{Data, Effects, Outcome, State};
 
 /// The cleaner's unit in a [`Rig`]: a block has 1 KiB.
@@ -103,7 +103,7 @@ impl Rig {
 
     /// Returns the batch's offset in partition 0.
     pub(crate) async fn produce(&self, topic: &str, batch: Bytes) -> i64 {
-        let summary = crate::records::Batch::new(&batch).unwrap().inspect().unwrap().summary;
+        let summary = crate::state::records::Batch::new(&batch).unwrap().inspect().unwrap().summary;
         let command = commands::produce(topic, 0, summary, true);
         self.try_submit(command, &[batch]).await.unwrap().each.remove(0).unwrap()
     }

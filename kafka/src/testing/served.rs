@@ -15,10 +15,12 @@ use tokio::sync::oneshot;
 use super::hex;
 use super::scene::{Scene, login};
 use super::wire::{Connection, DEADLINE};
-use crate::command::Command;
+use crate::GatewayError;
+use crate::Options;
+use crate::Server;
 use crate::gateway::Gateway;
 use crate::service::Service;
-use crate::{GatewayError, Options, Server};
+use crate::state::command::Command;
 
 const RIGHTS: [&str; 4] = ["read", "append", "trim", "manage"];
 

@@ -1,0 +1,84 @@
+//! What the gateway gives to the cleaner: its partitions, checkpoints, and two jobs of its own.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use loglog_client::checkpoint::Checkpoint;
+use loglog_gateway::blocks::Sequences;
+use loglog_gateway::cleaner::{Cleaner, Purpose, Report, Service, Setback};
+
+use crate::duties::compaction::Compactor;
+use crate::gateway::Gateway;
+use crate::gateway::checkpoint;
+use crate::state::command::Command;
+use crate::v1::inherit::{self, Heir};
+
+/// Steps for inherited rows in one round. A round looks at all partitions, and each needs a step.
+const INHERITED_STEPS: usize = 16;
+
+#[derive(Default)]
+pub(crate) struct Jobs {
+    heir: Heir,
+    compactor: Compactor,
+}
+
+impl Gateway {
+    /// Before the hold passes a live record, all gateways must know that they need the archive.
+    fn must_announce_archive(&self, report: &Report) -> bool {
+        let state = &self.replica().state;
+        self.log.has_archive()
+            && report.overdue_before.is_some()
+            && !state.cleaning.uses_archive()
+            && state.topics.all().values().any(|it| it.settings.is_archivable())
+    }
+}
+
+impl Service for Gateway {
+    type Jobs = Jobs;
+
+    fn cleaner(&self) -> &Cleaner {
+        &self.cleaner
+    }
+
+    fn sequences<T>(&self, look: impl FnOnce(&Sequences) -> T) -> T {
+        look(&self.replica().state.sequences)
+    }
+
+    fn archivable(&self) -> BTreeSet<u64> {
+        let state = &self.replica().state;
+        if !self.log.has_archive() || !state.cleaning.uses_archive() {
+            return BTreeSet::new();
+        }
+        let topics = state.topics.all().values();
+        topics.filter(|it| it.settings.is_archivable()).map(|it| it.id).collect()
+    }
+
+    fn describe(&self, topic: u64) -> Option<String> {
+        self.replica().state.topics.name_of(topic).map(|name| format!("topic '{name}'"))
+    }
+
+    async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {
+        checkpoint::write(self).await
+    }
+
+    fn has_work(&self, jobs: &mut Jobs, report: &Report) -> bool {
+        inherit::next(self).is_some()
+            || self.must_announce_archive(report)
+            || (self.cleaner.may_write(Purpose::Tidying)
+                && jobs.compactor.is_due(&self.replica().state, report.sizes, report.is_short))
+    }
+
+    async fn work(self: &Arc<Self>, jobs: &mut Jobs, report: &Report) -> Result<(), Setback> {
+        if self.must_announce_archive(report) {
+            self.submit(Command::UseArchive).await?;
+        }
+        if inherit::next(self).is_none() {
+            return jobs.compactor.step(self, report.sizes).await;
+        }
+        for _ in 0..INHERITED_STEPS {
+            let Some(id) = inherit::next(self) else { break };
+            jobs.heir.step(self, id, report).await?;
+        }
+        Ok(())
+    }
+}

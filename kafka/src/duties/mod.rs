@@ -1,0 +1,8 @@
+//! What a gateway does by itself, beside its clients' requests.
+
+pub(crate) mod announcer;
+pub(crate) mod cleaning;
+pub(crate) mod compaction;
+pub(crate) mod folder;
+pub(crate) mod forgetting;
+pub(crate) mod retention;

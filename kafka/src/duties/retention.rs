@@ -1,0 +1,251 @@
+//! Deletes the records that are beyond their topic's limits, and hides those that the log has lost.
+//! It also has idle producers and empty groups forgotten.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use loglog_client::Length;
+use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::duties::forgetting;
+use crate::error::{GatewayError, Verdict};
+use crate::gateway::{Gateway, timed_out};
+use crate::state::State;
+use crate::state::brokers::Brokers;
+use crate::state::command::Command;
+use crate::state::topics::{PartitionId, Topic};
+use crate::store::replica::Replica;
+use crate::v1;
+
+/// A Fetch of trimmed records fails until the trim is noticed.
+const TRIM_INTERVAL: Duration = Duration::from_secs(1);
+/// Each look searches all partitions that have a limit. A busy log is looked at more often.
+const LIMIT_INTERVAL: Duration = Duration::from_secs(5);
+const GROWTH_POLL: Duration = Duration::from_millis(20);
+/// The limits of other topics wait no longer for a block from the archive.
+const ARCHIVE_WAIT: Duration = Duration::from_secs(2);
+
+/// For each partition whose first block was read: the entry before which its rows had to go.
+pub(crate) type Searched = HashMap<PartitionId, u64>;
+
+/// What [`follow_trims`] has learnt so far.
+#[derive(Default)]
+pub(crate) struct Known {
+    before_switch: (u64, u64),
+}
+
+/// Runs until this gateway needs an archive. What else fails is tried again.
+pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
+    let trims = async {
+        let mut known = Known::default();
+        loop {
+            sleep(TRIM_INTERVAL).await;
+            if let Ok(Err(error)) = follow_trims(&gateway, &mut known).await {
+                return error;
+            }
+        }
+    };
+    let limits = async {
+        let (mut searched, mut forgot) = (Searched::new(), Instant::now());
+        loop {
+            let (began, step) = (Instant::now(), gateway.cleaner.report().sizes.step());
+            let grown = gateway.progress.applied() + Length::new(step);
+            let is_new = || gateway.replica().state.version() > 1;
+            while began.elapsed() < LIMIT_INTERVAL
+                && !(is_new() && gateway.progress.applied() >= grown)
+            {
+                sleep(GROWTH_POLL).await;
+            }
+            // On full disks no gateway's `Alive` is taken, so all count as cut off.
+            let is_full = gateway.is_full();
+            let is_in_charge = |brokers: &Brokers| {
+                gateway.presence.is_controller(brokers)
+                    || (is_full && brokers.coordinates(gateway.presence.id, ""))
+            };
+            if !is_in_charge(&gateway.replica().state.brokers) {
+                continue;
+            }
+            let _ = match is_new() {
+                true => enforce_limits(&gateway, &mut searched).await,
+                false => v1::retention::enforce_limits(&gateway).await,
+            };
+            if forgot.elapsed() >= LIMIT_INTERVAL {
+                forgot = Instant::now();
+                let _ = forget(&gateway).await;
+            }
+        }
+    };
+    tokio::select! {
+        error = trims => error,
+        error = limits => error,
+    }
+}
+
+pub(crate) async fn forget(gateway: &Gateway) -> Verdict {
+    let end = gateway.replica().end().get();
+    let due = forgetting::due(&gateway.replica().state, end);
+    match due {
+        Some(command) => gateway.submit(command).await.map(drop),
+        None => Ok(()),
+    }
+}
+
+/// Hides the records that lie before the start of the log and its archive. Only a released hold or
+/// a shortened archive leaves such records. The inner error means that the archive is missing.
+pub(crate) async fn follow_trims(
+    gateway: &Arc<Gateway>,
+    known: &mut Known,
+) -> Verdict<Result<(), GatewayError>> {
+    if gateway.replica().state.version() == 1 || v1::inherit::next(gateway).is_some() {
+        return v1::retention::follow_trims(gateway, &mut known.before_switch).await.map(Ok);
+    }
+    let start = match gateway.log.has_archive() {
+        true => gateway.cleaner.archive_start(),
+        false => gateway.log.known_ends().await.map_err(|_| timed_out())?.start,
+    };
+    // An archive's loss may be mended, and must hide no row that the nodes have.
+    let end_of_lost = match gateway.log.has_archive() {
+        true => Sequence::end_of_first_rows_before,
+        false => Sequence::end_of_rows_before,
+    };
+    let lost_in = |replica: &Replica| -> Vec<_> {
+        let sequences = replica.state.sequences.iter();
+        sequences.filter_map(|(id, it)| Some((id, end_of_lost(it, start.get())?))).collect()
+    };
+    // Rule 5: the copies that have made way for that start lie far behind it. A follower may trim
+    // before it has them, so only the leader's end proves that the state knows them.
+    let is_in_doubt = !lost_in(&gateway.replica()).is_empty();
+    if is_in_doubt {
+        gateway.progress.catch_up().await.map_err(|_| timed_out())?;
+    }
+    let mut replica = gateway.replica();
+    let lost = if is_in_doubt { lost_in(&replica) } else { Vec::new() };
+    if !lost.is_empty() && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
+        return Ok(Err(GatewayError::NeedsArchive { start }));
+    }
+    replica.set_floors(lost);
+    Ok(Ok(()))
+}
+
+/// Where a partition begins by one limit.
+enum Cut {
+    At(i64),
+    /// Inside this block, behind the rows whose entry lies before this offset of the log.
+    Within(Block, u64),
+}
+
+pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Searched) -> Verdict {
+    let (mut cuts, mut topics) = (Vec::new(), BTreeMap::new());
+    {
+        let (report, replica) = (gateway.cleaner.report(), gateway.replica());
+        let state = &replica.state;
+        let has_archive = gateway.log.has_archive() || state.cleaning.uses_archive();
+        searched.retain(|id, _| state.sequences.get(*id).is_some());
+        for (name, topic) in state.topics.all() {
+            // The nodes' retention stands for the broker's default.
+            let default = report
+                .overdue_before
+                .filter(|_| topic.settings.sets_no_retention() && !has_archive);
+            let at = aged_before(state, topic).max(default.map_or(0, |it| it.get()));
+            let count = cuts.len();
+            for id in topic.partition_ids() {
+                let Some(sequence) =
+                    state.sequences.get(id).filter(|it| it.inherited_end().is_none())
+                else {
+                    continue;
+                };
+                // Without an archive, what the log has lost never comes back.
+                let lost = sequence.end_of_rows_before(report.start.get());
+                let lost = lost.filter(|_| !has_archive).map(Cut::At);
+                let by_size = topic.settings.retention_bytes().map(|max| by_size(sequence, max));
+                let by_age = by_age(sequence, at, searched.get(&id) != Some(&at));
+                let is_due =
+                    |cut: &Cut| !matches!(cut, Cut::At(start) if *start <= sequence.start());
+                cuts.extend(
+                    lost.into_iter()
+                        .chain(by_size)
+                        .chain([by_age])
+                        .filter(is_due)
+                        .map(|it| (id, it)),
+                );
+            }
+            if cuts.len() > count {
+                topics.insert(topic.id, (name.clone(), topic.configured_at));
+            }
+        }
+    }
+    for cuts in cuts.chunk_by(|a, b| a.0.topic == b.0.topic) {
+        let (mut before, mut read) = (Vec::new(), Vec::new());
+        for (id, cut) in cuts {
+            let start = match cut {
+                Cut::At(start) => *start,
+                Cut::Within(block, at) => {
+                    // If it cannot be read, it goes as a whole once its last row is old enough.
+                    let Some(rows) = rows_of(gateway, block).await else { continue };
+                    read.push((*id, *at));
+                    rows.iter()
+                        .rfind(|row| row.at < *at)
+                        .map_or(block.summary.base, |row| row.last + 1)
+                }
+            };
+            if gateway.replica().state.sequences.get(*id).is_some_and(|it| it.start() < start) {
+                before.push((id.index, start));
+            }
+        }
+        let (name, configured_at) = topics[&cuts[0].0.topic].clone();
+        if !before.is_empty() {
+            gateway.submit(Command::DeleteRecords { name, configured_at, before }).await?;
+        }
+        searched.extend(read);
+    }
+    Ok(())
+}
+
+/// No rows if the block cannot be read, and `None` if the archive may have it later.
+async fn rows_of(gateway: &Gateway, block: &Block) -> Option<Vec<Row>> {
+    let (cleaner, reading) = (&gateway.cleaner, read_block(&gateway.log, block));
+    if cleaner.is_out_of_reach(block.offset) {
+        return None;
+    }
+    let read = match cleaner.needs_archive(block.offset) {
+        true => {
+            timeout(ARCHIVE_WAIT, reading).await.inspect_err(|_| cleaner.doubt_archive()).ok()?
+        }
+        false => reading.await,
+    };
+    Some(read.unwrap_or_default())
+}
+
+/// The offset of the log before which a topic's records are beyond its `retention.ms`.
+fn aged_before(state: &State, topic: &Topic) -> u64 {
+    topic.settings.retention_ms().map_or(0, |age| state.clock.older_than(age))
+}
+
+fn by_age(sequence: &Sequence, at: u64, may_read: bool) -> Cut {
+    let mut start = sequence.start();
+    for block in sequence.blocks(0) {
+        match &block.summary {
+            it if it.last_at < at => start = it.last + 1,
+            it if it.first_at < at && may_read => return Cut::Within(block.clone(), at),
+            _ => return Cut::At(start),
+        }
+    }
+    Cut::At(
+        sequence.loose(0).take_while(|row| row.at < at).last().map_or(start, |row| row.last + 1),
+    )
+}
+
+/// Whole blocks and loose rows go for as long as `bytes_min` stay.
+fn by_size(sequence: &Sequence, bytes_min: u64) -> Cut {
+    let blocks =
+        || sequence.blocks(0).map(|it| (it.summary.last, u64::from(it.summary.body_bytes)));
+    let mut left = blocks().map(|(_, bytes)| bytes).sum::<u64>() + sequence.loose_bytes();
+    let loose = sequence.loose(0).map(|row| (row.last, row.body.len() as u64));
+    let goes = |(_, bytes): &(i64, u64)| {
+        left -= bytes;
+        left >= bytes_min
+    };
+    Cut::At(blocks().chain(loose).take_while(goes).last().map_or(0, |(last, _)| last + 1))
+}

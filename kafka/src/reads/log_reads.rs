@@ -1,0 +1,90 @@
+//! Reads from the nodes the blocks and batches that a request needs.
+
+use std::sync::Arc;
+
+use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
+use loglog_ingress::Owner;
+use loglog_platform::machine;
+use tokio::time::timeout;
+
+use crate::error::{Code, Refusal, Verdict};
+use crate::gateway::{Gateway, LOG_WAIT, timed_out};
+use crate::service::Service;
+use crate::state::records::is_sound;
+
+/// Whose quotas a read counts against: a client's, or those of an operator's question.
+#[derive(Clone, Copy)]
+pub(crate) struct Asker<'a> {
+    pub(crate) gateway: &'a Arc<Gateway>,
+    pub(crate) service: &'a Service,
+    pub(crate) owner: Owner,
+}
+
+impl Asker<'_> {
+    /// Runs `work`, which may unpack one batch, off the network's thread.
+    pub(crate) async fn unpacking<T: Send + 'static>(
+        self,
+        work: impl FnOnce() -> Verdict<T> + Send + 'static,
+    ) -> Verdict<T> {
+        let permit = self.service.quotas.unpacking.take(self.owner, 1).await;
+        let done = machine::blocking(move || {
+            let _permit = permit;
+            work()
+        });
+        done.await.ok_or_else(|| Refusal::new(Code::InvalidRecord, "unpacking has panicked"))?
+    }
+}
+
+/// Makes the bodies of `rows` inline. After an error some are still in the log.
+pub(crate) async fn load(asker: Asker<'_>, mut rows: Vec<&mut Row>) -> Verdict {
+    rows.iter_mut().for_each(|row| asker.gateway.recent.load(row));
+    let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
+    let oldest = rows.iter().filter_map(|row| row.pointer()).map(|it| it.start).min();
+    within_time(
+        gateway,
+        oldest.unwrap_or(u64::MAX),
+        load_bodies(&gateway.log, reads, rows, is_sound),
+    )
+    .await
+}
+
+pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row]>> {
+    let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
+    // A walk over committed records asks for the same block for each of its rows.
+    let recent = || Some(gateway.blocks.keep(block, gateway.recent.rows_of(block)?));
+    if let Some(rows) = gateway.blocks.get(block.offset).or_else(recent) {
+        return Ok(rows);
+    }
+    within_time(gateway, block.offset, gateway.blocks.rows_of(&gateway.log, reads, block)).await
+}
+
+/// For a block that points at no batch. The caller has a cache of its own.
+pub(crate) async fn bodies_of(asker: Asker<'_>, block: &Block) -> Verdict<Bodies> {
+    if let Some(bodies) = asker.gateway.recent.bodies_of(block) {
+        return Ok(bodies);
+    }
+    let reading = async {
+        let _permit = asker.service.quotas.reads.take(asker.owner, 1).await;
+        read_bodies(&asker.gateway.log, block).await
+    };
+    within_time(asker.gateway, block.offset, reading).await
+}
+
+/// Rule 6: the client gets an error, and asks again. By then the gateway knows where trimmed rows
+/// were copied. `oldest` is the first offset of the log that is read.
+async fn within_time<T>(
+    gateway: &Gateway,
+    oldest: u64,
+    reading: impl Future<Output = Result<T, ReadError>>,
+) -> Verdict<T> {
+    // The other partitions of a Fetch would wait, too.
+    if gateway.cleaner.is_out_of_reach(oldest) {
+        let why = "the archive cannot be read: see `loglog status`";
+        return Err(Refusal::new(Code::KafkaStorageError, why));
+    }
+    let read = timeout(LOG_WAIT, reading).await;
+    if !matches!(read, Ok(Ok(_))) && gateway.cleaner.needs_archive(oldest) {
+        gateway.cleaner.doubt_archive();
+    }
+    read.map_err(|_| timed_out())?.map_err(|error| Refusal::new(Code::KafkaStorageError, error))
+}

@@ -1,0 +1,8 @@
+//! Gets records from wherever they lie: memory, blocks in the log, or the store of version 1.
+
+pub(crate) mod committed;
+pub(crate) mod log_reads;
+pub(crate) mod read_ahead;
+pub(crate) mod replays;
+pub(crate) mod search;
+pub(crate) mod web;

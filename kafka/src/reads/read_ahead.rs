@@ -1,0 +1,73 @@
+//! Prepares the blocks of a consumer's next answer, while it takes the present one.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use loglog_gateway::blocks::Block;
+use loglog_ingress::Owner;
+use loglog_platform::machine;
+
+use crate::gateway::Gateway;
+use crate::reads::log_reads::Asker;
+use crate::reads::replays;
+use crate::service::Service;
+
+/// After two misses in a row, so many Fetches read nothing ahead. That bounds the waste for a
+/// client that seeks, and for more consumers than the cache can serve.
+const RESTS: u8 = 8;
+
+/// What a connection's earlier Fetches tell about its next.
+#[derive(Default)]
+pub(crate) struct Foresight {
+    /// The topic and index of the partition that is served first, while partitions take turns.
+    pub(crate) turn: Option<(String, i32)>,
+    /// How many in a row have not found their first block prepared. The very first could not.
+    misses: Option<u8>,
+}
+
+impl Foresight {
+    /// Notes a Fetch of blocks, which `is_hit` if its first block was prepared.
+    pub(crate) fn should_read_ahead(&mut self, is_hit: bool) -> bool {
+        let misses = self.misses.filter(|_| !is_hit).map_or(0, |it| it % (RESTS + 1) + 1);
+        self.misses = Some(misses);
+        misses <= 1
+    }
+}
+
+/// Prepares the suited `blocks` in the background, unless memory for records is short.
+pub(crate) fn begin(
+    gateway: &Arc<Gateway>,
+    service: &Arc<Service>,
+    owner: Owner,
+    mut blocks: Vec<Block>,
+) {
+    blocks.retain(|it| replays::is_suited(it) && !replays::is_cached(gateway, it));
+    if blocks.is_empty() {
+        return;
+    }
+    let (gateway, service) = (Arc::clone(gateway), Arc::clone(service));
+    let bytes = blocks.iter().map(Block::weight).sum();
+    let Some(mut permit) = service.quotas.records.take_now(owner, 0) else { return };
+    if permit.grow_modestly(bytes) < bytes {
+        return;
+    }
+    machine::spawn(async move {
+        let (_permit, asker) = (permit, Asker { gateway: &gateway, service: &service, owner });
+        let preparing = join_all(blocks.iter().map(|it| replays::prepare(asker, it)));
+        // The Fetch that needs a block meets its error again, and tells it.
+        drop(gateway.progress.unless_ended(preparing).await);
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_in_vain_become_rare_until_one_is_of_use() {
+        let mut foresight = Foresight::default();
+        let mut reads = |is_hit| foresight.should_read_ahead(is_hit);
+        assert_eq!((0..25).filter(|_| reads(false)).collect::<Vec<_>>(), [0, 1, 10, 19]);
+        assert!(reads(true) && reads(false));
+    }
+}

@@ -1,0 +1,103 @@
+//! Reads blocks of small batches as consumers get them, so that a Fetch sends one slice of each.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::{BufMut as _, Bytes};
+use futures_util::future::join_all;
+use loglog_gateway::blocks::{Block, Body, Row};
+use tokio::sync::OnceCell;
+
+use crate::error::Verdict;
+use crate::gateway::Gateway;
+use crate::gateway::prepared::Prepared;
+use crate::reads::log_reads::{self, Asker};
+use crate::state::records::{self, HEAD_BYTES};
+
+/// Copying a batch of up to this size costs no more than sharing it.
+const TINY_BYTES: usize = 512;
+
+/// Whether all batches of the block lie in it.
+pub(crate) const fn is_suited(block: &Block) -> bool {
+    block.summary.pointed_bytes == 0
+}
+
+/// Whether the block is prepared, or about to be.
+pub(crate) fn is_cached(gateway: &Gateway, block: &Block) -> bool {
+    gateway.replays.get(block.offset).is_some()
+}
+
+pub(crate) async fn prepare(asker: Asker<'_>, block: &Block) -> Verdict<Arc<OnceCell<Prepared>>> {
+    let bytes = block.summary.length as usize / 8 * 10;
+    let cell = asker.gateway.replays.get_or_insert(block.offset, bytes);
+    let read = async || log_reads::bodies_of(asker, block).await.map(Prepared::of);
+    cell.get_or_try_init(read).await?;
+    Ok(cell)
+}
+
+/// The batches of suited `blocks` that have `offsets`, up to `bytes_max`. If it `is_first` in its
+/// answer, the first batch may be larger.
+pub(crate) async fn read(
+    asker: Asker<'_>,
+    blocks: &[Block],
+    offsets: &Range<i64>,
+    (mut bytes_max, mut is_first): (usize, bool),
+) -> Verdict<Vec<Bytes>> {
+    let mut runs = Vec::new();
+    for cell in join_all(blocks.iter().map(|it| prepare(asker, it))).await {
+        let cell = cell?;
+        let (run, is_full) =
+            cell.get().expect("it is prepared").slice(offsets, bytes_max, is_first);
+        (bytes_max, is_first) = (bytes_max.saturating_sub(run.len()), is_first && run.is_empty());
+        // A slice keeps its whole block in memory, and only its own bytes count for the consumer.
+        let is_most = cell.get().is_some_and(|it| run.len() > it.bytes() / 8 * 7);
+        runs.push(if is_most { run } else { Bytes::copy_from_slice(&run) });
+        if is_full {
+            break;
+        }
+    }
+    Ok(runs)
+}
+
+/// The first of `rows` as consumers get them, while they are tiny and fit into `bytes_max`. Also
+/// returns the offset behind them, unless there is none.
+pub(crate) fn join_tiny<'a>(
+    rows: impl Iterator<Item = &'a Row> + Clone,
+    bytes_max: usize,
+) -> Option<(Bytes, i64)> {
+    let tiny = rows.scan(0, |bytes, row| {
+        let Body::Inline(batch) = &row.body else { return None };
+        *bytes += batch.len();
+        let fits = (HEAD_BYTES..=TINY_BYTES).contains(&batch.len()) && *bytes <= bytes_max;
+        fits.then_some((row, batch, *bytes))
+    });
+    let (last, _, bytes) = tiny.clone().last()?;
+    let mut run = Vec::with_capacity(bytes);
+    for (row, batch, _) in tiny {
+        run.put_slice(&records::head(row.base, batch.len()));
+        run.put_slice(&batch[HEAD_BYTES..]);
+    }
+    Some((run.into(), last.last + 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tiny_rows_are_joined_up_to_the_limit_or_a_larger_one() {
+        let rows = [(10, 100), (20, 100), (30, 999), (40, 100)].map(|(base, length)| Row {
+            base,
+            last: base + 4,
+            at: 0,
+            bytes_so_far: 0,
+            timestamp_max: 0,
+            timestamp_peak: 0,
+            body: Body::Inline(vec![7; length].into()),
+        });
+        let sent = |base| [&records::head(base, 100)[..], &[7; 100 - HEAD_BYTES]].concat();
+        assert_eq!(join_tiny(rows.iter(), 9999), Some(([sent(10), sent(20)].concat().into(), 25)));
+        assert_eq!(join_tiny(rows.iter(), 199), Some((sent(10).into(), 15)));
+        assert_eq!(join_tiny(rows.iter(), 99), None);
+    }
+}

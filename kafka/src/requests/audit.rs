@@ -1,0 +1,61 @@
+//! Logs who has deleted or changed what, and at which offset of the log.
+
+use std::sync::Arc;
+
+use loglog_ingress::AUDIT_TAG;
+use loglog_ingress::audit::escaped;
+use loglog_platform::machine;
+use slog::info;
+
+use crate::error::Verdict;
+use crate::gateway::{Gateway, timed_out};
+use crate::state::Outcome;
+use crate::state::command::{Command, Tenure};
+
+/// A line names at most so many bytes of what was asked.
+const LOGGED_BYTES_MAX: usize = 1000;
+
+/// What a command does, if that gets a record.
+pub(crate) fn describe(command: &Command) -> Option<String> {
+    Some(match command {
+        Command::DeleteTopic { name, .. } => format!("delete topic {name}"),
+        Command::AddPartitions { name, total } => format!("give topic {name} {total} partitions"),
+        Command::SetConfig { name, settings, .. } => format!("set topic {name} to [{settings}]"),
+        Command::DeleteRecords { name, before, .. } => {
+            format!("delete the records of topic {name} before (partition, offset) {before:?}")
+        }
+        Command::DeleteGroup { group } => format!("delete group {group:?}"),
+        Command::SetTiming { group, timing } => format!(
+            "give group {group:?} sessions of {} ms and heartbeats every {} ms",
+            timing.session_ms(),
+            timing.heartbeat_ms()
+        ),
+        Command::DeleteOffsets { group, partitions } => {
+            let topics: Vec<_> = partitions.iter().map(|(name, _)| name).collect();
+            format!("delete offsets of group {group:?} in {topics:?}")
+        }
+        _ => return None,
+    })
+}
+
+/// Submits a command that does `what`. It gets its record also if the caller hangs up meanwhile.
+pub(crate) async fn submit(
+    gateway: &Arc<Gateway>,
+    (tenure, command): (Option<Tenure>, Command),
+    what: String,
+    (who, from): (&str, &str),
+) -> Verdict<Outcome> {
+    let (gateway, from) = (Arc::clone(gateway), from.to_owned());
+    let who = if who.is_empty() { "anyone" } else { who }.to_owned();
+    let submitting = machine::spawn(async move {
+        let outcome = gateway.submit_within(tenure, command).await;
+        let answer = outcome.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
+        info!(gateway.logger, #AUDIT_TAG, "a change was asked for";
+            "audit" => true, "who" => who, "from" => from,
+            "what" => escaped(what, LOGGED_BYTES_MAX),
+            "answer" => escaped(answer, LOGGED_BYTES_MAX),
+            "offset" => outcome.as_ref().ok().map(|it| it.at));
+        outcome
+    });
+    submitting.await.map_err(|_| timed_out())?
+}

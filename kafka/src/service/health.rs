@@ -1,0 +1,111 @@
+//! Whether the gateway serves, and what needs attention: for `/health/ready`, and for the leader.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use loglog_client::{Client, PartReport, Trouble};
+use loglog_gateway::reporting::{self, Health};
+use loglog_proto::marks::millis;
+use tokio::time::timeout;
+
+use crate::gateway::Gateway;
+use crate::service::Service;
+use crate::service::survey::{self, Survey};
+use crate::state::brokers::Brokers;
+
+/// How long a health check waits for the log.
+const READY_WAIT: Duration = Duration::from_secs(2);
+/// The pairs of a group and a topic that the trouble of lost records names.
+const LOSSES_NAMED_MAX: usize = 3;
+
+/// The gateway once it has caught up, or why it has not.
+pub(crate) async fn ready(service: &Service) -> Result<Arc<Gateway>, &'static str> {
+    let gateway = service.gateway.borrow().clone().filter(|it| !it.presence.is_leaving());
+    let why = "the gateway waits for the log, reads it, or stops: its standard error says which";
+    let gateway = gateway.ok_or(why)?;
+    match timeout(READY_WAIT, gateway.catch_up()).await {
+        Ok(Ok(())) => Ok(gateway),
+        _ => Err("the gateway lags behind the log, or reaches no leader"),
+    }
+}
+
+/// Anybody may ask, so this passes no group and no topic. Groups are named only to a caller who
+/// `may_know` them.
+pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, String> {
+    let gateway = ready(service).await?;
+    let mut troubles = [gateway.troubles(), service.port.gate.troubles()].concat();
+    troubles.extend(clock_ahead(&gateway).await);
+    let (survey, replica) = (service.metrics.last_survey(), gateway.replica());
+    let lag = survey.lag_max.map(|lag| format!(", largest lag {lag}")).unwrap_or_default();
+    troubles.extend(shared_addresses(&replica.state.brokers));
+    troubles.extend(loss(&survey, may_know));
+    troubles.extend(service.rollouts.troubles(&replica.state.groups, may_know));
+    Ok(Health {
+        applied: gateway.progress.applied(),
+        summary: format!(
+            "topics {}, groups {}{lag}",
+            replica.state.topics.all().len(),
+            replica.state.groups.all().len()
+        ),
+        troubles,
+    })
+}
+
+pub(crate) async fn report(service: &Service, log: &Client, own: &PartReport) -> Infallible {
+    let mut gateway = service.gateway.subscribe();
+    let serves = async move { drop(gateway.wait_for(Option::is_some).await) };
+    tokio::select! {
+        never = reporting::run(log, own, serves, || check(service, false)) => never,
+        never = survey::run(service) => never,
+    }
+}
+
+/// Times in the log never fall, so after a clock that was ahead nothing gets older for a while.
+async fn clock_ahead(gateway: &Gateway) -> Option<Trouble> {
+    /// Clocks that NTP sets differ by far less.
+    const AHEAD_MS_MAX: u64 = 3_600_000;
+    let log_ms = gateway.replica().state.clock.now_ms();
+    let own_ms = millis(UNIX_EPOCH.elapsed().ok()?);
+    (log_ms > own_ms + AHEAD_MS_MAX).then_some(())?;
+    // This machine's own clock may be the wrong one.
+    timeout(READY_WAIT, gateway.log.members()).await.ok()?.ok()?.log_ahead_ms?;
+    let hours = (log_ms - own_ms) / 3_600_000;
+    let problem = format!("the log's time is {hours} h ahead, since a node's clock once was");
+    let cure = "until then no record expires by retention.ms. Limit topics by retention.bytes \
+        meanwhile";
+    Some(Trouble::warning("retention_paused", "topics", problem, cure))
+}
+
+/// A group's members must reach its coordinator, so most groups hang behind one address.
+fn shared_addresses(brokers: &Brokers) -> impl Iterator<Item = Trouble> {
+    brokers.shared_addresses().into_iter().map(|(address, ids)| {
+        let ids: Vec<_> = ids.iter().map(i32::to_string).collect();
+        let problem = format!(
+            "the Kafka gateways {} advertise {address}, so clients reach the wrong one and groups \
+             hang",
+            ids.join(" and ")
+        );
+        let cure = "give each an address that leads to it alone, in kafka.advertise, \
+            kafka.more_listeners or --advertise. A load balancer belongs only in bootstrap.servers";
+        Trouble::error("address_shared", format_args!("address {address}"), problem, cure)
+    })
+}
+
+fn loss(survey: &Survey, may_know: bool) -> Option<Trouble> {
+    // By name, since the order of the survey changes with the lags.
+    let all: BTreeSet<_> = survey.losses().map(|it| (&*it.group, &it.topic)).collect();
+    all.first()?;
+    let named = all.iter().take(LOSSES_NAMED_MAX);
+    let named =
+        named.map(|(group, topic)| format!("group {group:?} has lost records of '{topic}'"));
+    let what = match may_know {
+        true => named.collect::<Vec<_>>().join(" and "),
+        false => "a group has lost records".to_owned(),
+    };
+    let problem = format!("{what}, which were deleted before it had read them");
+    let cure = "see `loglog groups list`, and let the group go on. If it no longer needs the \
+        topic, run `loglog groups delete GROUP --topic TOPIC`";
+    Some(Trouble::warning("records_lost", "groups", problem, cure))
+}

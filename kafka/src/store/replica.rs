@@ -1,0 +1,287 @@
+//! What a gateway holds in memory: the state, and the rows that its store does not have yet.
+//!
+//! The log makes commands durable, so no answer waits for the store.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use loglog_client::{Entry, Offset, TermTag};
+use loglog_gateway::blocks::{Rewrites, Sequences};
+use loglog_gateway::cleaner::KAFKA;
+use loglog_gateway::{Damage, LastEntry};
+use loglog_proto::entry::PREFIX;
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Code, GatewayError, Verdict};
+use crate::state::command::{Command, Decoded};
+use crate::state::rows::Row;
+use crate::state::table::{Change, Stored, Table};
+use crate::state::topics::{Partition, PartitionId};
+use crate::state::{Data, Effects, Outcome, State};
+use crate::store::{Changes, RowChanges, StoreResult, View};
+
+/// Its own tables have tags in lower case. They differ between gateways, and no checkpoint has them.
+pub(crate) struct Replica {
+    pub(crate) state: State,
+    position: Table<(), LogPosition>,
+    /// The offset before which a partition's records were trimmed with the log.
+    floors: Table<PartitionId, i64>,
+    /// The sizes of the whole checkpoints of version 1, by their marks.
+    checkpoints: Table<u64, u64>,
+    /// Rows of version 1. Later ones are part of the state.
+    unsaved: BTreeMap<PartitionId, RowChanges>,
+    unsaved_bytes: usize,
+}
+
+/// Which log was applied, and how far.
+#[derive(Serialize, Deserialize)]
+struct LogPosition {
+    cluster: String,
+    end: u64,
+    /// The offset and the term of the entry before `end`.
+    last: Option<(u64, u32)>,
+}
+
+/// The offsets that consumers can read in a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Bounds {
+    pub(crate) start: i64,
+    pub(crate) stable_end: i64,
+    pub(crate) end: i64,
+}
+
+/// What an entry is to a gateway.
+pub(crate) enum Content<'a> {
+    /// It is no service entry. Before the switch it may be a released gateway's command.
+    Unmarked(&'a [u8]),
+    Marked(&'a [u8]),
+    Blocks(Rewrites),
+}
+
+impl<'a> Content<'a> {
+    pub(crate) fn of(entry: &'a Entry) -> Self {
+        match entry.is_service() {
+            true => Rewrites::of(entry, KAFKA).map_or(Self::Marked(&entry.payload), Self::Blocks),
+            false => Self::Unmarked(&entry.payload),
+        }
+    }
+}
+
+/// What requests may wait for.
+#[derive(Hash)]
+pub(crate) enum Watched<'a> {
+    Partition(PartitionId),
+    Group(&'a str),
+}
+
+/// Whether the row with this stored key is the same on all gateways.
+pub(crate) fn is_shared(key: &[u8]) -> bool {
+    key.first().is_some_and(u8::is_ascii_uppercase)
+}
+
+impl Bounds {
+    pub(crate) const fn end_for(self, reads_committed: bool) -> i64 {
+        if reads_committed { self.stable_end } else { self.end }
+    }
+}
+
+impl Replica {
+    pub(crate) fn load(view: &View) -> StoreResult<Self> {
+        let mut replica = Self {
+            state: State::default(),
+            position: Table::new(b'p'),
+            floors: Table::new(b'f'),
+            checkpoints: Table::new(b'c'),
+            unsaved: BTreeMap::new(),
+            unsaved_bytes: 0,
+        };
+        let (mut tables, mut sequences) = (replica.tables(), Sequences::default());
+        view.each_state_row(|key, value| {
+            if Sequences::owns(key) {
+                return Ok(sequences.load(key, value).ok_or(Damage::Index)?);
+            }
+            let table = tables.iter_mut().find(|table| key.first() == Some(&table.tag()));
+            Ok(table.and_then(|table| table.load(key, value)).ok_or(Damage::Index)?)
+        })?;
+        replica.state.sequences = sequences;
+        replica.state.build_indexes();
+        Ok(replica)
+    }
+
+    fn tables(&mut self) -> Vec<&mut dyn Stored> {
+        let mut tables = self.state.tables();
+        tables.extend([
+            &mut self.position as &mut dyn Stored,
+            &mut self.floors,
+            &mut self.checkpoints,
+        ]);
+        tables
+    }
+
+    /// Declares that a new store has the state at `offset`. In version 1 it has the records of kept
+    /// topics only.
+    pub(crate) fn begin_at(&mut self, cluster: String, offset: Offset) {
+        self.position.insert((), LogPosition { cluster, end: offset.get(), last: None });
+        let partitions = self.state.topics.partitions().iter();
+        for (id, partition) in partitions.filter(|(_, it)| !it.is_kept && self.state.version() == 1)
+        {
+            self.floors.insert(*id, partition.end);
+        }
+    }
+
+    pub(crate) fn cluster(&self) -> &str {
+        self.position.get(&()).map_or("", |it| &it.cluster)
+    }
+
+    pub(crate) fn end(&self) -> Offset {
+        Offset::new(self.position.get(&()).map_or(0, |it| it.end))
+    }
+
+    pub(crate) fn last_entry(&self) -> Option<LastEntry> {
+        let (offset, term) = self.position.get(&())?.last?;
+        Some(LastEntry { offset: Offset::new(offset), end: self.end(), term: TermTag::new(term) })
+    }
+
+    pub(crate) fn checkpoints(&self) -> &BTreeMap<u64, u64> {
+        &self.checkpoints
+    }
+
+    pub(crate) fn bounds(&self, id: PartitionId, partition: &Partition) -> Bounds {
+        let start = self.start_of(id, partition);
+        Bounds { start, stable_end: partition.stable_end().max(start), end: partition.end }
+    }
+
+    fn start_of(&self, id: PartitionId, partition: &Partition) -> i64 {
+        partition.start.max(self.floors.get(&id).copied().unwrap_or_default())
+    }
+
+    /// The bounds without the stable end, whose cost grows with the open transactions.
+    pub(crate) fn offsets_of(&self, id: PartitionId) -> Option<Range<i64>> {
+        let partition = self.state.topics.partitions().get(&id)?;
+        Some(self.start_of(id, partition)..partition.end)
+    }
+
+    pub(crate) fn bounds_of(&self, id: PartitionId) -> Option<Bounds> {
+        Some(self.bounds(id, self.state.topics.partitions().get(&id)?))
+    }
+
+    pub(crate) fn find(&self, topic: &str, index: i32) -> Verdict<(PartitionId, Bounds)> {
+        let (id, partition) = self.state.topics.find(topic, index)?;
+        Ok((id, self.bounds(id, partition)))
+    }
+
+    /// The log now begins at `log_start`, and these partitions at these offsets.
+    pub(crate) fn note_trim(&mut self, log_start: u64, floors: Vec<(PartitionId, i64)>) {
+        floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
+        self.floors.remove_where(|id, _| !self.state.topics.partitions().contains_key(id));
+        self.checkpoints.remove_where(|mark, _| *mark < log_start);
+    }
+
+    /// From version 2 on: only these partitions have lost rows with the log, before these offsets.
+    pub(crate) fn set_floors(&mut self, floors: Vec<(PartitionId, i64)>) {
+        self.floors.remove_where(|_, _| true);
+        self.checkpoints.remove_where(|_, _| true);
+        floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
+    }
+
+    /// The offset before which a partition's rows lie in the store, and not in the state.
+    pub(crate) fn stored_end(&self, id: PartitionId) -> Option<i64> {
+        match self.state.version() {
+            1 => Some(i64::MAX),
+            _ => self.state.sequences.get(id)?.inherited_end(),
+        }
+    }
+
+    /// The first offset of a partition that is read from the store, if any is.
+    pub(crate) fn first_stored(&self, id: PartitionId) -> Option<i64> {
+        self.stored_end(id).and(self.bounds_of(id)).map(|bounds| bounds.start)
+    }
+
+    /// Applies the log's next entry. Returns its request and outcome, unless it is foreign.
+    pub(crate) fn apply(
+        &mut self,
+        entry: LastEntry,
+        content: Content<'_>,
+        wake: impl Fn(Watched<'_>),
+    ) -> Result<Option<(u64, Verdict<Outcome>)>, GatewayError> {
+        let later = |version| GatewayError::LaterCommand { offset: entry.offset, version };
+        let (is_new, at) = (self.state.version() > 1, entry.offset.get());
+        let (decoded, payload) = match content {
+            Content::Marked(payload) => (Command::decode(payload).map_err(later)?, payload),
+            // No release that writes a later version leaves the mark out.
+            Content::Unmarked(payload) if !is_new => {
+                (Command::decode(payload).ok().flatten(), payload)
+            }
+            Content::Blocks(rewrites) if is_new => {
+                self.state.sequences.rewrite(rewrites);
+                (None, &[][..])
+            }
+            Content::Unmarked(_) | Content::Blocks(_) => (None, &[][..]),
+        };
+        self.position
+            .update(&(), |it| (it.end, it.last) = (entry.end.get(), Some((at, entry.term.get()))));
+        let Some(Decoded { request, tenure, command, data }) = decoded else { return Ok(None) };
+        if tenure.is_some_and(|it| self.state.brokers.tenure(it.id) != tenure) {
+            return Ok(Some((request, Err(Code::BrokerNotAvailable.into()))));
+        }
+        // A new gateway takes the first checkpoint that ends, so it would pass an overtaken one.
+        if let Command::Piece { mark, total: Some(total) } = command
+            && mark < at
+            && self.checkpoints.range(mark..).next().is_none()
+        {
+            self.checkpoints.insert(mark, total.bytes);
+        }
+        let data = Data { offset: at + (PREFIX + payload.len() - data.len()) as u64, bytes: data };
+        let mut effects = Effects::default();
+        let outcome = self.state.apply(at, command, data, &mut effects);
+        for rows in effects.rows.chunk_by(|one, next| one.0 == next.0) {
+            wake(Watched::Partition(rows[0].0));
+        }
+        self.state.absorb(&mut effects);
+        for (id, abort) in effects.aborts {
+            self.unsaved.entry(id).or_default().aborts.push(abort);
+        }
+        for (id, row) in effects.rows {
+            self.unsaved_bytes += row.memory();
+            self.unsaved.entry(id).or_default().rows.push(row);
+        }
+        effects.groups.iter().for_each(|group| wake(Watched::Group(group)));
+        Ok(Some((request, outcome)))
+    }
+
+    /// A partition's newest rows. A view that begins now has all rows before them.
+    pub(crate) fn unsaved(&self, id: PartitionId) -> Option<&RowChanges> {
+        self.unsaved.get(&id)
+    }
+
+    pub(crate) const fn unsaved_bytes(&self) -> usize {
+        self.unsaved_bytes
+    }
+
+    /// Adds about `count` of the rows that the store lacks, and returns whether none is left. They
+    /// are a state only together with the rest, from [`Self::take_changes`].
+    pub(crate) fn take_slice(&mut self, taken: &mut Vec<Change>, count: usize) -> bool {
+        let len_max = taken.len().saturating_add(count);
+        self.tables().into_iter().for_each(|table| table.take_changes(taken, len_max));
+        self.state.sequences.take_changes_until(taken, len_max);
+        taken.len() < len_max
+    }
+
+    /// What the store lacks, behind the slices that were `taken` before. The rows of batches stay
+    /// here for readers until [`Self::note_saved`].
+    pub(crate) fn take_changes(&mut self, mut taken: Vec<Change>) -> Changes {
+        self.take_slice(&mut taken, usize::MAX);
+        Changes { state: taken, partitions: self.unsaved.clone() }
+    }
+
+    pub(crate) fn note_saved(&mut self, saved: &Changes) {
+        self.unsaved.retain(|id, unsaved| {
+            if let Some(saved) = saved.partitions.get(id) {
+                self.unsaved_bytes -= saved.rows.iter().map(Row::memory).sum::<usize>();
+                unsaved.rows = unsaved.rows.split_off(saved.rows.len());
+                unsaved.aborts = unsaved.aborts.split_off(saved.aborts.len());
+            }
+            !unsaved.rows.is_empty()
+        });
+    }
+}

@@ -1,0 +1,197 @@
+//! Topics and groups as an operator sees them. The field names are those of the JSON.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use loglog_gateway::blocks::{Block, Row};
+use loglog_ingress::permissions::Permissions;
+use serde::Serialize;
+
+use crate::state::group::Group;
+use crate::state::settings::REPLICAS;
+use crate::state::topics::{PartitionId, Topic};
+use crate::store::lag::{Backlog, Readings};
+use crate::store::replica::Replica;
+use crate::store::traffic::Traffic;
+
+/// The sums over a topic's partitions.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Totals {
+    /// The offsets from start to end. Markers and compacted records count, too.
+    pub(crate) offsets: u64,
+    /// The bytes of its batches. Those from before the switch count once they lie in blocks.
+    pub(crate) bytes: u64,
+    /// The offsets that it has ever given out.
+    pub(crate) end: u64,
+    /// Of all batches that it has ever had.
+    pub(crate) appended_bytes: u64,
+    /// The partitions and blocks that were looked at.
+    #[serde(skip)]
+    pub(crate) work: usize,
+}
+
+/// A topic.
+#[derive(Debug, Serialize)]
+pub(crate) struct TopicReport {
+    /// Its name.
+    pub(crate) name: String,
+    /// The number of its partitions.
+    pub(crate) partitions: i32,
+    #[serde(flatten)]
+    pub(crate) totals: Totals,
+    /// The records that this gateway has sent to consumers since its start.
+    pub(crate) sent_records: u64,
+    /// The bytes of their batches.
+    pub(crate) sent_bytes: u64,
+    /// Whether it is compacted or endless.
+    pub(crate) kept: bool,
+    /// The oldest offset of the log that it needs. An archive may be shortened up to there.
+    pub(crate) oldest_log_offset: Option<u64>,
+    /// What was set for it.
+    pub(crate) settings: BTreeMap<String, String>,
+}
+
+/// A consumer group.
+#[derive(Debug, Serialize)]
+pub(crate) struct GroupReport {
+    /// Its `group.id`.
+    pub(crate) name: String,
+    /// Kafka's name for its state, such as `Stable`.
+    pub(crate) state: String,
+    /// The number of its members.
+    pub(crate) members: usize,
+    /// By the topics that it reads: the records behind the committed offsets.
+    pub(crate) lag: BTreeMap<String, u64>,
+    /// By topic: the records that were deleted before the group had committed them.
+    pub(crate) lost: BTreeMap<String, u64>,
+    /// The topics in which it has offsets, and which it no longer reads.
+    pub(crate) left: Vec<String>,
+}
+
+/// Where a group stands in a partition.
+#[derive(Debug, Serialize)]
+pub(crate) struct Place {
+    #[serde(skip)]
+    pub(crate) id: PartitionId,
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) committed: Option<i64>,
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+    lag: u64,
+    lost: u64,
+}
+
+impl Place {
+    /// It has no backlog.
+    pub(crate) fn new(
+        replica: &Replica,
+        topic: &str,
+        id: PartitionId,
+        committed: Option<i64>,
+    ) -> Option<Self> {
+        let Range { start, end } = replica.offsets_of(id)?;
+        let (topic, partition) = (topic.to_owned(), id.index);
+        Some(Self { id, topic, partition, committed, start, end, lag: 0, lost: 0 })
+    }
+}
+
+impl Totals {
+    pub(crate) fn of(replica: &Replica, topic: &Topic) -> Self {
+        let (state, mut sum) = (&replica.state, Self::default());
+        for id in topic.partition_ids() {
+            let held = replica.offsets_of(id).unwrap_or_default();
+            sum.offsets += held.end.abs_diff(held.start);
+            sum.bytes += bytes(replica, id);
+            sum.end += held.end.unsigned_abs();
+            sum.appended_bytes += state.topics.partitions().get(&id).map_or(0, |it| it.bytes);
+            sum.work += 1 + state.sequences.get(id).map_or(0, |it| it.blocks(0).count());
+        }
+        sum
+    }
+}
+
+/// The bytes of a partition's batches.
+pub(crate) fn bytes(replica: &Replica, id: PartitionId) -> u64 {
+    replica.state.sequences.get(id).map_or(0, |it| {
+        it.loose_bytes() + it.blocks(0).map(|it| u64::from(it.summary.body_bytes)).sum::<u64>()
+    })
+}
+
+pub(crate) fn topic(
+    replica: &Replica,
+    traffic: &Traffic,
+    name: &str,
+    topic: &Topic,
+) -> TopicReport {
+    let set = topic.settings.all().filter(|(.., is_set)| *is_set);
+    let replicas = Some(topic.settings.replicas()).filter(|it| *it > 1);
+    let replicas = replicas.map(|it| (REPLICAS.to_owned(), it.to_string()));
+    let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
+    let blocks = || sequences().flat_map(|it| it.blocks(0));
+    let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
+    let sent = traffic.of(name).outgoing;
+    TopicReport {
+        totals: Totals::of(replica, topic),
+        sent_records: sent.records,
+        sent_bytes: sent.bytes,
+        oldest_log_offset: blocks().map(Block::extent).chain(pointers).map(|it| it.start).min(),
+        name: name.to_owned(),
+        partitions: topic.partitions,
+        kept: topic.settings.is_kept(),
+        settings: set
+            .map(|(name, value, _)| (name.to_owned(), value.to_owned()))
+            .chain(replicas)
+            .collect(),
+    }
+}
+
+/// The names of the topics that a caller sees, by their ids.
+pub(crate) fn topic_names<'a>(replica: &'a Replica, seen: &Permissions) -> BTreeMap<u64, &'a str> {
+    let mut names = replica.state.topics.names_by_id();
+    names.retain(|_, name| seen.sees_topic(name));
+    names
+}
+
+/// All partitions of the group's topics that the caller sees.
+pub(crate) fn places(
+    replica: &Replica,
+    seen: &Permissions,
+    name: &str,
+    readings: &Readings<'_>,
+) -> Vec<Place> {
+    let (state, mut places) = (&replica.state, Vec::new());
+    let committed: BTreeMap<_, _> = state.offsets.of(name).collect();
+    for (topic, backlog) in readings.by_topic.iter().filter(|(it, _)| seen.sees_topic(it)) {
+        for id in state.topics.get(topic).into_iter().flat_map(Topic::partition_ids) {
+            let committed = committed.get(&id).map(|it| it.offset);
+            let Backlog { lag, lost } = match committed.filter(|_| backlog.is_some()) {
+                Some(offset) => Backlog::of(replica, id, offset),
+                None => Backlog::default(),
+            };
+            let place = Place::new(replica, topic, id, committed);
+            places.extend(place.map(|it| Place { lag, lost, ..it }));
+        }
+    }
+    places.sort_by_key(|it| it.id);
+    places
+}
+
+pub(crate) fn group(
+    seen: &Permissions,
+    name: &str,
+    group: &Group,
+    readings: &Readings<'_>,
+) -> GroupReport {
+    let (mut lag, mut lost, mut left) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    for (&topic, backlog) in readings.by_topic.iter().filter(|(it, _)| seen.sees_topic(it)) {
+        let Some(backlog) = backlog else {
+            left.push(topic.to_owned());
+            continue;
+        };
+        lag.insert(topic.to_owned(), backlog.lag);
+        lost.extend((backlog.lost > 0).then(|| (topic.to_owned(), backlog.lost)));
+    }
+    let (state, members) = (group.phase().kafka_name().to_owned(), group.roster().count());
+    GroupReport { name: name.to_owned(), state, members, lag, lost, left }
+}

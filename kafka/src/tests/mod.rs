@@ -1,0 +1,27 @@
+//! Tests of whole gateways, and of the state as commands change it. `testing` has their helpers.
+
+mod checkpoint;
+mod cleaning;
+mod compaction;
+mod console;
+mod consumers;
+mod declared;
+mod fetch;
+mod forgetting;
+mod formats;
+mod groups;
+mod inspection;
+mod lag;
+mod outages;
+mod permissions;
+mod presence;
+mod producers;
+mod records;
+mod replica;
+mod requests;
+mod retention;
+mod rounds;
+mod scale;
+mod store;
+mod time;
+mod topics;

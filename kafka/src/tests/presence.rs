@@ -1,0 +1,138 @@
+//! A gateway that the others have given up, or may have.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use loglog_client::MemoryLog;
+
+use crate::duties::announcer::Announcer;
+use crate::error::Code::{BrokerNotAvailable, NotEnoughReplicas};
+use crate::gateway::Gateway;
+use crate::gateway::presence::GONE_AFTER;
+use crate::state::brokers::choose;
+use crate::state::command::Command;
+use crate::testing::Rig;
+use crate::testing::commands::*;
+use crate::testing::served::{Served, until};
+
+async fn announce(gateway: &Gateway) -> Result<(), crate::GatewayError> {
+    Announcer::new(gateway, &|| {}).announce().await
+}
+
+#[tokio::test]
+async fn a_command_is_void_after_its_tenure_also_in_the_next() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let renew = async || announce(&rig.gateway).await.map(|()| rig.gateway.presence.tenure());
+    let refusal = async |tenure, topic| {
+        rig.gateway.submit_within(tenure, create(topic, 1, "")).await.err().map(|it| it.code)
+    };
+    let first = renew().await.unwrap();
+    assert_eq!(renew().await.unwrap(), first);
+    assert_eq!(refusal(first, "first").await, None);
+
+    rig.submit(Command::Gone { id: 1, alive_at: None }).await;
+    assert_eq!(refusal(first, "late").await, Some(BrokerNotAvailable));
+    assert_eq!(refusal(None, "timeless").await, None);
+
+    let second = renew().await.unwrap();
+    assert_eq!(refusal(first, "later").await, Some(BrokerNotAvailable));
+    assert_eq!(refusal(second, "second").await, None);
+    for it in [&rig, &Rig::start(log.client()).await.unwrap()] {
+        let topics: Vec<_> = it.gateway.replica().state.topics.all().keys().cloned().collect();
+        assert_eq!(topics, ["first", "second", "timeless"]);
+    }
+}
+
+#[tokio::test]
+async fn a_command_that_was_given_up_is_void_once_the_gateway_takes_new_ones() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let (gateway, end_connections) = (&rig.gateway, || panic!("no client has moved on"));
+    let mut announcer = Announcer::new(gateway, &end_connections);
+    announcer.announce().await.unwrap();
+    let given_up = gateway.presence.admit().unwrap();
+    gateway.presence.note_doubt();
+    assert_eq!(gateway.presence.admit().unwrap_err().code, NotEnoughReplicas);
+
+    announcer.announce().await.unwrap();
+    gateway.submit(create("new", 1, "")).await.unwrap();
+    let late = gateway.submit_within(given_up, create("late", 1, "")).await;
+    assert_eq!(late.unwrap_err().code, BrokerNotAvailable);
+}
+
+#[tokio::test]
+async fn an_alive_that_is_applied_late_does_not_hide_an_outage() {
+    let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
+    let presence = &rig.gateway.presence;
+    announce(&rig.gateway).await.unwrap();
+    let tenure = presence.admit().unwrap().unwrap();
+    tokio::time::pause();
+    tokio::time::advance(GONE_AFTER + Duration::from_millis(1)).await;
+    presence.confirm(tenure);
+    assert_eq!(presence.admit().unwrap_err().code, NotEnoughReplicas);
+    tokio::time::resume();
+    announce(&rig.gateway).await.unwrap();
+    assert_eq!(presence.admit().unwrap(), Some(tenure));
+}
+
+#[tokio::test]
+async fn a_cut_off_gateway_stays_listed_and_leads_nothing() {
+    let log = MemoryLog::new();
+    let rig = Rig::start(log.client()).await.unwrap();
+    let listed_and_chosen = || {
+        let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
+        let chosen: BTreeSet<_> = (0..50)
+            .flat_map(|it| [directory.leader("t", it), directory.coordinator(&it.to_string())])
+            .chain([directory.controller()])
+            .collect();
+        (Vec::from_iter(directory.all().keys().copied()), Vec::from_iter(chosen))
+    };
+    announce(&rig.gateway).await.unwrap();
+    // A rig does not announce itself, so this ends.
+    while rig.gateway.presence.unconfirmed_for() <= GONE_AFTER {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    assert_eq!(listed_and_chosen(), (vec![1], vec![1]), "clients have no other");
+    rig.submit(alive(2, None)).await;
+    assert_eq!(listed_and_chosen(), (vec![1, 2], vec![2]));
+    announce(&rig.gateway).await.unwrap();
+    assert_eq!(listed_and_chosen(), (vec![1, 2], vec![1, 2]));
+}
+
+/// The leaders of a topic's first partitions, once the gateways with these `ids` live.
+fn leaders(served: &Served, ids: &[i32], topic: &str, count: i32) -> Vec<i32> {
+    let gateway = served.gateway();
+    until("these gateways", || gateway.replica().state.brokers.all().keys().eq(ids));
+    let directory = gateway.presence.directory(&gateway.replica().state.brokers);
+    (0..count).map(|index| directory.leader(topic, index)).collect()
+}
+
+#[test]
+fn partitions_are_spread_evenly_and_only_those_of_a_stopped_gateway_move() {
+    let (first, ids) = (Served::start(), [1, 2, 7]);
+    let (second, third) = (first.beside(2), first.beside(7));
+    for topic in ('a'..='z').map(String::from) {
+        for count in [2, 3, 6, 10] {
+            let all = leaders(&first, &ids, &topic, count);
+            let shares = ids.map(|id| all.iter().filter(|it| **it == id).count());
+            assert!(shares.iter().max().unwrap() - shares.iter().min().unwrap() <= 1, "{all:?}");
+            assert_eq!(leaders(&third, &ids, &topic, count), all);
+        }
+    }
+    let before = leaders(&first, &ids, "t", 30);
+    drop(second);
+    let after = leaders(&first, &[1, 7], "t", 30);
+    assert!(before.iter().zip(&after).all(|(old, new)| (old == new) == (*old != 2)), "{after:?}");
+    assert_eq!(leaders(&first.beside(2), &ids, "t", 30), before);
+}
+
+#[tokio::test]
+async fn beside_a_released_gateway_the_leaders_are_those_that_it_names() {
+    let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
+    announce(&rig.gateway).await.unwrap();
+    rig.try_submit(alive(2, None), &[vec![2].into()]).await.unwrap();
+    announce(&rig.gateway).await.unwrap();
+    let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
+    assert!((0..50).all(|it| Some(directory.leader("t", it)) == choose(1..=2, "t", it)));
+}

@@ -1,0 +1,104 @@
+//! Topics and their settings.
+
+use crate::error::Code::*;
+use crate::state::command::Command;
+use crate::testing::commands::*;
+use crate::testing::{HOUR_MS, Machine};
+
+#[test]
+fn names_and_partitions_are_limited() {
+    let mut machine = Machine::new();
+    for name in ["", ".", "..", "a b", "a/b", "é", &"n".repeat(250)] {
+        assert_eq!(machine.apply(create(name, 1, "")), Err(InvalidTopicException));
+    }
+    let grow = |total| Command::AddPartitions { name: "t".into(), total };
+    machine.all([create(&"n".repeat(249), 9997, ""), grow(3)]);
+    for (command, code) in [
+        (create("t", 1, ""), TopicAlreadyExists),
+        (create("u", 0, ""), InvalidPartitions),
+        (create("u", 1, ""), PolicyViolation),
+        (grow(3), InvalidPartitions),
+        (grow(4), PolicyViolation),
+    ] {
+        assert_eq!(machine.apply(command), Err(code));
+    }
+}
+
+#[test]
+fn changes_name_the_settings_that_they_have_seen() {
+    let mut machine = Machine::new();
+    let set = |configured_at, words| Command::SetConfig {
+        name: "t".into(),
+        configured_at,
+        settings: settings(words),
+    };
+    let delete = |configured_at, offset| Command::DeleteRecords {
+        name: "t".into(),
+        configured_at,
+        before: vec![(0, offset)],
+    };
+    let kept = machine.all([set(2, "retention.ms=-1")]);
+    assert!(machine.state.topics.find("t", 1).unwrap().1.is_kept);
+    let at = machine.all([produce("t", 0, summary(None, -1, 9), false), set(kept, "")]);
+    for (command, verdict) in [
+        (set(kept, ""), Err(NotLeaderOrFollower)),
+        (delete(kept, 8), Err(NotLeaderOrFollower)),
+        (set(at, "cleanup.policy=compact"), Err(InvalidConfig)),
+        (delete(at, 10), Err(OffsetOutOfRange)),
+        (delete(at, 5), Ok(5)),
+        (delete(at, 2), Ok(5)),
+    ] {
+        assert_eq!(machine.apply(command), verdict);
+    }
+}
+
+#[test]
+fn a_wrong_setting_is_refused_by_its_name() {
+    for (name, value) in [
+        ("retension.ms", "1"),
+        ("retention.ms", "-2"),
+        ("retention.bytes", "1 GiB"),
+        ("cleanup.policy", ""),
+        ("message.timestamp.type", "logappendtime"),
+        ("message.timestamp.after.max.ms", "-1"),
+        ("segment.ms", &"1".repeat(129)),
+    ] {
+        let mut changed = settings("");
+        let refusal = changed.set(name, Some(value)).unwrap_err();
+        assert!(refusal.to_string().contains(name), "{refusal}");
+        assert_eq!((refusal.code, changed), (InvalidConfig, settings("")));
+    }
+}
+
+#[test]
+fn a_copy_of_the_defaults_is_an_ordinary_topic_without_limits() {
+    let mut copy = settings("");
+    settings("").all().for_each(|(name, value, _)| copy.set(name, Some(value)).unwrap());
+    assert_eq!((copy.is_kept(), copy.retention_ms(), copy.retention_bytes()), (false, None, None));
+}
+
+#[test]
+fn the_policy_decides_which_limits_count() {
+    let mut topic = settings("retention.ms=5 min.compaction.lag.ms=0 delete.retention.ms=0");
+    topic.edit_list("cleanup.policy", "compact", true).unwrap();
+    assert_eq!((topic.is_kept(), topic.retention_ms()), (true, Some(5)));
+    topic.edit_list("cleanup.policy", "delete", false).unwrap();
+    assert_eq!((topic.is_compacted(), topic.retention_ms()), (true, None));
+    assert_eq!((topic.compaction_lag_ms(), topic.tombstone_ms()), (HOUR_MS, 25 * HOUR_MS));
+    assert!(topic.edit_list("retention.ms", "1", true).is_err());
+}
+
+#[test]
+fn every_way_to_lose_records_counts_as_shortening() {
+    for (old, new, shortens, only) in [
+        ("", "retention.ms=5", true, true),
+        ("", "retention.bytes=5 segment.ms=1", true, false),
+        ("retention.ms=5", "retention.ms=6", false, false),
+        ("retention.ms=-1", "", true, true),
+        ("retention.ms=-1", "retention.ms=-1 cleanup.policy=compact", true, true),
+        ("cleanup.policy=compact", "", true, true),
+    ] {
+        let (old, new) = (settings(old), settings(new));
+        assert_eq!((new.shortens(&old), new.only_shortens(&old)), (shortens, only), "{new:?}");
+    }
+}
