@@ -19,7 +19,7 @@ use crate::reply::Failure;
 /// shorter than callers wait before they retry.
 const ANSWER_LIFETIME: Duration = Duration::from_millis(500);
 /// How long a request is held back. It outlasts an election, and equals the wait of a read.
-pub(crate) const HOLD_MAX: Duration = Duration::from_secs(10);
+pub(crate) const ADMISSION_WAIT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Appender {
     log: Client,
@@ -73,7 +73,7 @@ impl Appender {
             return Ok(());
         }
         let late = |_| Failure::unavailable("the log takes no appends now: try again");
-        timeout(HOLD_MAX, self.wait_for_answer()).await.map_err(late)?
+        timeout(ADMISSION_WAIT, self.wait_for_answer()).await.map_err(late)?
     }
 
     async fn wait_for_answer(&self) -> Result<(), Failure> {

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::access::Access;
-use crate::appender::HOLD_MAX;
+use crate::appender::ADMISSION_WAIT;
 use crate::command::TEXT_BYTES_MAX;
 use crate::connections::{Connection, Connections};
 use crate::gateway::Gateway;
@@ -88,7 +88,7 @@ impl Routes {
     async fn started(&self) -> Result<Arc<Gateway>, Failure> {
         if self.gateway.borrow().is_none() {
             let mut current = self.gateway.subscribe();
-            let _ = timeout(HOLD_MAX, current.wait_for(Option::is_some)).await;
+            let _ = timeout(ADMISSION_WAIT, current.wait_for(Option::is_some)).await;
         }
         self.gateway()
     }

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::access::Permit;
-use crate::appender::HOLD_MAX;
+use crate::appender::ADMISSION_WAIT;
 use crate::live::{self, Control, next_cursor};
 use crate::memory::Memory;
 use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
@@ -59,7 +59,7 @@ pub(crate) async fn get(
     // A browser gives up its server-sent events for good after a 503.
     let is_too_late = tokio::select! {
         biased;
-        _ = timeout(HOLD_MAX, link.offered()) => false,
+        _ = timeout(ADMISSION_WAIT, link.offered()) => false,
         _ = is_stopping.wait_for(|it| *it) => true,
     };
     if is_too_late && live == Some(Live::Events) {

@@ -10,7 +10,7 @@ use hyper::{StatusCode, Version};
 use tokio::time::timeout;
 
 use crate::access::{Permit, Sender};
-use crate::appender::HOLD_MAX;
+use crate::appender::ADMISSION_WAIT;
 use crate::body::Cutter;
 use crate::command::{
     Action, Author, Command, Create, Format, Progress, SUBJECT_BYTES_MAX, Subject,
@@ -94,7 +94,7 @@ pub(crate) async fn delete(
 /// Waits until the gateway knows which commands the log takes.
 async fn settled(gateway: &Gateway) -> Result<(), Failure> {
     let late = |_| Failure::unavailable("this gateway still reads the log: try again");
-    timeout(HOLD_MAX, gateway.settled()).await.map_err(late)
+    timeout(ADMISSION_WAIT, gateway.settled()).await.map_err(late)
 }
 
 /// `None` if callers need not say who they are.

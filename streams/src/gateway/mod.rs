@@ -1,0 +1,230 @@
+//! A gateway on one store: what its tasks and requests share, and its troubles.
+
+mod appending;
+mod applying;
+
+use std::collections::HashSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use loglog_client::{Client, Offset, Trouble};
+use loglog_gateway::cleaner::{Cleaner, STREAMS};
+use loglog_gateway::setting::ARCHIVE;
+use loglog_gateway::{Outcomes, Progress, WaitLists, blocking};
+use loglog_proto::marks::millis;
+use parking_lot::Mutex;
+use slog::{Logger, warn};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::appender::Appender;
+use crate::chunks::is_sound;
+use crate::command::{Action, Command, RequestKey};
+use crate::error::StoreError;
+use crate::fetch::Fetcher;
+use crate::old_gateways::OldGateways;
+use crate::options::Options;
+use crate::reply::Failure;
+use crate::rules::Outcome;
+use crate::store::Store;
+use crate::subjects::Outdated;
+use crate::uploads::Uploads;
+
+/// A gateway that was killed applies the entries of this time again.
+pub(crate) const SYNC_INTERVAL: Duration = Duration::from_secs(1);
+/// Each save of the cursor adds an entry to the log.
+const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
+
+pub(crate) struct Gateway {
+    /// A service's client.
+    pub(crate) log: Client,
+    pub(crate) logger: Logger,
+    /// Whether its callers need not say who they are.
+    pub(crate) admits_all: bool,
+    appender: Appender,
+    pub(crate) store: Arc<Store>,
+    pub(crate) cleaner: Cleaner,
+    pub(crate) fetcher: Fetcher,
+    /// The end of the last entry in the store. No entry is applied while this is locked.
+    pub(crate) position: tokio::sync::Mutex<Offset>,
+    /// Locked while damage is mended.
+    pub(crate) mending: tokio::sync::Mutex<()>,
+    pub(crate) progress: Arc<Progress>,
+    /// The store's last sync has all commands before this offset.
+    saved: watch::Sender<Offset>,
+    outcomes: Outcomes<RequestKey, Outcome>,
+    /// By the id of their stream.
+    pub(crate) readers: WaitLists,
+    pub(crate) uploads: Arc<Uploads>,
+    /// Streams whose time to live is being renewed.
+    touched: Mutex<HashSet<u64>>,
+    is_stopping: AtomicBool,
+    has_history: AtomicBool,
+    old_gateways: Mutex<OldGateways>,
+    pub(crate) outdated: Mutex<Outdated>,
+    /// Whether the log has switched, or is known not to for now. No write is taken before.
+    pub(crate) is_settled: watch::Sender<bool>,
+    pub(crate) switch_trouble: Mutex<Option<String>>,
+    cursor_trouble: Mutex<Option<String>>,
+}
+
+pub(crate) fn now_ms() -> u64 {
+    millis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
+}
+
+/// A new request for the stream at `path`.
+pub(crate) fn command(path: &str, action: Action) -> Command {
+    let now_ms = now_ms();
+    Command {
+        request: (now_ms, rand::random()),
+        now_ms,
+        path: path.to_owned(),
+        pieces: 0,
+        action,
+        expected: None,
+        author: None,
+    }
+}
+
+impl Gateway {
+    /// For a store that `log` continues at `applied`.
+    pub(crate) fn new(
+        log: &Client,
+        store: Arc<Store>,
+        applied: Offset,
+        options: &Options,
+        logger: Logger,
+    ) -> Result<Arc<Self>, StoreError> {
+        let (state, service) = (store.state()?, log.as_service());
+        let progress = Progress::new(service.clone(), applied);
+        Ok(Arc::new(Self {
+            cleaner: Cleaner::new(
+                STREAMS,
+                service.clone(),
+                Arc::clone(&progress),
+                is_sound,
+                options.cleaner_unit,
+            ),
+            appender: Appender::new(log.clone(), Arc::clone(&progress.own)),
+            progress,
+            log: service,
+            logger,
+            admits_all: options.access.is_none() && options.serve_tls.is_none(),
+            store,
+            fetcher: Fetcher::default(),
+            position: state.end().into(),
+            mending: ().into(),
+            saved: watch::Sender::new(applied),
+            outcomes: Outcomes::default(),
+            readers: WaitLists::default(),
+            uploads: Arc::default(),
+            touched: Mutex::default(),
+            is_stopping: AtomicBool::new(false),
+            has_history: AtomicBool::new(state.last.is_some()),
+            old_gateways: Mutex::default(),
+            outdated: Mutex::default(),
+            is_settled: watch::Sender::new(false),
+            switch_trouble: Mutex::default(),
+            cursor_trouble: Mutex::default(),
+        }))
+    }
+
+    /// Tells the operator of a trouble.
+    pub(crate) fn tell(&self, text: &str) {
+        warn!(self.logger, "{}", text);
+    }
+
+    /// Whether the log may have had streams before the switch, and so a released gateway.
+    pub(crate) fn may_have_older_peers(&self) -> bool {
+        self.has_history.load(SeqCst)
+    }
+
+    /// Whether a gateway has written lately that would skip a command with a condition.
+    pub(crate) fn forbids_conditions(&self) -> bool {
+        self.old_gateways.lock().forbids_conditions(now_ms())
+    }
+
+    /// Why an operator must look.
+    pub(crate) fn troubles(&self) -> Vec<Trouble> {
+        let [cursor, switch] =
+            [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
+        let old = self.old_gateways.lock().warning(now_ms());
+        let own = [
+            self.loss(),
+            cursor.map(|why| Trouble::warning("cursor_refused", "streams", why, "")),
+            switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
+            old.map(|why| Trouble::warning("old_gateway_writes", "streams", why, "")),
+        ];
+        let outdated = self.outdated.lock().troubles.clone();
+        own.into_iter().flatten().chain(outdated).chain(self.cleaner.troubles()).collect()
+    }
+
+    /// The id of a stream that needs bytes before the log's start.
+    pub(crate) fn lost_stream(&self) -> Option<u64> {
+        self.cleaner.report().lost.filter(|_| !self.log.has_archive()).map(|it| it.topic)
+    }
+
+    /// Everybody may read health, so it names the stream only if everybody may read that, too.
+    fn loss(&self) -> Option<Trouble> {
+        let id = self.lost_stream()?;
+        let path = self.store.read(|view| view.stream(id)).ok()??.path;
+        let which =
+            if self.admits_all { &path } else { "a stream, which `loglog streams list` marks," };
+        let problem = format!("{which} has lost data to a trim while its hold was released");
+        let cure = format!("delete it, or name the log's archive in {ARCHIVE}");
+        Some(Trouble::error("stream_data_lost", "streams", problem, cure))
+    }
+
+    /// Waits until the streams have their hold, or are known to get none.
+    pub(crate) async fn settled(&self) {
+        // The gateway has the sender.
+        let _ = self.is_settled.subscribe().wait_for(|it| *it).await;
+    }
+
+    /// Ends all live reads, also later ones, as soon as they have sent what they hold.
+    pub(crate) fn end_live_reads(&self) {
+        self.is_stopping.store(true, SeqCst);
+        self.readers.notify_all();
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(SeqCst)
+    }
+
+    /// Runs `work` on a thread that may wait for the disk.
+    pub(crate) async fn with_store<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let store = Arc::clone(&self.store);
+        blocking(move || work(&store)).await
+    }
+
+    /// Keeps the cursor with this name at the store's last sync, for ever.
+    pub(crate) async fn keep_cursor(&self, name: Option<&str>) -> Infallible {
+        let Some(name) = name else { return std::future::pending().await };
+        let mut held = *self.saved.borrow();
+        loop {
+            sleep(CURSOR_INTERVAL).await;
+            let saved = *self.saved.borrow();
+            if saved == held {
+                continue;
+            }
+            let trouble = match self.log.set_cursor(name, saved).await {
+                Err(error) if error.is_retryable() => continue,
+                Err(error) => Some(format!("the nodes refuse the cursor {name}: {error}")),
+                Ok(_) => None,
+            };
+            held = if trouble.is_none() { saved } else { held };
+            let before = std::mem::replace(&mut *self.cursor_trouble.lock(), trouble.clone());
+            trouble.iter().filter(|_| trouble != before).for_each(|why| self.tell(why));
+        }
+    }
+
+    /// Waits until the store has everything that any gateway has acknowledged before this call.
+    pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
+        self.progress.catch_up().await.map_err(Failure::unavailable)
+    }
+}
