@@ -28,7 +28,10 @@ const PROGRAMS: usize = 3;
 #[derive(Default)]
 struct Control {
     must_close: Cell<bool>,
-    /// The program proposes no more, and reads instead.
+    /// The program begins no further proposal.
+    must_rest: Cell<bool>,
+    /// Its proposals that have no outcome yet.
+    proposing: Cell<u32>,
     must_read: Cell<bool>,
     read: RefCell<Option<Data>>,
 }
@@ -142,10 +145,15 @@ async fn live(world: World, time: Duration) -> Result<Report, String> {
             fleet.start(version);
             return None;
         }
-        fleet.programs.iter().for_each(|it| it.control.must_read.set(true));
+        fleet.programs.iter().for_each(|it| it.control.must_rest.set(true));
         if let Err(why) = fleet.look() {
             return Some(Err(why));
         }
+        // A state that is read earlier may lack a command that is acknowledged later.
+        if fleet.programs.iter().any(|it| !it.has_ended && it.control.proposing.get() > 0) {
+            return None;
+        }
+        fleet.programs.iter().for_each(|it| it.control.must_read.set(true));
         let states = fleet.programs.iter().filter(runs).map(|it| it.control.read.take());
         let states: Vec<_> = states.collect::<Option<_>>()?;
         // Commands whose callers have given up may still arrive.
@@ -204,9 +212,11 @@ async fn serve<const V: u32>(
         loop {
             if control.must_read.get() {
                 control.read.replace(tally.read(|it| it.0.clone()).await.ok());
-            } else {
+            } else if !control.must_rest.get() {
                 let number = told.borrow_mut().invoke();
+                control.proposing.update(|it| it + 1);
                 let outcome = tally.propose(Add(number, V)).await;
+                control.proposing.update(|it| it - 1);
                 told.borrow_mut().note(number, outcome.map_err(|it| it.effect));
             }
             rest(&mut chance, 300).await;
