@@ -47,7 +47,7 @@ struct Args {
     /// How many seeds, one behind the other.
     #[arg(long, default_value_t = 1)]
     seeds: u64,
-    /// For how many simulated seconds faults strike in a storm.
+    /// For how many simulated seconds faults strike.
     #[arg(long, default_value_t = 60)]
     seconds: u64,
     /// Seeds that run side by side.

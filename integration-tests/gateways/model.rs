@@ -68,9 +68,11 @@ impl Partition {
     }
 
     /// A key is written for a while, and then never again. So old values and tombstones count.
+    /// Every eighth record has the same key, so that most batches lose something.
     pub(crate) fn key(&self, offset: i64) -> Option<i64> {
         let Lifetime::Compacted(keys) = self.lifetime else { return None };
-        Some((offset * offset / 3 + offset) % keys + offset / (16 * keys))
+        let own = (offset * offset / 3 + offset) % keys + offset / (16 * keys);
+        Some(if offset % 8 == 0 { 0 } else { own })
     }
 
     pub(crate) fn is_tombstone(&self, offset: i64) -> bool {

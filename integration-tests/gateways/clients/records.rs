@@ -39,7 +39,7 @@ pub(crate) fn produce_code(answer: &ProduceResponse) -> i16 {
 /// The only producer of a partition.
 pub(crate) struct Producer {
     pub(crate) link: Link,
-    partition: Rc<Partition>,
+    pub(crate) partition: Rc<Partition>,
     id: i64,
     sequence: i32,
 }

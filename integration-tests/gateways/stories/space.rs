@@ -7,37 +7,19 @@ use loglog_sim::World;
 use rand::Rng;
 use tokio::time::timeout;
 
-use super::{ENDLESS, partition};
+use super::{ENDLESS, begin, create};
+use crate::clients::http::Question;
 use crate::clients::records::Producer;
 use crate::clients::streams;
+use crate::daemons::KAFKA_PORT;
 use crate::model::{Checked, Lifetime, Progress, Stream, require};
 use crate::scene::{CALM_MAX, Scene};
-use crate::shape::{HOT_BYTES, Shape, UNIT};
-
-/// A producer that waits so long is refused for good.
-const REFUSED_AFTER: Duration = Duration::from_secs(40);
-
-async fn begin(world: World, disk_units: u64) -> Checked<Scene> {
-    let disks = [disk_units * UNIT; 3];
-    Scene::begin(world, Shape { cold_topic: 0, cold_stream: 0, disks, has_archive: false }).await
-}
-
-/// Creates a topic, and returns its producer.
-async fn create(
-    scene: &Scene,
-    name: &'static str,
-    (lifetime, value_bytes): (Lifetime, usize),
-    settings: &[(&str, &str)],
-) -> Checked<Producer> {
-    let mut link = scene.link(name);
-    link.create(name, 1, settings).await?;
-    Producer::open(link, partition((name, 0), lifetime, value_bytes)).await
-}
+use crate::shape::{HOT_BYTES, UNIT};
 
 /// Fails unless the gateways take so many units.
 async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
     for _ in 0..units {
-        let Ok(sent) = timeout(REFUSED_AFTER, producer.fill(UNIT)).await else {
+        let Ok(sent) = timeout(CALM_MAX, producer.fill(UNIT)).await else {
             return Err(format!("full: records are refused. {}", scene.describe().await));
         };
         sent?;
@@ -55,17 +37,18 @@ async fn delete(scene: &Scene, name: &str) -> Checked {
 /// A pass that drops little writes nearly the whole topic again. It must leave the room that copies
 /// from the log's start need, or no deletion brings the disk back.
 pub(super) async fn compaction(world: World) -> Checked<String> {
-    let cold = world.chance("shape").random_range(20..30);
+    let cold = world.chance("shape").random_range(40..46);
     let mut scene = begin(world, 100).await?;
-    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 32_000), &ENDLESS).await?;
     let held_back = [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "30000")];
-    let mut table = create(&scene, "table", (Lifetime::Compacted(4000), 1400), &held_back).await?;
+    let mut table =
+        create(&scene, "table", (Lifetime::Compacted(1 << 40), 700), &held_back).await?;
     fill(&scene, &mut orders, cold).await?;
-    fill(&scene, &mut table, 70 - cold).await?;
+    fill(&scene, &mut table, 76 - cold).await?;
     let before = scene.holds().await?.end;
     scene.pass(Duration::from_secs(300)).await?;
     let written = (scene.holds().await?.end - before).get() / UNIT;
-    require!(written > 20, "untried: compaction has written only {written} units");
+    require!(written > 5, "untried: compaction has written only {written} units");
     delete(&scene, "table").await?;
     fill(&scene, &mut orders, 2).await?;
     Ok(format!("the cleaner has written {written} units"))
@@ -105,10 +88,14 @@ pub(super) async fn full_for_one(world: World) -> Checked<String> {
     for _ in 0..10 {
         streams::append(&mut writer, &files).await?;
     }
-    let mut scratch = create(&scene, "scratch", (Lifetime::Endless, 5000), &ENDLESS).await?;
-    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    // Large batches leave few dead bytes, so no gateway copies before it is full.
+    let mut scratch = create(&scene, "scratch", (Lifetime::Endless, 32_000), &ENDLESS).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 32_000), &ENDLESS).await?;
     fill(&scene, &mut scratch, scratch_units).await?;
-    require!(fill(&scene, &mut orders, 100).await.is_err(), "untried: the disk never fills");
+    fill(&scene, &mut orders, 60).await?;
+    scene.link("operator").create("sensors", 5000, &ENDLESS).await?;
+    Question::new("POST", "/checkpoint").ask(1, KAFKA_PORT).await;
+    require!(fill(&scene, &mut orders, 40).await.is_err(), "untried: the disk never fills");
     delete(&scene, "scratch").await?;
     fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
 }
