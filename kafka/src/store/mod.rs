@@ -1,5 +1,6 @@
 //! A gateway's file: the state as it was at one entry, and the batches up to that entry.
 
+mod file;
 pub(crate) mod lag;
 pub(crate) mod replica;
 pub(crate) mod reports;
@@ -7,7 +8,6 @@ pub(crate) mod slices;
 pub(crate) mod traffic;
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::ops::Range;
 use std::path::Path;
 
@@ -34,21 +34,14 @@ const ABORTS: Schema<Key, Abort> = Schema::new("aborts");
 /// The fields of [`Extent`].
 const EXTENTS: Schema<PartitionId, (u64, i64)> = Schema::new("extents");
 
-/// The database's own cache. The system's page cache lies below it.
-const CACHE_BYTES: usize = 8 << 20;
 /// Rows that one step of sweeping or compaction handles, by their memory. Saves wait meanwhile.
 const STEP_BYTES: usize = 2 << 20;
-/// A large write syncs the file after so many rows. One sync of all would keep the disk from the
-/// log for a third of a second.
-const FLUSH_ROWS: usize = 5000;
 
 type Key = (PartitionId, i64);
 pub(crate) type StoreResult<T> = Result<T, StoreError>;
 
 pub(crate) struct Store {
     database: Database,
-    /// The database's file, for syncs within a transaction.
-    file: File,
 }
 
 /// The store as it was at one moment.
@@ -80,18 +73,18 @@ pub(crate) struct RowChanges {
 }
 
 impl Store {
-    /// Makes an empty store. `file` must not exist.
-    pub(crate) fn create(file: &Path) -> StoreResult<Self> {
-        let database = Database::builder().set_cache_size(CACHE_BYTES).create(file)?;
+    /// Makes an empty store. `path` must not exist.
+    pub(crate) fn create(path: &Path) -> StoreResult<Self> {
+        let database = file::open(path, true)?;
         let transaction = database.begin_write()?;
         VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_FIRST)?;
         transaction.commit()?;
-        let store = Self { database, file: File::open(file)? };
+        let store = Self { database };
         store.write(&Changes::default(), Durability::None).map(|()| store)
     }
 
-    pub(crate) fn open(file: &Path) -> StoreResult<Self> {
-        let database = Database::builder().set_cache_size(CACHE_BYTES).open(file)?;
+    pub(crate) fn open(path: &Path) -> StoreResult<Self> {
+        let database = file::open(path, false)?;
         let transaction = database.begin_read()?;
         match VERSION_ROW.read(&transaction)?.get(&())?.ok_or(Damage::Index)? {
             VERSION_FIRST..=VERSION_NEWEST => {}
@@ -101,7 +94,7 @@ impl Store {
         for name in [STATE.name, BATCHES.name, ABORTS.name, EXTENTS.name] {
             Schema::<(), ()>::new(name).read(&transaction)?;
         }
-        Ok(Self { database, file: File::open(file)? })
+        Ok(Self { database })
     }
 
     #[cfg(test)]
@@ -121,10 +114,7 @@ impl Store {
         transaction.set_durability(durability)?;
         let (mut state, mut extents) = (STATE.write(&transaction)?, EXTENTS.write(&transaction)?);
         let (mut batches, mut aborts) = (BATCHES.write(&transaction)?, ABORTS.write(&transaction)?);
-        for (number, (key, value)) in (1_usize..).zip(&changes.state) {
-            if number.is_multiple_of(FLUSH_ROWS) {
-                self.file.sync_data()?;
-            }
+        for (key, value) in &changes.state {
             match value {
                 Some(value) => state.insert(key, value)?,
                 None => state.remove(key)?,
