@@ -54,7 +54,7 @@ impl Service for Jobs {
 
 /// The program of one replica, which the test below starts. It proposes until it is killed.
 #[test]
-#[ignore = "it is no test"]
+#[ignore = "the test below starts it as a process"]
 fn replica() {
     let (Ok(address), Ok(name)) = (std::env::var("ADDRESS"), std::env::var("SERVICE")) else {
         return;
