@@ -98,6 +98,8 @@ mod damage;
 mod damage_test;
 mod endpoints;
 mod error;
+#[doc(hidden)]
+pub mod follower;
 mod history;
 mod holds;
 mod hub;

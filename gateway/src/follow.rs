@@ -1,43 +1,21 @@
 //! Finds where a store goes on in the log.
 
-use loglog_client::{Client, Error, Length, Offset, TermTag, checkpoint};
+use loglog_client::follower::LastEntry;
+use loglog_client::{Client, Error, Length, Offset, checkpoint};
 
-/// The newest entry that the store has applied.
-#[derive(Clone, Copy, Debug)]
-pub struct LastEntry {
-    pub offset: Offset,
-    pub end: Offset,
-    pub term: TermTag,
-}
-
-impl LastEntry {
-    /// Fails with [`Error::Trimmed`] if only the archive has this entry, and the nodes have a
-    /// checkpoint of the `service`. A new store from that needs no archive, which may be down.
-    pub async fn check_on_nodes(self, log: &Client, service: &str) -> Result<(), Error> {
-        if !log.has_archive() {
-            return Ok(());
-        }
+/// Fails unless `log` continues a store of the `service` that has applied `last`.
+///
+/// It fails with [`Error::Trimmed`] if only the archive has this entry, and the nodes have a
+/// checkpoint. A new store from that needs no archive, which may be down.
+pub async fn check_continued(log: &Client, service: &str, last: LastEntry) -> Result<(), Error> {
+    if log.has_archive() {
         let nodes = log.without_archive();
         let start = nodes.known_ends().await?.start;
-        match self.offset < start && checkpoint::find(&nodes, service).await?.is_some() {
-            true => Err(Error::Trimmed { offset: self.offset, start }),
-            false => Ok(()),
+        if last.offset < start && checkpoint::find(&nodes, service).await?.is_some() {
+            return Err(Error::Trimmed { offset: last.offset, start });
         }
     }
-
-    /// Fails with [`Error::OtherHistory`] if `log` has something else in this entry's place.
-    pub async fn check(self, log: &Client) -> Result<(), Error> {
-        let Self { offset, end, term } = self;
-        // Terms are random, so no other log has this one at this offset.
-        match log.entries(offset..end).next().await {
-            Some(Ok(entry)) if (entry.end, entry.term) == (end, term) => Ok(()),
-            Some(Err(Error::Trimmed { .. })) => Ok(()),
-            Some(Ok(_) | Err(Error::NotAnEntry { .. })) | None => {
-                Err(Error::OtherHistory { offset: end })
-            }
-            Some(Err(error)) => Err(error),
-        }
-    }
+    last.check(log).await
 }
 
 /// Where a store that has applied the log up to `applied` goes on. That is the log's start if a trim

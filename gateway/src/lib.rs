@@ -8,7 +8,6 @@ pub mod blocks;
 pub mod checkpoint;
 pub mod cleaner;
 mod error;
-mod feed;
 mod folder;
 mod follow;
 mod members;
@@ -25,9 +24,8 @@ mod waiters;
 
 pub use access::{Gate, Secret, bearer_token};
 pub use error::{Damage, StoreError, blocking, contained};
-pub use feed::{Feed, OwnEntries};
 pub use folder::{DraftFile, Folder};
-pub use follow::{LastEntry, resume_at};
+pub use follow::{check_continued, resume_at};
 pub use port::Port;
 pub use progress::{APPLY_TIMEOUT, Behind, Progress};
 pub use threads::{SocketThread, SocketThreads};

@@ -1,21 +1,16 @@
-//! How far a gateway has applied the log, and how a request waits until that is the log's end.
+//! Lets a request wait until its gateway has the log's end, for a limited time.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::{Client, Error, Offset};
-use parking_lot::Mutex;
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::time::{sleep, timeout};
-
-use crate::OwnEntries;
+use loglog_client::follower::{self, Follower, OwnEntries};
+use loglog_client::{Client, Offset};
+use tokio::sync::watch;
+use tokio::time::timeout;
 
 /// How long a request waits for the store, as long as the client tries an append.
 pub const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
-/// Longer than an entry usually takes from the log into the store.
-const APPLY_DELAY: Duration = Duration::from_millis(5);
-/// That wait doubles up to this while the store makes no progress.
-const APPLY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// Why a gateway has not reached the end of the log.
 #[derive(Debug, thiserror::Error)]
@@ -30,15 +25,9 @@ pub enum Behind {
 
 pub struct Progress {
     log: Client,
-    /// What the gateway has appended, and its feed need not read.
+    /// What the gateway has appended, and its follower need not read.
     pub own: Arc<OwnEntries>,
-    /// The store has all commands before this offset.
-    applied: watch::Sender<Offset>,
-    /// Requests that wait for the end of the log.
-    askers: Mutex<Vec<oneshot::Sender<Result<Offset, Behind>>>>,
-    is_asked: Notify,
-    /// The furthest end for which a request has waited.
-    wanted: watch::Sender<Offset>,
+    state: follower::Progress,
     has_ended: watch::Sender<bool>,
 }
 
@@ -57,28 +46,28 @@ impl Progress {
         Arc::new(Self {
             log,
             own: Arc::default(),
-            applied: watch::Sender::new(applied),
-            askers: Mutex::default(),
-            is_asked: Notify::new(),
-            wanted: watch::Sender::new(applied),
+            state: follower::Progress::new(applied),
             has_ended: watch::Sender::new(false),
         })
     }
 
+    /// The entries that the store lacks. Its owner must [advance](Self::advance) to their end.
+    pub fn follower(&self) -> Follower {
+        Follower::new(self.log.clone(), Arc::clone(&self.own), self.applied())
+    }
+
     pub fn applied(&self) -> Offset {
-        *self.applied.borrow()
+        self.state.applied()
     }
 
     pub fn advance(&self, to: Offset) {
-        self.applied.send_modify(|applied| *applied = to.max(*applied));
+        self.state.advance(to);
     }
 
     /// Serves [`Self::catch_up`]. Once the future is dropped, every wait fails.
-    pub fn run(self: Arc<Self>) -> impl Future<Output = ()> {
+    pub fn run(self: Arc<Self>) -> impl Future<Output = Infallible> {
         let running = Running(self);
-        async move {
-            tokio::join!(running.0.ask_for_ends(), running.0.skip_own_entries());
-        }
+        async move { running.0.state.ask_for_ends(&running.0.log).await }
     }
 
     /// The result of `wait`, unless [`Self::run`] ends before.
@@ -91,54 +80,16 @@ impl Progress {
         }
     }
 
-    /// Asks the log for its end, for ever. One question serves all requests that came before it, so
-    /// that no request waits behind the questions of a crowd.
-    async fn ask_for_ends(&self) {
-        loop {
-            self.is_asked.notified().await;
-            let askers = std::mem::take(&mut *self.askers.lock());
-            // What was applied before the question was committed before it.
-            let applied = self.applied();
-            let end = self.log.end().await.and_then(|end| match end < applied {
-                true => Err(Error::OtherHistory { offset: applied }),
-                false => Ok(end),
-            });
-            for asker in askers {
-                // Its client may have gone.
-                drop(asker.send(end.as_ref().copied().map_err(|it| Behind::NoEnd(it.to_string()))));
-            }
-        }
-    }
-
     /// Waits until the store has everything that any gateway has acknowledged before this call.
     pub async fn catch_up(&self) -> Result<(), Behind> {
-        let (asker, end) = oneshot::channel();
-        self.askers.lock().push(asker);
-        self.is_asked.notify_one();
-        self.reach(self.unless_ended(end).await?.map_err(|_| Behind::Lags)??).await
+        let end = self.unless_ended(self.state.end()).await?;
+        self.reach(end.map_err(|it| Behind::NoEnd(it.to_string()))?).await
     }
 
     /// Waits until the store has all commands before `end`, which is committed.
     pub async fn reach(&self, end: Offset) -> Result<(), Behind> {
-        self.wanted.send_if_modified(|wanted| std::mem::replace(wanted, end.max(*wanted)) < end);
-        let mut applied = self.applied.subscribe();
-        let reached = timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= end));
-        self.unless_ended(reached).await?.map(drop).map_err(|_| Behind::Lags)
-    }
-
-    /// Passes entries of the cluster itself at the end of the log, for ever, since `follow` does
-    /// not return these. It looks once for all requests: each look may read a large entry.
-    async fn skip_own_entries(&self) {
-        let (mut wanted, mut delay) = (self.wanted.subscribe(), APPLY_DELAY);
-        while let Ok(end) = wanted.wait_for(|end| *end > self.applied()).await.map(|end| *end) {
-            let from = self.applied();
-            sleep(delay).await;
-            if from == self.applied() && self.log.entries(from..end).next().await.is_none() {
-                self.advance(end);
-            }
-            let is_stuck = from == self.applied();
-            delay = if is_stuck { (delay * 2).min(APPLY_DELAY_MAX) } else { APPLY_DELAY };
-        }
+        let reached = timeout(APPLY_TIMEOUT, self.state.reach(end));
+        self.unless_ended(reached).await?.map_err(|_| Behind::Lags)
     }
 }
 

@@ -297,10 +297,7 @@ impl Runner {
             Gateway::new(log, logger, presence, (store, replica), &self.options, self.threads);
         machine::spawn_in(applying, Arc::clone(&gateway).run(inboxes));
         let progress = Arc::clone(&gateway.progress).run();
-        machine::spawn_in(applying, async {
-            progress.await;
-            std::future::pending().await
-        });
+        machine::spawn_in(applying, async { match progress.await {} });
         tokio::select! {
             Some(ended) = applying.join_next() => {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use loglog_client::follower::OwnEntries;
 use loglog_client::{AppendError, Client, Offset};
-use loglog_gateway::OwnEntries;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};

@@ -8,7 +8,7 @@ use loglog_client::{Client, Error, Offset};
 use loglog_gateway::blocking;
 use loglog_gateway::cleaner::{self, STREAMS};
 use loglog_gateway::runner::{Beginning, Fault, Life, Remedy};
-use loglog_gateway::{Folder, resume_at};
+use loglog_gateway::{Folder, check_continued, resume_at};
 use loglog_platform::machine;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -65,8 +65,7 @@ impl Life for Runner<'_> {
         let Some(last) = store.state()?.last_entry() else { return Ok(None) };
         self.reach_log().await?;
         let log = self.log.as_service();
-        last.check_on_nodes(&log, STREAMS).await?;
-        last.check(&log).await?;
+        check_continued(&log, STREAMS, last).await?;
         if !store.is_switched() && has_missed_switch(&log, last.end).await? {
             return Err(GatewayError::Outdated);
         }
@@ -210,10 +209,7 @@ impl Runner<'_> {
         let progress = Arc::clone(&gateway.progress).run();
         machine::spawn_in(tasks, async move { follower.follow().await.unwrap_err() });
         machine::spawn_in(tasks, upkeep::run(keeper));
-        machine::spawn_in(tasks, async {
-            progress.await;
-            std::future::pending().await
-        });
+        machine::spawn_in(tasks, async { match progress.await {} });
         let cleaning = Arc::clone(&gateway);
         machine::spawn_in(tasks, async move {
             upgrade::run(&cleaning).await;

@@ -10,11 +10,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use loglog_client::follower::LastEntry;
 use loglog_client::{Entry, Offset, TermTag};
 use loglog_gateway::blocks::{Rewrites, Sequences};
 use loglog_gateway::cleaner::STREAMS;
 use loglog_gateway::rows::{Checked, Field, Rows, Schema};
-use loglog_gateway::{DraftFile, Folder, LastEntry, contained};
+use loglog_gateway::{DraftFile, Folder, contained};
 use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
 use redb::{

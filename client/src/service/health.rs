@@ -165,7 +165,7 @@ impl<O> Shared<O> {
         let mut replica = facts.replica.clone().unwrap_or_default();
         replica.version = self.version;
         replica.is_loading = facts.loading.is_some() && self.check().is_ok();
-        report.offset = match (*self.applied.borrow(), facts.loading) {
+        report.offset = match (self.progress.applied(), facts.loading) {
             (applied, Some((at, _))) => applied.max(at),
             (Offset::ZERO, None) => replica.snapshot_offset,
             (applied, None) => applied,
@@ -206,7 +206,7 @@ impl<O> Shared<O> {
     async fn end_loading(&self) {
         let Some((at, _)) = self.health.facts().loading else { return };
         let Ok(end) = self.log.end().await else { return };
-        let (applied, margin) = (*self.applied.borrow(), self.options.snapshot_every.get() / 2);
+        let (applied, margin) = (self.progress.applied(), self.options.snapshot_every.get() / 2);
         if applied >= at.max(end.saturating_back(Length::new(margin))) {
             self.health.facts().loading.take_if(|it| it.0 == at);
         }

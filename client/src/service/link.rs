@@ -23,13 +23,11 @@ use super::saved::SavedState;
 use super::turns::{answer_time, hand_over_time};
 use crate::client::Client;
 use crate::error::Error;
+use crate::follower::{OwnEntries, Progress};
 use crate::patience::timeout;
 
 /// A replica that has stopped tries so long to say so, in the log and to the leader.
 const FAREWELL_WAIT: Duration = Duration::from_secs(1);
-
-/// Waits for the log's end.
-type Asker = oneshot::Sender<Result<Offset, Error>>;
 
 /// A small entry, and what is to be done with the outcome of its append.
 type Post<O> = (Bytes, Box<dyn FnOnce(&Shared<O>, Result<(), ServiceError>) + Send>);
@@ -44,8 +42,8 @@ pub(super) struct Shared<O> {
     pub(super) version: u32,
     pub(super) options: ServiceOptions,
     pub(super) proposals: Proposals<O>,
-    /// The state has all commands before this offset.
-    pub(super) applied: watch::Sender<Offset>,
+    pub(super) own: Arc<OwnEntries>,
+    pub(super) progress: Progress,
     /// Counts the changes of the state.
     pub(super) changes: watch::Sender<u64>,
     pub(super) health: Health,
@@ -63,7 +61,6 @@ pub(super) struct Shared<O> {
 
 /// What the tasks of a replica take their work from.
 struct Inboxes<O> {
-    askers: mpsc::UnboundedReceiver<Asker>,
     posts: mpsc::UnboundedReceiver<Post<O>>,
     saves: mpsc::UnboundedReceiver<Save>,
 }
@@ -130,7 +127,7 @@ impl<O> Shared<O> {
     }
 
     /// The replica's tasks, from its start until the program lets go of it.
-    async fn run(&self, Inboxes { askers, mut posts, saves }: Inboxes<O>) {
+    async fn run(&self, Inboxes { mut posts, saves }: Inboxes<O>) {
         let posting = async {
             while let Some((payload, then)) = posts.recv().await {
                 then(self, self.log.append(payload).await.map(drop).map_err(Into::into));
@@ -144,7 +141,7 @@ impl<O> Shared<O> {
             biased;
             _ = self.stopped() => {}
             () = proposals::send(self) => {}
-            () = ask_for_ends(self, askers) => {}
+            never = self.progress.ask_for_ends(&self.log) => match never {},
             () = keeper::run(self, saves) => {}
             () = posting => {}
             () = reporting() => {}
@@ -162,7 +159,7 @@ impl<O> Shared<O> {
         let note = self.farewell.get().cloned().map_or(Note::Leaves, Note::Stopped);
         let is_missed = match (&note, self.check()) {
             (_, Err(ServiceError::Deleted | ServiceError::Outdated { .. })) => false,
-            (Note::Leaves, _) => *self.applied.borrow() > Offset::ZERO,
+            (Note::Leaves, _) => self.progress.applied() > Offset::ZERO,
             _ => true,
         };
         let noting = async {
@@ -180,7 +177,6 @@ pub struct Link<O>(Arc<Owner<O>>);
 
 struct Owner<O> {
     shared: Arc<Shared<O>>,
-    askers: mpsc::UnboundedSender<Asker>,
 }
 
 impl<O> Drop for Owner<O> {
@@ -198,8 +194,8 @@ impl<O> Clone for Link<O> {
 
 impl<O> fmt::Debug for Link<O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Shared { hold, applied, .. } = &*self.0.shared;
-        f.debug_struct("Link").field("hold", hold).field("applied", &*applied.borrow()).finish()
+        let Shared { hold, progress, .. } = &*self.0.shared;
+        f.debug_struct("Link").field("hold", hold).field("applied", &progress.applied()).finish()
     }
 }
 
@@ -223,7 +219,7 @@ impl<O: Send + 'static> Link<O> {
         } else {
             runtime.within(keeper::create(&log, &hold, version, first)).await?;
         }
-        let (notices, askers) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        let notices = mpsc::unbounded_channel();
         let (posts, saves) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
         let shared = Arc::new(Shared {
             log,
@@ -232,7 +228,8 @@ impl<O: Send + 'static> Link<O> {
             version,
             options,
             proposals: Proposals::new(),
-            applied: watch::Sender::new(Offset::ZERO),
+            own: Arc::default(),
+            progress: Progress::new(Offset::ZERO),
             changes: watch::Sender::new(0),
             health: Health::default(),
             notices: notices.0,
@@ -243,7 +240,7 @@ impl<O: Send + 'static> Link<O> {
             has_left: CancellationToken::new(),
             is_released: CancellationToken::new(),
         });
-        let inboxes = Inboxes { askers: askers.1, posts: posts.1, saves: saves.1 };
+        let inboxes = Inboxes { posts: posts.1, saves: saves.1 };
         // The task may end with its runtime.
         let (own, has_left) = (Arc::clone(&shared), shared.has_left.clone().drop_guard());
         runtime.spawn(async move {
@@ -252,7 +249,7 @@ impl<O: Send + 'static> Link<O> {
         });
         let feed =
             runtime.within(async { Feed::new(Arc::clone(&shared), notices.1, saves.0) }).await;
-        Ok((Self(Arc::new(Owner { shared, askers: askers.0 })), feed))
+        Ok((Self(Arc::new(Owner { shared })), feed))
     }
 
     /// Waits until the replica has caught up, however long its replay takes, and however long an
@@ -386,11 +383,17 @@ impl<O: Send + 'static> Link<O> {
     }
 
     async fn reach_end(&self) -> Result<(), ServiceError> {
-        let (asker, end) = oneshot::channel();
-        drop(self.0.askers.send(asker));
-        let end = or_stop(end).await?;
-        let mut applied = self.0.shared.applied.subscribe();
-        applied.wait_for(|at| *at >= end).await.map(drop).map_err(|_| ServiceError::Closed)
+        let shared = &self.0.shared;
+        match shared.progress.end().await {
+            Err(error @ Error::OtherHistory { .. }) => {
+                shared.stop(error.into());
+                shared.check()
+            }
+            end => {
+                shared.progress.reach(end?).await;
+                Ok(())
+            }
+        }
     }
 
     async fn in_time<T>(
@@ -410,18 +413,5 @@ async fn or_stop<T>(answer: oneshot::Receiver<T>) -> T {
     match answer.await {
         Ok(answer) => answer,
         Err(_) => pending().await,
-    }
-}
-
-/// One question to the leader serves all reads that came before it.
-async fn ask_for_ends<O>(shared: &Shared<O>, mut asked: mpsc::UnboundedReceiver<Asker>) {
-    let mut askers = Vec::new();
-    while asked.recv_many(&mut askers, usize::MAX).await > 0 {
-        // What was applied before the question was committed before it.
-        let applied = *shared.applied.borrow();
-        match shared.log.end().await {
-            Ok(end) if end < applied => shared.stop(Error::OtherHistory { offset: applied }.into()),
-            end => askers.drain(..).for_each(|asker| drop(asker.send(end.clone()))),
-        }
     }
 }

@@ -163,7 +163,7 @@ impl<O> Proposals<O> {
 
 /// Appends the proposals, for ever. The client repeats an append, and the log takes it once.
 pub(super) async fn send<O>(shared: &Shared<O>) {
-    let Shared { log, hold, replica, version, options, proposals, .. } = shared;
+    let Shared { log, hold, replica, version, options, proposals, own, .. } = shared;
     let mut in_flight = FuturesOrdered::new();
     loop {
         while in_flight.len() < ENTRIES_IN_FLIGHT_MAX
@@ -171,17 +171,17 @@ pub(super) async fn send<O>(shared: &Shared<O>) {
         {
             let id = BatchId { replica: *replica, number };
             let payload = encode_commands(hold, options.trims, *version, id, pack);
-            in_flight
-                .push_back(async move { (number, log.append(payload.clone()).await, payload) });
+            let append = own.keep(log.append(payload.clone()), payload, true);
+            in_flight.push_back(async move { (number, append.await) });
         }
         let has_room = in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
-        let (batch, outcome, payload) = tokio::select! {
+        let (batch, outcome) = tokio::select! {
             biased;
             Some(ended) = in_flight.next() => ended,
             () = proposals.changed(), if has_room => continue,
         };
         match outcome {
-            Ok(appended) => shared.tell(Notice::Committed { batch, appended, payload }),
+            Ok(appended) => shared.tell(Notice::Committed { batch, end: appended.end }),
             Err(error) => {
                 let effect =
                     if error.may_have_happened() { Effect::Unknown } else { Effect::Never };

@@ -207,11 +207,6 @@ impl<L: Log, S: StateMachine> Replica<L, S> {
         self.place.at
     }
 
-    /// As [`Replica::at`], but it also passes the internal entries that [`Replica::next`] has read.
-    pub(crate) fn read_to(&self) -> Offset {
-        self.following.as_ref().map_or(self.place.at, |it| it.entries.at())
-    }
-
     /// The log that the replica reads and appends to.
     #[must_use]
     pub const fn log(&self) -> &L {

@@ -7,7 +7,7 @@ use loglog_client::{Client, Ends, Offset};
 use loglog_gateway::blocking;
 use loglog_gateway::cleaner::KAFKA;
 use loglog_gateway::runner::Beginning;
-use loglog_gateway::{DraftFile, resume_at};
+use loglog_gateway::{DraftFile, check_continued, resume_at};
 use redb::Durability;
 use slog::{Logger, info, warn};
 
@@ -52,8 +52,7 @@ impl Folder {
             return Err(GatewayError::OtherLog);
         }
         if let Some(last) = replica.last_entry() {
-            last.check_on_nodes(log, KAFKA).await?;
-            last.check(log).await?;
+            check_continued(log, KAFKA, last).await?;
         }
         resume_at(log, replica.end()).await?;
         Ok((store, replica))

@@ -191,7 +191,7 @@ impl Gateway {
         Ok(outcome.get().await.unwrap_or_else(|| Err(timed_out())))
     }
 
-    /// Takes the log's answers, and gives the entries to the feed.
+    /// Takes the log's answers, and gives the entries to the follower.
     pub(super) async fn settle(
         &self,
         mut in_flight: mpsc::UnboundedReceiver<InFlight>,

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use loglog_gateway::{Feed, LastEntry};
+use loglog_client::follower::LastEntry;
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -26,21 +26,19 @@ pub(super) struct Applier {
 
 impl Gateway {
     pub(super) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
-        let own = Arc::clone(&self.progress.own);
-        let mut feed = Feed::new(self.log.clone(), own, self.progress.applied());
+        let mut follower = self.progress.follower();
         loop {
-            let entries = feed.next().await?;
+            let entries = follower.next().await?;
             #[cfg(test)]
             let _applying = self.applier.applying.lock().await;
             for entry in entries {
-                let (offset, end, term, time) = (entry.offset, entry.end, entry.term, entry.time);
                 self.cleaner.note(&entry);
-                if let Some(time) = time.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
+                if let Some(time) = entry.time.and_then(|it| it.duration_since(UNIX_EPOCH).ok()) {
                     self.presence
-                        .note_time(TimeMark { offset: offset.get(), unix_ms: millis(time) });
+                        .note_time(TimeMark { offset: entry.offset.get(), unix_ms: millis(time) });
                 }
                 self.recent.note(&entry);
-                let request = self.apply(LastEntry { offset, end, term }, Content::of(&entry))?;
+                let request = self.apply(LastEntry::of(&entry), Content::of(&entry))?;
                 let mark =
                     self.applier.marks.lock().extract_if(.., |it| Some(it.0) == request).next();
                 if let Some((_, waiter)) = mark
@@ -49,6 +47,7 @@ impl Gateway {
                     drop(waiter.send(snapshot));
                 }
             }
+            self.progress.advance(follower.end());
             self.save_if_overdue().await;
         }
     }

@@ -5,10 +5,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use loglog_client::follower::LastEntry;
 use loglog_client::{Entry, Offset, TermTag};
+use loglog_gateway::Damage;
 use loglog_gateway::blocks::{Rewrites, Sequences};
 use loglog_gateway::cleaner::KAFKA;
-use loglog_gateway::{Damage, LastEntry};
 use loglog_proto::entry::PREFIX;
 use serde::{Deserialize, Serialize};
 

@@ -87,7 +87,8 @@ impl Rig {
             Gateway::new(log.as_service(), logger, presence, (store, replica), &options, 1);
         let (mut tasks, running) = (JoinSet::new(), Arc::clone(&gateway).run(inboxes));
         tasks.spawn(async { panic!("{}", running.await) });
-        tasks.spawn(Arc::clone(&gateway.progress).run());
+        let progress = Arc::clone(&gateway.progress).run();
+        tasks.spawn(async { match progress.await {} });
         gateway.progress.catch_up().await.unwrap();
         Ok(Self { gateway, _tasks: tasks, _folder: folder })
     }

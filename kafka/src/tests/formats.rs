@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::store::replica::{Content, Replica};
 use loglog_client::MemoryLog;
-use loglog_gateway::LastEntry;
+use loglog_client::follower::LastEntry;
 use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Field as _, Schema};
 use loglog_gateway::runner::Remedy;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashSet};
 use std::mem::discriminant;
 
 use bytes::Bytes;
+use loglog_client::follower::LastEntry;
 use loglog_client::{Appended, Length, MemoryLog, TermTag};
-use loglog_gateway::LastEntry;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{Rng as _, SeedableRng as _};

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
 use loglog_client::{Entry, Error, Offset};
-use loglog_gateway::Feed;
 use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
 use loglog_ingress::Owner;
 use loglog_proto::entry::PREFIX;
@@ -25,16 +24,17 @@ impl Gateway {
     /// Applies the log to the store, for ever.
     pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
         let mut end = *self.saved.borrow();
-        let mut feed = Feed::new(self.log.clone(), Arc::clone(&self.progress.own), end);
+        let mut follower = self.progress.follower();
         let (mut sync_at, mut has_garbage) = (Instant::now(), true);
         loop {
             let until = if has_garbage { Instant::now() } else { sync_at };
-            let entries = timeout_at(until, feed.next()).await;
+            let entries = timeout_at(until, follower.next()).await;
             let entries = entries.unwrap_or(Ok(Vec::new()))?;
             end = entries.last().map_or(end, |last| last.end);
             if has_garbage || !entries.is_empty() {
                 has_garbage = self.apply_all(entries).await?;
             }
+            self.progress.advance(follower.end());
             if Instant::now() >= sync_at {
                 if end > *self.saved.borrow() {
                     self.with_store(Store::sync).await?;

@@ -1,13 +1,7 @@
 //! Takes the log's entries and the notices of the replica's tasks.
 
-use std::pin::pin;
-use std::task::{Context, Poll};
+use loglog_proto::Offset;
 
-use loglog_proto::response::Appended;
-use loglog_proto::service::{FIRST_SEQUENCE, marked};
-use loglog_proto::{Offset, WriterId};
-
-use super::start::log_error;
 use super::{Feed, Halt, Notice};
 use crate::checkpoint::{Named, PIECE, Piece};
 use crate::error::Error;
@@ -16,74 +10,71 @@ use crate::service::error::ServiceError;
 use crate::service::format::{Batch, CommandId, Header, Note, Record};
 use crate::service::steps::Command;
 
-/// A step takes no further entry beyond so many entries or commands. Readers wait for no more.
+/// A step takes no further entry beyond so many commands. Readers wait for no more.
 const STEP_MAX: usize = 512;
 
 impl<O> Feed<O> {
-    /// Takes what has arrived. It is ready if anything has changed.
-    pub(super) fn poll_round(
-        &mut self,
-        context: &mut Context<'_>,
-        commands: &mut Vec<Command<O>>,
-    ) -> Poll<Result<(), ServiceError>> {
-        let (before, mut is_ready) = (self.at, false);
-        if let Some(entry) = self.start.take_held_back() {
-            return Poll::Ready(self.take_entry(&entry, commands));
+    /// Waits until there is something to take, or to do on time.
+    pub(super) async fn wait(&mut self) -> Result<(), ServiceError> {
+        let due = self.act_if_due();
+        let Some(follower) = &mut self.follower else { return Ok(()) };
+        if !self.entries.is_empty() || self.at < follower.end() {
+            return Ok(());
         }
-        while let Poll::Ready(Some(notice)) = self.notices.poll_recv(context) {
-            is_ready = true;
-            self.take_notice(notice, commands)?;
+        if let Some(due) = due.filter(|due| *due != self.timer.deadline()) {
+            self.timer.as_mut().reset(due);
         }
-        for _ in 0..STEP_MAX {
-            let has_room = commands.len() < STEP_MAX && !self.must_halt();
-            let Some(reader) = self.reader.as_mut().filter(|_| has_room) else { break };
-            // `next` may be cancelled, and continues where it was.
-            let Poll::Ready(read) = pin!(reader.next()).poll(context) else {
-                self.at = self.at.max(reader.read_to());
-                break;
-            };
-            is_ready = true;
-            match read.map_err(|error| log_error(error, self.at)) {
-                // The replay ends within the log's own entries before this one.
-                Ok(entry) if self.is_replaying && entry.offset >= self.ledger.end() => {
-                    self.at = entry.offset;
-                    self.start.hold_back(entry);
-                }
-                Ok(entry) => self.take_entry(&entry, commands)?,
-                Err(Error::Trimmed { .. }) => self.reader = None,
-                Err(error) => return Poll::Ready(Err(error.into())),
-            }
-        }
-        self.poll_timer(context);
-        if is_ready || self.at > before { Poll::Ready(Ok(())) } else { Poll::Pending }
-    }
-
-    fn take_notice(
-        &mut self,
-        notice: Notice,
-        commands: &mut Vec<Command<O>>,
-    ) -> Result<(), ServiceError> {
-        match notice {
-            // Nothing lies before this entry, so its callers need not wait until it is read back.
-            Notice::Committed { appended: Appended { offset, end, term }, payload, .. }
-                if offset == self.at && !self.is_replaying =>
-            {
-                let (writer, sequence) = (marked(WriterId::NONE), FIRST_SEQUENCE);
-                let entry = Entry { offset, end, term, writer, sequence, time: None, payload };
-                self.take_record(&entry, commands)?;
-                self.unread.push_back((offset, term));
-            }
-            Notice::Committed { batch, appended, .. } => {
-                self.committed.push_back((appended.end, batch));
-            }
-            Notice::Wish(wish, wisher) => self.take_wish(wish, wisher),
-            Notice::NotAnnounced(why) => self.snapshots.refuse(&why),
-            Notice::Saved => self.snapshots.note_saved(),
+        tokio::select! {
+            biased;
+            read = follower.next() => match read {
+                Ok(entries) => self.entries.extend(entries),
+                Err(Error::Trimmed { .. }) => self.follower = None,
+                Err(Error::BeyondEnd { .. }) => Err(Error::OtherHistory { offset: self.at })?,
+                Err(error) => Err(error)?,
+            },
+            Some(notice) = self.notices.recv() => self.take_notice(notice),
+            () = &mut self.timer, if due.is_some() => {}
         }
         Ok(())
     }
 
-    pub(super) fn take_entry(
+    /// Takes what has arrived.
+    pub(super) fn take_round(
+        &mut self,
+        commands: &mut Vec<Command<O>>,
+    ) -> Result<(), ServiceError> {
+        while let Ok(notice) = self.notices.try_recv() {
+            self.take_notice(notice);
+        }
+        while commands.len() < STEP_MAX
+            && !self.must_halt()
+            && let Some(follower) = &self.follower
+        {
+            let Some(entry) = self.entries.pop_front() else {
+                self.at = follower.end();
+                break;
+            };
+            if self.is_replaying && entry.offset >= self.ledger.end() {
+                // The replay ends within the log's internal entries before this one.
+                self.at = entry.offset;
+                self.entries.push_front(entry);
+            } else {
+                self.take_entry(&entry, commands)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_notice(&mut self, notice: Notice) {
+        match notice {
+            Notice::Committed { batch, end } => self.committed.push_back((end, batch)),
+            Notice::Wish(wish, wisher) => self.take_wish(wish, wisher),
+            Notice::NotAnnounced(why) => self.snapshots.refuse(&why),
+            Notice::Saved => self.snapshots.note_saved(),
+        }
+    }
+
+    fn take_entry(
         &mut self,
         entry: &Entry,
         commands: &mut Vec<Command<O>>,
@@ -92,18 +83,6 @@ impl<O> Feed<O> {
         if Named::of(entry).is_none_or(|it| it.kind != PIECE) {
             self.turns.note_entry(entry.end - entry.offset);
         }
-        match self.unread.pop_front() {
-            Some(applied) if applied == (entry.offset, entry.term) => Ok(()),
-            Some(_) => Err(Error::OtherHistory { offset: self.at }.into()),
-            None => self.take_record(entry, commands),
-        }
-    }
-
-    fn take_record(
-        &mut self,
-        entry: &Entry,
-        commands: &mut Vec<Command<O>>,
-    ) -> Result<(), ServiceError> {
         let Some(record) = Record::of(entry, &self.shared.hold)? else {
             self.at = entry.end;
             return Ok(());
@@ -111,7 +90,7 @@ impl<O> Feed<O> {
         if !self.is_replaying && self.ledger.note(entry.offset..entry.end, &record) {
             // The state stays before the order, so that no read behind it ends on that state.
             self.start.note_order();
-            self.reader = None;
+            self.follower = None;
             return Ok(());
         }
         self.at = entry.end;

@@ -12,18 +12,14 @@ mod start;
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Context;
 
-use bytes::Bytes;
-use loglog_proto::response::Appended;
-use loglog_proto::{Offset, TermTag};
+use loglog_proto::Offset;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-use self::start::{Reader, Start};
+use self::start::Start;
 use super::checker::Checker;
 use super::digest::Digest;
 use super::error::ServiceError;
@@ -37,13 +33,14 @@ use super::snapshots::{Saver, Snapshots};
 use super::steps::Step;
 use super::turns::Turns;
 use crate::checkpoint::{Checkpoint, Owners};
+use crate::follower::Follower;
+use crate::read::Entry;
 
 /// What callers and tasks tell the feed.
 pub(super) enum Notice {
     Committed {
         batch: u64,
-        appended: Appended,
-        payload: Bytes,
+        end: Offset,
     },
     Wish(Wish, Wisher),
     /// The note that announces a snapshot may not be in the log.
@@ -73,7 +70,9 @@ pub struct Feed<O> {
     saves: mpsc::UnboundedSender<Save>,
     start: Start,
     /// `None` before the first snapshot is loaded, after a trim has passed it, and at an order.
-    reader: Option<Reader>,
+    follower: Option<Follower>,
+    /// What the follower has returned, and the feed has yet to take.
+    entries: VecDeque<Entry>,
     ledger: Ledger,
     /// The steps so far have all commands before this offset.
     at: Offset,
@@ -84,8 +83,6 @@ pub struct Feed<O> {
     /// When the owner was asked for the digest that it works on.
     asked: Option<Instant>,
     has_changed: bool,
-    /// Own entries that were applied at their acknowledgement, and that the reader has yet to pass.
-    unread: VecDeque<(Offset, TermTag)>,
     /// The ends and numbers of own batches that are committed, and lie beyond `at`.
     committed: VecDeque<(Offset, u64)>,
     /// The service had a hold before this offset. So it is another one if it is created later.
@@ -98,7 +95,7 @@ pub struct Feed<O> {
     snapshots: Snapshots,
     /// Who closes the replica, and waits until its last digests are in the log.
     closer: Option<Wisher>,
-    timer: Option<Pin<Box<Sleep>>>,
+    timer: Pin<Box<Sleep>>,
 }
 
 impl<O> fmt::Debug for Feed<O> {
@@ -126,7 +123,8 @@ impl<O> Feed<O> {
             notices,
             saves,
             start: Start::default(),
-            reader: None,
+            follower: None,
+            entries: VecDeque::new(),
             ledger: Ledger::new(Checkpoint { at: Offset::ZERO, first: Offset::ZERO }, 0, 0),
             at: Offset::ZERO,
             is_replaying: false,
@@ -134,14 +132,13 @@ impl<O> Feed<O> {
             halt: None,
             asked: None,
             has_changed: false,
-            unread: VecDeque::new(),
             committed: VecDeque::new(),
             existed_at: None,
             unknown_field: None,
             owners: Owners::since(Offset::ZERO),
             snapshots: Snapshots::default(),
             closer: None,
-            timer: None,
+            timer: Box::pin(sleep_until(Instant::now())),
         }
     }
 
@@ -227,7 +224,7 @@ impl<O> Feed<O> {
                 return Ok(step);
             }
             self.publish();
-            if self.reader.is_none() {
+            if self.follower.is_none() {
                 match self.start_reading().await? {
                     Some(step) => return Ok(step),
                     None => continue,
@@ -235,9 +232,9 @@ impl<O> Feed<O> {
             }
             self.announce_snapshot();
             let mut commands = Vec::new();
-            let polled = poll_fn(|context| self.poll_round(context, &mut commands)).await;
+            let taken = self.wait().await.and_then(|()| self.take_round(&mut commands));
             // The callers of `commands` must find the reason when these are dropped.
-            polled.inspect_err(|why| self.stop(why.clone()))?;
+            taken.inspect_err(|why| self.stop(why.clone()))?;
             if !commands.is_empty() {
                 self.has_changed = true;
                 return Ok(Step::Apply(commands));
@@ -303,9 +300,7 @@ impl<O> Feed<O> {
         if self.reveal_at.is_some() || (self.is_replaying && !self.start.has_served()) {
             return;
         }
-        shared
-            .applied
-            .send_if_modified(|applied| *applied < at && std::mem::replace(applied, at) < at);
+        shared.progress.advance(at);
         if std::mem::take(&mut self.has_changed) {
             shared.changes.send_modify(|changes| *changes += 1);
         }
@@ -378,22 +373,17 @@ impl<O> Feed<O> {
         }
     }
 
-    /// Claims a snapshot and asks for a comparison, each when it is due.
-    fn poll_timer(&mut self, context: &mut Context<'_>) {
+    /// Claims a snapshot and asks for a comparison, each if it is due. Returns when one next is.
+    fn act_if_due(&mut self) -> Option<Instant> {
         loop {
             let is_urgent = self.ledger.wants_snapshot()
                 || (self.turns.is_handing_over() && !self.ledger.is_settled());
             let claim_at = self.turns.claim_at(is_urgent).filter(|_| self.snapshots.is_idle());
-            let Some(due) = claim_at.into_iter().chain(self.checker.due()).min() else { return };
-            if self.is_replaying || self.reader.is_none() || self.obstacle().is_some() {
-                return;
-            }
-            let timer = self.timer.get_or_insert_with(|| Box::pin(sleep_until(due)));
-            if timer.deadline() != due {
-                timer.as_mut().reset(due);
-            }
-            if due > Instant::now() && timer.as_mut().poll(context).is_pending() {
-                return;
+            let due = claim_at.into_iter().chain(self.checker.due()).min()?;
+            if self.is_replaying || self.follower.is_none() || self.obstacle().is_some() {
+                return None;
+            } else if due > Instant::now() {
+                return Some(due);
             }
             if claim_at == Some(due) {
                 // If it fails, this replica or another one claims again.

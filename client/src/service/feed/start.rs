@@ -1,6 +1,6 @@
 //! Finds where a replica goes on: at its start, after a trim has passed it, and at an order.
 
-use std::io::{self, Read, Write};
+use std::sync::Arc;
 
 use loglog_proto::Offset;
 use tokio::time::sleep;
@@ -8,8 +8,8 @@ use tokio::time::sleep;
 use super::Feed;
 use crate::backoff;
 use crate::checkpoint::Owners;
-use crate::client::Client;
 use crate::error::Error;
+use crate::follower::Follower;
 use crate::read::Entry;
 use crate::service::checker::Checker;
 use crate::service::error::ServiceError;
@@ -20,28 +20,6 @@ use crate::service::link::Shared;
 use crate::service::saved::SavedState;
 use crate::service::standby::Standby;
 use crate::service::steps::Step;
-use crate::state_machine::{ApplyError, Replica, ReplicaError, ReplicaOptions, StateMachine};
-
-/// Reads the log, and checks its history.
-pub(super) type Reader = Replica<Client, Elsewhere>;
-
-/// The state of the [`Reader`]. The real one lies with the feed's owner.
-#[derive(Debug)]
-pub(super) struct Elsewhere;
-
-impl StateMachine for Elsewhere {
-    fn apply(&mut self, _: &Entry) -> Result<(), ApplyError> {
-        Ok(())
-    }
-
-    fn snapshot(&self, _: &mut dyn Write) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Start {
@@ -56,8 +34,6 @@ pub(super) struct Start {
     has_served: bool,
     standby: Standby,
     migrated: Option<Result<SavedState, String>>,
-    /// The first entry behind the replay, until the replay is judged.
-    held_back: Option<Entry>,
 }
 
 impl Start {
@@ -80,14 +56,6 @@ impl Start {
     /// Returns whether that is new.
     pub(super) const fn note_serving(&mut self) -> bool {
         !std::mem::replace(&mut self.has_served, true)
-    }
-
-    pub(super) fn hold_back(&mut self, entry: Entry) {
-        self.held_back = Some(entry);
-    }
-
-    pub(super) const fn take_held_back(&mut self) -> Option<Entry> {
-        self.held_back.take()
     }
 }
 
@@ -113,7 +81,7 @@ impl<O> Feed<O> {
     }
 
     async fn try_start(&mut self) -> Result<Option<Step<O>>, ServiceError> {
-        let shared = std::sync::Arc::clone(&self.shared);
+        let shared = Arc::clone(&self.shared);
         let Shared { log, hold, version, .. } = &*shared;
         if let Some(migrated) = self.start.migrated.take() {
             self.take_over(migrated).await?;
@@ -147,7 +115,7 @@ impl<O> Feed<O> {
 
     /// Begins at the ledger's base, unless the state is at least as new.
     async fn read_from_base(&mut self) -> Result<Option<Step<O>>, ServiceError> {
-        let Shared { log, hold, health, replica, applied, .. } = &*self.shared;
+        let Shared { log, hold, health, replica, own, progress, .. } = &*self.shared;
         let (base, order_end) = (self.ledger.base(), self.ledger.order_end());
         if self.ledger.has_lost_base() {
             let why = "a trim has removed it during a rebuild: order another one".to_owned();
@@ -159,16 +127,15 @@ impl<O> Feed<O> {
             loaded = Some(keeper::load(log, hold, base.checkpoint).await?);
         }
         let at = if loaded.is_some() { base.at } else { self.at };
-        let reader = Replica::restore(log.clone(), Elsewhere, ReplicaOptions::default().at(at));
-        self.reader = Some(reader.await.map_err(|error| log_error(error, at))?);
+        self.follower = Some(Follower::new(log.clone(), Arc::clone(own), at));
         (self.start.has_ledger, self.start.is_at_order) = (false, false);
         (self.at, self.owners, self.is_replaying) = (at, Owners::since(at), true);
-        self.unread.clear();
+        self.entries.clear();
         self.snapshots.forget_note();
         let Some((header, state)) = loaded else { return Ok(None) };
         self.start.began_at.get_or_insert(at);
         self.start.obeyed = self.start.obeyed.max(order_end);
-        self.reveal_at = Some(at.max(order_end).max(*applied.borrow()));
+        self.reveal_at = Some(at.max(order_end).max(progress.applied()));
         self.turns.restart(base.bytes);
         (self.checker, self.unknown_field) = (Checker::new(*replica, at), None);
         (self.existed_at, self.has_changed) = ((!header.is_first).then_some(at), true);
@@ -197,14 +164,5 @@ impl<O> Feed<O> {
             text: format!("version {version} has taken over from version {from}"),
         };
         Ok(log.append(order.encode(hold)).await.map(drop)?)
-    }
-}
-
-/// A replica without a file, whose `apply` never fails, has only the log's errors.
-pub(super) fn log_error(error: ReplicaError, offset: Offset) -> Error {
-    match error {
-        ReplicaError::Log(error) => error,
-        ReplicaError::Trimmed { at, start } => Error::Trimmed { offset: at, start },
-        _ => Error::OtherHistory { offset },
     }
 }
