@@ -23,7 +23,7 @@ use slog::{Discard, Logger, o};
 use tokio::time::sleep;
 
 use crate::members::{Holder, Members};
-use crate::setting::{ACCESS_FILE, ALLOW_HOSTS, OPEN};
+use crate::shell::setting::{ACCESS_FILE, ALLOW_HOSTS, OPEN};
 
 pub struct Gate {
     tls: Option<CredentialsDir>,

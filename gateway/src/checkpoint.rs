@@ -4,12 +4,13 @@
 //! bytes are cut into pieces anywhere.
 
 use bytes::{Bytes, BytesMut};
-use loglog_client::checkpoint::{Checkpoint, Writer};
-use loglog_client::{Client, Offset};
+use loglog_client::checkpoint::{Checkpoint, ReadError, Reader, Writer};
+use loglog_client::{Client, Error, Offset};
 use loglog_platform::machine;
 use tokio::sync::mpsc::{self, error::TrySendError};
 
 use crate::cleaner::Setback;
+use crate::error::{StoreError, blocking};
 use crate::rows::Field;
 
 const PIECE_BYTES: usize = 1 << 20;
@@ -70,23 +71,82 @@ pub async fn write<F: Future<Output = Result<Bytes, Setback>>>(
     Ok(writer.finish().await?)
 }
 
-/// Takes the whole rows from the start of `bytes`. `None` if `visit` refuses one.
-pub fn take_rows(
-    bytes: &mut Vec<u8>,
-    mut visit: impl FnMut(u8, &[u8], &[u8]) -> Option<()>,
-) -> Option<()> {
+pub struct Row {
+    pub kind: u8,
+    pub key: Vec<u8>,
+    pub value: Vec<u8>,
+}
+
+/// Takes the whole rows from the start of `bytes`.
+pub fn take_rows(bytes: &mut Vec<u8>) -> Vec<Row> {
     fn part<'a>(from: &mut &'a [u8]) -> Option<&'a [u8]> {
         let length = usize::try_from(<u64 as Field>::take(from)?).ok()?;
         from.split_off(..length)
     }
-    let mut rest = &bytes[..];
-    while let Some((kind, mut after)) = rest.split_first()
+    let (mut rest, mut rows) = (&bytes[..], Vec::new());
+    while let Some((&kind, mut after)) = rest.split_first()
         && let Some(key) = part(&mut after)
         && let Some(value) = part(&mut after)
     {
         rest = after;
-        visit(*kind, key, value)?;
+        rows.push(Row { kind, key: key.to_vec(), value: value.to_vec() });
     }
     bytes.drain(..bytes.len() - rest.len());
-    Some(())
+    rows
+}
+
+/// A new store that a checkpoint fills.
+pub trait Loadable: Send + 'static {
+    /// Returns whether all rows are well formed.
+    fn insert(&self, rows: Vec<Row>) -> Result<bool, StoreError>;
+
+    /// Fails with [`StoreError::Damaged`] unless the rows together are a state.
+    fn finish(&self) -> Result<(), StoreError>;
+}
+
+/// Writes the pieces of a checkpoint into a store. Its methods return `None` for malformed bytes.
+pub struct Loader<S> {
+    store: S,
+    rest: Vec<u8>,
+}
+
+impl<S: Loadable> Loader<S> {
+    pub const fn new(store: S) -> Self {
+        Self { store, rest: Vec::new() }
+    }
+
+    pub async fn add(mut self, piece: &[u8]) -> Result<Option<Self>, StoreError> {
+        self.rest.extend_from_slice(piece);
+        let rows = take_rows(&mut self.rest);
+        blocking(move || Ok(self.store.insert(rows)?.then_some(self))).await
+    }
+
+    pub async fn finish(self) -> Result<Option<S>, StoreError> {
+        let Self { store, rest } = self;
+        match blocking(move || store.finish().map(|()| store)).await {
+            Err(StoreError::Damaged(_)) => Ok(None),
+            loaded => Ok(Some(loaded?).filter(|_| rest.is_empty())),
+        }
+    }
+}
+
+/// Fills an empty store. `None` if the checkpoint is not sound.
+pub async fn load<S: Loadable, E: From<StoreError> + From<Error>>(
+    log: &Client,
+    service: &str,
+    checkpoint: Checkpoint,
+    store: S,
+) -> Result<Option<S>, E> {
+    let (mut reader, mut loader) = (Reader::new(log, service, checkpoint), Loader::new(store));
+    loop {
+        match reader.next().await {
+            Ok(Some(piece)) => match loader.add(&piece).await? {
+                Some(next) => loader = next,
+                None => return Ok(None),
+            },
+            Ok(None) => return Ok(loader.finish().await?),
+            Err(ReadError::NotWhole(_)) => return Ok(None),
+            Err(ReadError::Log(error)) => return Err(error.into()),
+        }
+    }
 }

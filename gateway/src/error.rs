@@ -3,7 +3,7 @@
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::setting::ARCHIVE;
+use crate::shell::setting::ARCHIVE;
 
 /// Why the store cannot be read or written.
 #[derive(Debug, thiserror::Error)]

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 pub(crate) use kafka_protocol::ResponseError as Code;
 use loglog_client::{AppendError, Offset};
 use loglog_gateway::StoreError;
-use loglog_gateway::runner::{Fault, Remedy};
-use loglog_gateway::setting::{
+use loglog_gateway::shell::runner::{Fault, Remedy};
+use loglog_gateway::shell::setting::{
     ADVERTISE, ARCHIVE, DATA, ID, KAFKA_LISTEN, NO_TOPICS_TRIMMED, OPEN, TLS,
 };
 

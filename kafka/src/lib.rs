@@ -27,12 +27,15 @@
 //! | `console` | operators' questions |
 //! | `port` | connections |
 //! | `server` | the life of a gateway |
+//! | `fuzzing` | what fuzz targets call |
 
 #![warn(missing_docs)]
 
 mod console;
 mod duties;
 mod error;
+#[doc(hidden)]
+pub mod fuzzing;
 mod gateway;
 mod limits;
 mod options;

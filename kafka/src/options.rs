@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
-use loglog_gateway::setting::TOPIC_DEFAULTS;
+use loglog_gateway::shell::setting::TOPIC_DEFAULTS;
 use loglog_gateway::topics::TopicLink;
 use loglog_ingress::hosts::HostPattern;
 

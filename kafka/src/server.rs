@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, OptionFuture, select_all};
 use loglog_client::{Client, PartReport};
-use loglog_gateway::runner::{self, Life, Remedy};
+use loglog_gateway::shell::runner::{self, Life, Remedy};
 use loglog_gateway::{Port, SocketThreads, cleaner};
 use loglog_ingress::Incoming;
 use loglog_ingress::console::Console;

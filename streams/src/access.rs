@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode};
-use loglog_gateway::setting::ALLOW_ORIGINS;
+use loglog_gateway::shell::setting::ALLOW_ORIGINS;
 use loglog_gateway::{Gate, Secret, bearer_token};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;

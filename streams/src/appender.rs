@@ -103,12 +103,13 @@ impl Appender {
     pub(crate) async fn append(
         &self,
         entry: impl Into<Bytes>,
-        is_marked: bool,
+        is_service_entry: bool,
     ) -> Result<Offset, AppendError> {
         self.contact.lock().in_flight += 1;
         let _in_flight = InFlight(self);
-        let (log, entry) = (if is_marked { &self.as_service } else { &self.log }, entry.into());
-        let appended = self.own.keep(log.append(entry.clone()), entry, is_marked).await?;
+        let (log, entry) =
+            (if is_service_entry { &self.as_service } else { &self.log }, entry.into());
+        let appended = self.own.keep(log.append(entry.clone()), entry, is_service_entry).await?;
         self.contact.lock().answered_at = Some(Instant::now());
         Ok(appended.offset)
     }

@@ -1,18 +1,16 @@
 //! Turns a store into a checkpoint, and that into a new store. A row's kind is its table's index
-//! in [`TABLES`].
+//! in [`TABLES`](crate::tables::TABLES).
 
 use std::sync::Arc;
 
-use loglog_client::Client;
-use loglog_client::checkpoint::{Checkpoint, ReadError, Reader};
-use loglog_gateway::blocking;
-use loglog_gateway::checkpoint::{self, take_rows};
+use loglog_client::checkpoint::Checkpoint;
+use loglog_gateway::checkpoint::{self, Loadable, Row};
 use loglog_gateway::cleaner::{STREAMS, Setback};
 
-use crate::error::{GatewayError, StoreError};
+use crate::error::StoreError;
 use crate::gateway::Gateway;
 use crate::store::{Draft, Store};
-use crate::tables::{Layout, TABLES, has_data};
+use crate::tables::{Layout, has_data};
 
 pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback> {
     let position = gateway.position.lock().await;
@@ -40,32 +38,12 @@ pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback>
     .await
 }
 
-/// Fills an empty store. `None` if the checkpoint is not sound.
-pub(crate) async fn load(
-    log: &Client,
-    checkpoint: Checkpoint,
-    mut draft: Draft,
-) -> Result<Option<Draft>, GatewayError> {
-    let (mut reader, mut rest) = (Reader::new(log, STREAMS, checkpoint), Vec::new());
-    loop {
-        match reader.next().await {
-            Ok(Some(piece)) => rest.extend_from_slice(&piece),
-            Ok(None) => break,
-            Err(ReadError::NotWhole(_)) => return Ok(None),
-            Err(ReadError::Log(error)) => return Err(error.into()),
-        }
-        let mut rows = Vec::new();
-        let taken = take_rows(&mut rest, |kind, key, value| {
-            rows.push((TABLES.get(usize::from(kind))?.name, key.to_vec(), value.to_vec()));
-            Some(())
-        });
-        if taken.is_none() {
-            return Ok(None);
-        }
-        draft = blocking(move || draft.store().insert(&rows).map(|()| draft)).await?;
+impl Loadable for Draft {
+    fn insert(&self, rows: Vec<Row>) -> Result<bool, StoreError> {
+        self.store().insert(&rows)
     }
-    match blocking(move || draft.store().load_switched().map(|()| draft)).await {
-        Err(StoreError::Damaged(_)) => Ok(None),
-        loaded => Ok(Some(loaded?).filter(|it| rest.is_empty() && it.store().is_switched())),
+
+    fn finish(&self) -> Result<(), StoreError> {
+        self.store().load_switched()
     }
 }

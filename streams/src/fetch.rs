@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use loglog_client::Error;
 use loglog_gateway::Behind;
-use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Row, load_bodies};
+use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Recent, Row, load_bodies};
 use loglog_ingress::{Owner, Quota};
 
 use crate::chunks::{self, stream_id};
@@ -23,8 +23,7 @@ const READS_MAX: usize = 32;
 pub(crate) struct Fetcher {
     pub(crate) reads: Quota,
     blocks: Cache<Arc<[Row]>>,
-    /// The newest large bodies, for which live readers wait.
-    bodies: Cache<Bytes>,
+    pub(crate) recent: Recent,
 }
 
 /// Why bytes cannot be had. They are never skipped for it (rule 6).
@@ -57,26 +56,19 @@ pub(crate) struct ForkBase {
 }
 
 /// Some of the wanted bytes, and the positions that their stream contributes.
-struct Part {
-    source: Source,
-    range: Range<u64>,
+pub(crate) struct Part {
+    pub(crate) source: Source,
+    pub(crate) range: Range<u64>,
 }
 
-enum Source {
+pub(crate) enum Source {
     Row(Row),
     Block(Block),
 }
 
 impl Default for Fetcher {
     fn default() -> Self {
-        Self { reads: Quota::new(READS_MAX), blocks: Cache::default(), bodies: Cache::default() }
-    }
-}
-
-impl Fetcher {
-    /// Apply has met this data at this offset of the log.
-    pub(crate) fn note_body(&self, offset: u64, data: &[u8]) {
-        self.bodies.insert(offset, Bytes::copy_from_slice(data), data.len());
+        Self { reads: Quota::new(READS_MAX), blocks: Cache::default(), recent: Recent::default() }
     }
 }
 
@@ -87,7 +79,7 @@ impl Fetched {
 }
 
 /// Where the first chunks of `range` lie, up to the one that reaches position `enough`.
-fn locate(
+pub(crate) fn locate(
     store: &Store,
     view: &View,
     (id, range): (u64, Range<u64>),
@@ -131,7 +123,8 @@ impl Gateway {
         let locating = move |store: &Store| store.read(|it| locate(store, it, (id, range), enough));
         let parts = if is_quick { locating(&self.store) } else { self.with_store(locating).await };
 
-        let Fetcher { reads, blocks, bodies } = &self.fetcher;
+        let Fetcher { reads, blocks, recent } = &self.fetcher;
+        recent.note_reader(self.progress.applied());
         let (mut rows, mut fetched) = (Vec::new(), Fetched::default());
         let mut needs = |offset| fetched.oldest = fetched.oldest.into_iter().chain([offset]).min();
         for Part { source, range } in parts?.ok_or(FetchError::Missing)? {
@@ -148,9 +141,9 @@ impl Gateway {
             }
         }
         for (row, _) in &mut rows {
-            if let Body::InLog { offset, .. } = row.body {
+            if let Body::InLog { .. } = row.body {
                 needs(row.at);
-                bodies.get(offset).into_iter().for_each(|it| row.body = Body::Inline(it));
+                recent.load(row);
             }
         }
         let loading = rows.iter_mut().map(|(row, _)| row).collect();

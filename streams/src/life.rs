@@ -3,12 +3,13 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use loglog_client::checkpoint as found;
+use loglog_client::checkpoint::{self as found, Checkpoint};
 use loglog_client::{Client, Error, Offset};
-use loglog_gateway::blocking;
 use loglog_gateway::cleaner::{self, STREAMS};
-use loglog_gateway::runner::{Beginning, Fault, Life, Remedy};
-use loglog_gateway::{Folder, check_continued, resume_at};
+use loglog_gateway::shell::folder::Folder;
+use loglog_gateway::shell::runner::{Fault, Life, Remedy};
+use loglog_gateway::shell::start::{Beginning, check_continued, resume_at};
+use loglog_gateway::{blocking, checkpoint};
 use loglog_platform::machine;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -18,7 +19,7 @@ use crate::gateway::Gateway;
 use crate::notices::teller;
 use crate::options::Options;
 use crate::store::{Draft, Store};
-use crate::{checkpoint, subjects, upgrade, upkeep, uploads};
+use crate::{subjects, upkeep, uploads, v1};
 
 const KEPT: &str = "streams-before-switch.redb";
 
@@ -66,7 +67,7 @@ impl Life for Runner<'_> {
         self.reach_log().await?;
         let log = self.log.as_service();
         check_continued(&log, STREAMS, last).await?;
-        if !store.is_switched() && has_missed_switch(&log, last.end).await? {
+        if !store.is_switched() && v1::switch::is_missed(&log, last.end).await? {
             return Err(GatewayError::Outdated);
         }
         Ok(Some((store, resume_at(&log, last.end).await?)))
@@ -74,19 +75,16 @@ impl Life for Runner<'_> {
 
     async fn build(&self, is_faulty: bool) -> Result<Start, GatewayError> {
         self.reach_log().await?;
-        let (log, mut loaded) = (&self.log, None);
-        if let Some(found) = found::find(log, STREAMS).await? {
-            loaded =
-                checkpoint::load(log, found, self.draft().await?).await?.map(|it| (it, found.at));
-        }
-        let (draft, at) = match loaded {
+        let (draft, at) = match self.load(found::find(&self.log, STREAMS).await?).await? {
             Some(loaded) => loaded,
             None => self.without_cursor(is_faulty).await?,
         };
         let (old, folder) = (self.opened.lock().take(), Arc::clone(&self.folder));
         let tell = teller(&self.logger);
         let replacing = move || {
-            if let Some(path) = old.and_then(|old| only_in(&old, draft.store(), at).ok()?) {
+            if let Some(path) =
+                old.and_then(|old| v1::switch::only_in(&old, draft.store(), at).ok()?)
+            {
                 let kept = folder.keep_store(KEPT)?;
                 tell(&format!(
                     "the old store has {path}, and the log's checkpoint does not. That store stays \
@@ -118,40 +116,6 @@ impl Life for Runner<'_> {
     }
 }
 
-/// A stream of which `old` may be the only copy, since the switch has passed it over. `new` has the
-/// state at offset `at`. The stream may also just have been deleted.
-fn only_in(old: &Store, new: &Store, at: Offset) -> Result<Option<String>, StoreError> {
-    let takes_unmarked = new.switched(|it| Some(it.head.takes_unmarked));
-    let Some(takes_unmarked) = takes_unmarked.filter(|_| !old.is_switched()) else {
-        return Ok(None);
-    };
-    old.read(|view| {
-        for row in view.streams.starting_at(&0)? {
-            let (id, stream) = row?;
-            if (id < at.get() || !takes_unmarked) && new.read(|it| it.stream(id))?.is_none() {
-                return Ok(Some(stream.path));
-            }
-        }
-        Ok(None)
-    })
-}
-
-/// Whether a released gateway has taken the store that ends at `end` past the switch, or a
-/// checkpoint spares it the way there.
-async fn has_missed_switch(log: &Client, end: Offset) -> Result<bool, Error> {
-    let Some(held) = log.holds().await?.get(STREAMS).cloned() else { return Ok(false) };
-    if found::at(log, STREAMS, held.cursor).await?.is_some() {
-        return Ok(true);
-    }
-    let mut entries = log.entries(held.hold.min(end)..end);
-    while let Some(entry) = entries.next().await.transpose()? {
-        if upgrade::switch_of(&entry).is_some() {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
 impl Runner<'_> {
     async fn reach_log(&self) -> Result<(), Error> {
         // Unlike a request, this fails at once if no node answers.
@@ -168,6 +132,15 @@ impl Runner<'_> {
         blocking(move || Draft::empty(&folder)).await
     }
 
+    async fn load(
+        &self,
+        found: Option<Checkpoint>,
+    ) -> Result<Option<(Draft, Offset)>, GatewayError> {
+        let Some(found) = found else { return Ok(None) };
+        let loaded = checkpoint::load(&self.log, STREAMS, found, self.draft().await?).await;
+        loaded.map(|draft| Some((draft?, found.at)))
+    }
+
     /// For a log before its first checkpoint, or one whose hold was released.
     async fn without_cursor(&self, had_store: bool) -> Result<(Draft, Offset), GatewayError> {
         let (log, is_confirmed) = (&self.log, self.options.no_streams_trimmed);
@@ -176,10 +149,10 @@ impl Runner<'_> {
         let is_held = holds.get(STREAMS).is_some();
         if !is_held
             && holds.start > Offset::ZERO
-            && let Some(found) = found::newest_in(log, STREAMS, holds.start..holds.end).await?
-            && let Some(draft) = checkpoint::load(log, found, self.draft().await?).await?
+            && let found = found::newest_in(log, STREAMS, holds.start..holds.end).await?
+            && let Some(loaded) = self.load(found).await?
         {
-            return Ok((draft, found.at));
+            return Ok(loaded);
         }
         match beginning {
             Beginning::At(at) => Ok((self.draft().await?, at)),
@@ -212,7 +185,7 @@ impl Runner<'_> {
         machine::spawn_in(tasks, async { match progress.await {} });
         let cleaning = Arc::clone(&gateway);
         machine::spawn_in(tasks, async move {
-            upgrade::run(&cleaning).await;
+            v1::switch::run(&cleaning).await;
             tokio::select! {
                 never = cleaner::run(Arc::clone(&cleaning), teller(&cleaning.logger)) => match never {},
                 never = Box::pin(subjects::run(&cleaning)) => match never {},
@@ -225,7 +198,7 @@ impl Runner<'_> {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))
             }
             expired = gateway.expire() => expired,
-            never = gateway.keep_cursor(cursor) => match never {},
+            never = v1::cursor::keep(&gateway, cursor) => match never {},
         }
     }
 }

@@ -3,13 +3,7 @@
 use std::fmt::{self, Write as _};
 use std::io::{Write as _, stderr};
 
-use loglog_client::Offset;
-use loglog_ingress::AUDIT_TAG;
-use loglog_ingress::audit::escaped;
-use loglog_ingress::console::Caller;
-use slog::{Drain, KV as _, Key, Logger, Never, OwnedKVList, Record, Serializer, info, o, warn};
-
-use crate::command::TEXT_BYTES_MAX;
+use slog::{Drain, KV as _, Key, Logger, Never, OwnedKVList, Record, Serializer, o, warn};
 
 /// Writes each message as a line of standard error, for the separate program.
 pub fn plain_logger() -> Logger {
@@ -44,19 +38,4 @@ impl Drain for StandardError {
 pub(crate) fn teller(logger: &Logger) -> impl Fn(&str) + Clone + Send + Sync + use<> {
     let logger = logger.clone();
     move |text| warn!(logger, "{}", text)
-}
-
-/// Records who has asked to delete a stream. `done` is the offset of the deletion, or why there is
-/// none.
-pub(crate) fn tell_deletion(
-    logger: &Logger,
-    path: &str,
-    caller: &Caller,
-    done: Result<Offset, String>,
-) {
-    info!(logger, #AUDIT_TAG, "a change was asked for";
-        "audit" => true, "who" => caller.who(), "from" => &caller.from,
-        "what" => format!("delete stream {}", escaped(path, TEXT_BYTES_MAX)),
-        "answer" => done.as_ref().err().map_or("done", String::as_str),
-        "offset" => done.as_ref().ok().map(|it| it.get()));
 }

@@ -183,6 +183,7 @@ impl Reader {
         }
         let until = Instant::now() + wait;
         loop {
+            self.gateway.fetcher.recent.note_reader(self.gateway.progress.applied());
             let changed = self.gateway.readers.of(self.stream.id).notified();
             self.stream = alive(self.gateway.store.read(|view| view.stream(self.stream.id))?)?;
             let has_news = self.at + self.held < self.stream.tail || self.stream.config.is_closed;

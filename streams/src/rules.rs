@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::command::{
-    Append, Command, Create, Expected, Format, Lifetime, Progress, Subject, media_type,
+    Action, Append, Command, Create, Expected, Format, Lifetime, Progress, Subject, media_type,
 };
 use crate::version;
 
@@ -236,6 +236,43 @@ impl Stream {
         match append.order.as_ref().zip(self.last_order.as_ref()) {
             Some((order, last)) if order <= last => Err(Rejection::OutOfOrder(last.clone())),
             _ => Ok(true),
+        }
+    }
+}
+
+/// What a store has of the things that a command names.
+#[derive(Default)]
+pub(crate) struct Found {
+    /// `None` also for a deleted stream whose path the command may take.
+    pub(crate) stream: Option<Stream>,
+    /// Of the fork that the command creates.
+    pub(crate) source: Option<Stream>,
+    /// Of the command's producer.
+    pub(crate) progress: Option<Progress>,
+}
+
+impl Found {
+    /// Why `command` with data would be refused at this time. It says nothing where an append that
+    /// is still in flight, or an expiry, could change the answer.
+    pub(crate) fn foresee(self, command: &Command, now_ms: u64) -> Option<Rejection> {
+        match (&command.action, self.stream) {
+            (_, Some(stream)) if stream.is_expired(now_ms) => None,
+            (Action::Create(_), Some(stream)) if stream.is_deleted => Some(Rejection::HasForks),
+            (Action::Create(create), Some(stream)) => {
+                (!stream.matches((create, command))).then_some(Rejection::OtherConfig)
+            }
+            (Action::Create(create), None) => match self.source {
+                None => create.fork.is_some().then_some(Rejection::Missing),
+                Some(source) if source.is_expired(now_ms) => None,
+                Some(source) => source.admits_fork((create, command)).err(),
+            },
+            (_, None) => Some(Rejection::Missing),
+            (_, Some(stream)) if stream.is_deleted => Some(Rejection::Deleted),
+            (Action::Append(append), Some(stream)) => {
+                let refusal = stream.admits((append, command), true, self.progress).err();
+                refusal.filter(|it| !matches!(it, Rejection::Gap { .. } | Rejection::EpochStart))
+            }
+            _ => None,
         }
     }
 }

@@ -15,9 +15,11 @@ use loglog_client::{Entry, Offset, TermTag};
 use loglog_gateway::blocks::{Rewrites, Sequences};
 use loglog_gateway::cleaner::STREAMS;
 use loglog_gateway::rows::{Checked, Field, Rows, Schema};
-use loglog_gateway::{DraftFile, Folder, contained};
+use loglog_gateway::shell::folder::{DraftFile, Folder};
+use loglog_gateway::{checkpoint, contained};
 use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
+use redb::backends::InMemoryBackend;
 use redb::{
     Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _, ReadableTable,
     WriteTransaction,
@@ -26,18 +28,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::apply::{DEADLINES, FORKERS, Located, Machine, PIECES, is_path_reserved};
 use crate::chunks::{Head, Switched, stream_id};
-use crate::command::{Action, Command, RequestKey};
+use crate::command::{Action, Append, Command, RequestKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::pages::{DATA, View};
 use crate::producers::{PRODUCERS, ProducerRows};
-use crate::rules::{Outcome, Rejection};
+use crate::rules::{Found, Outcome};
 use crate::subjects::{self, SwitchStep};
 use crate::tables::{
     Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA,
     VERSION_WITH_SUBJECTS, has_data,
 };
-use crate::{legacy, upgrade};
+use crate::v1;
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
 pub(crate) const FILE: &str = "streams-1.redb";
@@ -174,7 +176,8 @@ impl Store {
                     drop(store);
                     // Otherwise damaged bytes would get a CRC that fits them.
                     let old = open_verified(folder.file())?;
-                    Draft::new(&folder, |to| legacy::migrate(&old.begin_read()?, to))?.into_store()
+                    Draft::new(&folder, |to| v1::migration::migrate(&old.begin_read()?, to))?
+                        .into_store()
                 }
                 Layout::WithData => Ok(store),
                 Layout::Switched | Layout::WithSubjects => store.load_switched().map(|()| store),
@@ -184,6 +187,13 @@ impl Store {
 
     fn at(folder: Arc<Folder>, file: &Path) -> Result<Self, StoreError> {
         Ok(Self::of(folder, Database::builder().set_cache_size(CACHE_BYTES).create(file)?))
+    }
+
+    /// An empty store that has no file.
+    pub(crate) fn in_memory(folder: Arc<Folder>) -> Result<Self, StoreError> {
+        let database = Database::builder().create_with_backend(InMemoryBackend::new())?;
+        let store = Self::of(folder, database);
+        store.initialize(|_| Ok(State::default())).map(|()| store)
     }
 
     fn of(folder: Arc<Folder>, database: Database) -> Self {
@@ -209,23 +219,23 @@ impl Store {
         Ok(transaction.commit()?)
     }
 
-    /// Adds rows of a checkpoint, each with the name of its table.
-    pub(crate) fn insert(
-        &self,
-        rows: &[(&'static str, Vec<u8>, Vec<u8>)],
-    ) -> Result<(), StoreError> {
+    /// Adds rows of a checkpoint, and returns whether each names a table.
+    pub(crate) fn insert(&self, rows: &[checkpoint::Row]) -> Result<bool, StoreError> {
         self.with(|database| {
             let (mut state, mut transaction) = (self.state()?, database.begin_write()?);
             transaction.set_durability(Durability::None)?;
-            for rows in rows.chunk_by(|a, b| a.0 == b.0) {
-                let mut table = Schema::<Vec<u8>, Vec<u8>>::new(rows[0].0).write(&transaction)?;
-                rows.iter().try_for_each(|(_, key, value)| table.insert(key, value))?;
+            for rows in rows.chunk_by(|a, b| a.kind == b.kind) {
+                let Some(table) = TABLES.into_iter().nth(rows[0].kind.into()) else {
+                    return Ok(false);
+                };
+                let mut table = table.write(&transaction)?;
+                rows.iter().try_for_each(|row| table.insert(&row.key, &row.value))?;
                 state.grow(table.growth());
             }
             let head = head(&SEQUENCES.write(&transaction)?)?.unwrap_or_default();
             VERSION_ROW.write(&transaction)?.insert(&(), &version(&head))?;
             STATE.write(&transaction)?.insert(&(), &state)?;
-            Ok(transaction.commit()?)
+            Ok(transaction.commit().map(|()| true)?)
         })
     }
 
@@ -357,52 +367,30 @@ impl Store {
         })
     }
 
-    /// Why `command` with data would be refused at this time. It says nothing where an append that
-    /// is still in flight, or an expiry, could change the answer.
-    pub(crate) fn foresee(
-        &self,
-        command: &Command,
-        now_ms: u64,
-    ) -> Result<Option<Rejection>, StoreError> {
+    /// What [`Found::foresee`] needs to know of `command`.
+    pub(crate) fn find_for(&self, command: &Command) -> Result<Found, StoreError> {
         self.with(|database| {
             let transaction = database.begin_read()?;
             let view = View::open(&transaction)?;
-            let mut found = view.at_path(&command.path)?;
-            if let Some(deleted) = found.as_ref().filter(|it| it.is_deleted)
-                && matches!(command.action, Action::Create(_))
-                && command.author.is_some()
-                && !is_path_reserved(&FORKERS.read(&transaction)?, deleted, command)?
-            {
-                found = None;
-            }
-            Ok(match (&command.action, found) {
-                (_, Some(stream)) if stream.is_expired(now_ms) => None,
-                (Action::Create(_), Some(stream)) if stream.is_deleted => Some(Rejection::HasForks),
-                (Action::Create(create), Some(stream)) => {
-                    (!stream.matches((create, command))).then_some(Rejection::OtherConfig)
-                }
-                (Action::Create(create), None) => {
-                    let Some(fork) = &create.fork else { return Ok(None) };
-                    match view.at_path(&fork.source)? {
-                        None => Some(Rejection::Missing),
-                        Some(source) if source.is_expired(now_ms) => None,
-                        Some(source) => source.admits_fork((create, command)).err(),
+            let mut found = Found { stream: view.at_path(&command.path)?, ..Found::default() };
+            match (&command.action, &found.stream) {
+                (Action::Create(create), stream) => {
+                    if let Some(deleted) = stream.as_ref().filter(|it| it.is_deleted)
+                        && command.author.is_some()
+                        && !is_path_reserved(&FORKERS.read(&transaction)?, deleted, command)?
+                    {
+                        found.stream = None;
                     }
+                    let source = create.fork.as_ref().map(|it| view.at_path(&it.source));
+                    found.source = source.transpose()?.flatten();
                 }
-                (_, None) => Some(Rejection::Missing),
-                (_, Some(stream)) if stream.is_deleted => Some(Rejection::Deleted),
-                (Action::Append(append), Some(stream)) => {
-                    let rows = append.producer.as_ref().map(|it| {
-                        let all = PRODUCERS.read(&transaction)?;
-                        ProducerRows::find(&all, stream.id, it, command.subject())
-                    });
-                    let known = rows.transpose()?.and_then(|it| it.known);
-                    let refusal = stream.admits((append, command), true, known).err();
-                    refusal
-                        .filter(|it| !matches!(it, Rejection::Gap { .. } | Rejection::EpochStart))
+                (Action::Append(Append { producer: Some(producer), .. }), Some(stream)) => {
+                    let (all, subject) = (PRODUCERS.read(&transaction)?, command.subject());
+                    found.progress = ProducerRows::find(&all, stream.id, producer, subject)?.known;
                 }
-                _ => None,
-            })
+                _ => {}
+            }
+            Ok(found)
         })
     }
 
@@ -460,7 +448,7 @@ impl Store {
                 if let Some(switched) = &mut *self.switched.lock() {
                     switched.sequences.rewrite(rewrites);
                 }
-            } else if let (None, Some(takes)) = (takes_unmarked, upgrade::switch_of(entry)) {
+            } else if let (None, Some(takes)) = (takes_unmarked, v1::switch::switch_of(entry)) {
                 let switched = machine.switch(takes)?;
                 *self.switched.lock() = Some(switched);
                 self.has_data.store(machine.has_data()?, Relaxed);
@@ -612,11 +600,14 @@ pub(crate) fn open_verified(file: &Path) -> Result<ReadOnlyDatabase, StoreError>
 mod tests {
     use std::fs;
 
-    use loglog_client::{Sequence, WriterId};
+    use loglog_client::WriterId;
+    use loglog_proto::service::{FIRST_SEQUENCE, marked};
     use proptest::prelude::*;
 
     use super::*;
-    use crate::command::{Append, Create, Fork, Producer, Progress};
+    use crate::chunks;
+    use crate::command::{Create, Fork, Producer, Progress};
+    use crate::fetch::{Source, locate};
     use crate::gateway::command;
     use crate::rules::Stream;
 
@@ -624,30 +615,55 @@ mod tests {
         Store::open(lock_folder(dir)?)
     }
 
-    fn read(view: &View, stream: &Stream, from: u64) -> Result<Vec<u8>, StoreError> {
-        Ok(view.stored(stream, from..stream.tail)?.into_iter().flat_map(|it| it.0).collect())
+    fn read(
+        store: &Store,
+        view: &View,
+        stream: &Stream,
+        mut at: u64,
+    ) -> Result<Vec<u8>, StoreError> {
+        let mut bytes = Vec::new();
+        for part in locate(store, view, (stream.id, at..stream.tail), stream.tail)?.unwrap() {
+            let Source::Row(row) = part.source else { panic!("no cleaner runs") };
+            let slice = chunks::slice(&row, &(at..part.range.end)).unwrap();
+            at += slice.len() as u64;
+            bytes.extend(slice);
+        }
+        Ok(bytes)
+    }
+
+    fn apply(store: &Store, payload: bytes::Bytes, fork_base: ForkBase) -> Applied {
+        let offset = store.state().unwrap().end();
+        let (writer, sequence) = (marked(WriterId::new(1)), FIRST_SEQUENCE);
+        let (end, term) = (Offset::new(offset.get() + 1000), TermTag::new(1));
+        let entry = Entry { offset, end, term, writer, sequence, time: None, payload };
+        store.apply(&[entry], fork_base).unwrap()
+    }
+
+    fn switch(store: &Store) {
+        apply(store, v1::switch::entry(false).into(), ForkBase::default());
+        assert!(store.is_switched());
     }
 
     fn run(store: &Store, path: usize, pieces: usize, action: Action, data: &[u8]) -> Outcome {
-        let offset = store.state().unwrap().end();
+        let mut fork_base = ForkBase::default();
+        if let Action::Create(Create { fork: Some(fork), .. }) = &action
+            && let Some(source) = store.read(|view| view.at_path(&fork.source)).unwrap()
+        {
+            fork_base.position = fork.position.map(|it| it.1).filter(|it| *it <= source.tail);
+        }
         let command =
             Command { request: (0, 0), now_ms: 0, pieces, ..command(&path.to_string(), action) };
-        let entry = Entry {
-            offset,
-            end: Offset::new(offset.get() + 1),
-            term: TermTag::new(1),
-            writer: WriterId::new(1),
-            sequence: Sequence::new(1),
-            time: None,
-            payload: command.encode(data),
-        };
-        store.apply(&[entry], ForkBase::default()).unwrap().outcomes.remove(0).1
+        apply(store, command.encode(data), fork_base).outcomes.remove(0).1
     }
 
-    fn compare_with_model(steps: Vec<(u8, usize, usize, u8)>) {
+    /// The switch comes between the two entries of the step with this number, or before all for 0.
+    fn compare_with_model(steps: Vec<(u8, usize, usize, u8)>, switch_at: u8) {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path()).unwrap();
         let mut model: [Option<Vec<u8>>; 5] = Default::default();
+        if switch_at == 0 {
+            switch(&store);
+        }
         for (step, (kind, path, source, position)) in (0u8..).zip(steps) {
             let found = store.read(|view| view.at_path(&source.to_string())).unwrap();
             let offset = found.map(|it| (it.family, position.into()));
@@ -665,6 +681,9 @@ mod tests {
             };
             let data = [step, 200, 201];
             run(&store, path, 0, Action::Piece, &data[..2]);
+            if step == switch_at {
+                switch(&store);
+            }
             model[path] = match run(&store, path, 1, action, &data[2..]) {
                 Outcome::Created(_) if kind == 0 => Some(data.to_vec()),
                 Outcome::Created(_) => {
@@ -674,22 +693,32 @@ mod tests {
                 Outcome::Done => None,
                 _ => model[path].take(),
             };
-            if step % 16 == 15 {
+            if step % 16 == 15 && !store.has_inherited() {
                 store.adopt(&store.copied_draft(&|| true).unwrap()).unwrap();
             }
             let view = View::open(&store.database().begin_read().unwrap()).unwrap();
             for (path, expected) in model.iter().enumerate() {
                 let stream = view.at_path(&path.to_string()).unwrap().filter(|it| !it.is_deleted);
-                let read = stream.map(|it| read(&view, &it, it.tail / 3).unwrap());
+                let read = stream.map(|it| read(&store, &view, &it, it.tail / 3).unwrap());
                 assert_eq!(read.as_deref(), expected.as_ref().map(|it| &it[it.len() / 3..]));
             }
         }
         (0..5).for_each(|path| drop(run(&store, path, 0, Action::Delete, &[])));
+        if store.is_switched() {
+            // Only the copy drops the data of a piece that has come before the switch.
+            store.adopt(&store.copied_draft(&|| true).unwrap()).unwrap();
+        }
         let count = |view: &View| {
             Ok([view.paths.count(), view.streams.count(), view.chunks.count(), view.data.count()])
         };
         assert_eq!(store.read(count).unwrap().map(Result::unwrap), [0; 4]);
-        assert_eq!(store.state().unwrap().bytes, 0);
+        assert_eq!(store.sequences(|all| all.iter().count()), 0);
+        let empty = tempfile::tempdir().unwrap();
+        let empty = open(empty.path()).unwrap();
+        if store.is_switched() {
+            switch(&empty);
+        }
+        assert_eq!(store.state().unwrap().bytes, empty.state().unwrap().bytes);
     }
 
     fn create(store: &Store, path: usize, data: &[u8]) {
@@ -698,11 +727,23 @@ mod tests {
         run(store, path, 0, Action::Create(create), data);
     }
 
-    /// Flips a bit in each byte of the rows, in turn: in keys, values and CRCs.
     #[test]
     fn a_flipped_bit_in_a_row_changes_no_answer_in_silence() {
+        flip_bits(true);
+    }
+
+    #[test]
+    fn before_the_switch_a_flipped_bit_changes_no_answer_in_silence() {
+        flip_bits(false);
+    }
+
+    /// Flips a bit in each byte of the rows, in turn: in keys, values and CRCs.
+    fn flip_bits(is_switched: bool) {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path()).unwrap();
+        if is_switched {
+            switch(&store);
+        }
         let append = |epoch| {
             let progress = Progress { epoch, sequence: 0 };
             let producer = Some(Producer { id: "producer".to_owned(), progress });
@@ -716,9 +757,10 @@ mod tests {
             let of = |path: usize| {
                 let read = store.read(|view| {
                     let stream = view.at_path(&path.to_string())?;
-                    stream.map(|it| Ok((it.encode(), read(view, &it, 0)?))).transpose()
+                    stream.map(|it| Ok((it.encode(), read(store, view, &it, 0)?))).transpose()
                 });
-                Ok((read?, store.foresee(&command(&path.to_string(), append(0)), 0)?))
+                let late = command(&path.to_string(), append(0));
+                Ok((read?, store.find_for(&late)?.foresee(&late, 0)))
             };
             (99..104).map(of).collect()
         };
@@ -744,12 +786,13 @@ mod tests {
             for byte in 0..rows.len() {
                 let mut damaged = sound.clone();
                 starts.iter().for_each(|start| damaged[start + byte] ^= 1 << (byte % 8));
-                let backend = redb::backends::InMemoryBackend::new();
+                let backend = InMemoryBackend::new();
                 redb::StorageBackend::set_len(&backend, damaged.len() as u64).unwrap();
                 redb::StorageBackend::write(&backend, 0, &damaged).unwrap();
                 let database = Database::builder().create_with_backend(backend).unwrap();
                 let store = Store::of(Arc::clone(&folder), database);
-                match answers(&store) {
+                let loaded = if is_switched { store.load_switched() } else { Ok(()) };
+                match loaded.and_then(|()| answers(&store)) {
                     Ok(found) => assert_eq!(found, expected),
                     Err(_) => flips += store.damage().len(),
                 }
@@ -784,7 +827,7 @@ mod tests {
         let row = transaction.open_table(table).unwrap().get_owned(&b"7"[..]).unwrap().unwrap();
         let crc = loglog_proto::crc32c(b"paths7\0\0\0\0\0\0\0\0");
         assert_eq!(row.value(), [&[0; 8][..], &crc.to_le_bytes()].concat());
-        assert_eq!(state(&transaction).unwrap().encode()[..5], *b"\x93\x93\x00\x01\x01");
+        assert_eq!(state(&transaction).unwrap().encode()[..7], *b"\x93\x93\x00\xcd\x03\xe8\x01");
     }
 
     proptest! {
@@ -792,8 +835,9 @@ mod tests {
         #[test]
         fn forks_read_like_copies_and_nothing_stays_of_deleted_streams(
             steps in proptest::collection::vec((0..8u8, 0..5usize, 0..5usize, 0..12u8), 1..80),
+            switch_at in prop_oneof![Just(0), 1..80u8],
         ) {
-            compare_with_model(steps);
+            compare_with_model(steps, switch_at);
         }
     }
 

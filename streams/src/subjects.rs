@@ -98,10 +98,10 @@ pub(crate) async fn switch_if_due(gateway: &Gateway) -> Result<bool, Setback> {
     let before = std::mem::replace(&mut gateway.outdated.lock().troubles, troubles.clone());
     troubles.iter().filter(|it| !before.contains(it)).for_each(|it| gateway.tell(&it.to_string()));
     // A log without streams does not wait, so that its first write has version 4.
-    let is_new_log = old.is_empty() && !gateway.may_have_older_peers();
+    let is_new_log = old.is_empty() && !gateway.v1.may_have_older_peers();
     let is_alone = is_new_log || gateway.outdated.lock().is_surely_absent();
     // Gateways before 0.2.0 may run until the streams are copied into the log.
-    let may_have_older = store.has_inherited() || gateway.forbids_conditions();
+    let may_have_older = store.has_inherited() || gateway.v1.forbids_conditions();
     if has_switched || !is_wanted || !is_alone || may_have_older {
         return Ok(false);
     }

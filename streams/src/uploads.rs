@@ -129,7 +129,7 @@ async fn free_silent(gateway: &Arc<Gateway>) -> Infallible {
 /// Gateways before 0.3.0 do not say that a slow request is still open.
 fn all_keep_alive(gateway: &Gateway) -> bool {
     gateway.store.is_switched()
-        && !gateway.forbids_conditions()
+        && !gateway.v1.forbids_conditions()
         && gateway.outdated.lock().is_surely_absent()
 }
 

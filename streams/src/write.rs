@@ -139,7 +139,7 @@ async fn needs_senders(
 fn check_takes_conditions(gateway: &Gateway) -> Result<(), Failure> {
     let why = if !gateway.store.is_switched() {
         "If-Match needs level 4 and the streams' hold: run `loglog upgrade`, and see /health/ready"
-    } else if gateway.forbids_conditions() {
+    } else if gateway.v1.forbids_conditions() {
         "If-Match is refused for some minutes after a gateway of an earlier release has written: \
          see /health/ready"
     } else {
@@ -213,7 +213,10 @@ impl<'a> Upload<'a> {
         if matches!(&self.command.action, Action::Append(it) if it.content_type.is_empty()) {
             return Err(Failure::bad("send the stream's Content-Type"));
         }
-        let refusal = || self.gateway.store.foresee(&self.command, now_ms());
+        let refusal = || {
+            let found = self.gateway.store.find_for(&self.command);
+            found.map(|it| it.foresee(&self.command, now_ms()))
+        };
         if refusal()?.is_some() {
             // Another gateway may just have made the stream.
             self.gateway.catch_up().await?;

@@ -32,7 +32,7 @@ pub(super) fn of(
     config: &PartsConfig,
     hosts: &[HostPattern],
 ) -> Result<Vec<Arc<dyn Part>>, String> {
-    loglog_gateway::setting::name_keys();
+    loglog_gateway::shell::setting::name_keys();
     let archive =
         config.archive.serve.then(|| super::archive::url_of(&config.archive)).transpose()?;
     let way = || Way { node: node.clone(), archive: archive.clone() };

@@ -21,7 +21,7 @@ use super::row::{Body, Row, SequenceId};
 const KIND: u8 = 1;
 
 /// What the directory knows of a block without reading it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
     /// The first position of its first row, and the last position of its last row.
     pub base: i64,
@@ -269,7 +269,7 @@ fn take_number<T: From<u8> + From<u16> + TryFrom<i128>>(rest: &mut &[u8]) -> Opt
 }
 
 /// The rows of a block, whose bodies are slices of `bytes`. `None` if these are damaged.
-pub(super) fn decode(summary: &Summary, bytes: &Bytes) -> Option<Vec<Row>> {
+pub fn decode(summary: &Summary, bytes: &Bytes) -> Option<Vec<Row>> {
     let mut rest = Some(&bytes[..]).filter(|it| crc32c(it) == summary.crc)?;
     let count = rmp::decode::read_array_len(&mut rest).ok()?;
     let encoded: Vec<_> = (0..count).map(|_| take_encoded(&mut rest)).collect::<Option<_>>()?;
@@ -312,7 +312,7 @@ pub struct Place {
 }
 
 /// As [`decode`], at a fraction of its cost. `None` also if a body lies outside the block.
-pub(super) fn decode_bodies(summary: &Summary, bytes: &Bytes) -> Option<Bodies> {
+pub fn decode_bodies(summary: &Summary, bytes: &Bytes) -> Option<Bodies> {
     let mut behind = Some(&bytes[..]).filter(|it| crc32c(it) == summary.crc)?;
     let (count, mut rest) = (rmp::decode::read_array_len(&mut behind).ok()? as usize, behind);
     let (mut places, mut last, mut end) = (Vec::with_capacity(count.min(rest.len() / 8)), 0, 0);

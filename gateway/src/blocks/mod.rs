@@ -14,7 +14,7 @@ mod row;
 mod sequences;
 
 pub use cache::Cache;
-pub use format::{Block, Bodies, Draft, Place, Rewrite, Rewrites, Summary};
+pub use format::{Block, Bodies, Draft, Place, Rewrite, Rewrites, Summary, decode, decode_bodies};
 pub use reads::{IsSound, ReadError, load_bodies, read_block, read_bodies};
 pub use recent::Recent;
 pub use row::{Body, INLINE_BYTES_MAX, Row, SequenceId};

@@ -9,7 +9,7 @@ use loglog_platform::machine;
 use super::plan::Piece;
 use super::runs::Run;
 use super::sizes::Sizes;
-use super::{Purpose, Service, Setback};
+use super::{Purpose, Setback, Tenant};
 use crate::blocks::{Draft, Sequence, SequenceId};
 
 /// With so many more entries, one sequence can fill a round.
@@ -26,7 +26,7 @@ enum Bodies {
 }
 
 pub(super) async fn gather(
-    service: &impl Service,
+    service: &impl Tenant,
     loose: &[(SequenceId, bool)],
     sizes: Sizes,
 ) -> Result<(), Setback> {
@@ -40,7 +40,7 @@ pub(super) async fn gather(
 /// Copies the oldest of the pieces that begin in the log's `range` or before, as far as one round
 /// goes. What the archive alone has before that range stays there.
 pub(super) async fn copy(
-    service: &impl Service,
+    service: &impl Tenant,
     pieces: &[Piece],
     Range { start: from, end: offset }: Range<u64>,
     sizes: Sizes,
@@ -51,7 +51,7 @@ pub(super) async fn copy(
 }
 
 pub(super) async fn merge(
-    service: &impl Service,
+    service: &impl Tenant,
     small: &[(SequenceId, i64)],
     sizes: Sizes,
 ) -> Result<(), Setback> {
@@ -62,7 +62,7 @@ pub(super) async fn merge(
 
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
 async fn rewrite<P: Copy>(
-    service: &impl Service,
+    service: &impl Tenant,
     mut wanted: VecDeque<(SequenceId, P)>,
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
     (bodies, purpose): (Bodies, Purpose),
@@ -100,7 +100,7 @@ async fn rewrite<P: Copy>(
 
 /// The runs for one entry, which has at most one rewrite of each sequence.
 fn next_runs<P: Copy>(
-    service: &impl Service,
+    service: &impl Tenant,
     wanted: &mut VecDeque<(SequenceId, P)>,
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
     sizes: Sizes,

@@ -8,9 +8,9 @@
 mod archive;
 mod budget;
 mod jobs;
+mod observed;
 mod plan;
 mod runs;
-mod sightings;
 mod sizes;
 mod survey;
 mod troubles;
@@ -33,8 +33,8 @@ use tokio::time::{Instant, sleep};
 use self::archive::ArchiveWatch;
 use self::budget::Budget;
 pub use self::budget::Purpose;
+use self::observed::Observed;
 pub use self::runs::Run;
-use self::sightings::Sightings;
 pub use self::sizes::Sizes;
 pub use self::worker::run;
 use crate::blocks::{
@@ -51,7 +51,7 @@ const LONG_WAIT: Duration = Duration::from_secs(5);
 const ARCHIVE_READ_GRACE: Duration = Duration::from_secs(1);
 
 /// What a gateway gives to the cleaner.
-pub trait Service: Send + Sync + 'static {
+pub trait Tenant: Send + Sync + 'static {
     /// What its own jobs remember from one round to the next.
     type Jobs: Default + Send;
 
@@ -219,7 +219,7 @@ pub struct Cleaner {
     /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
     is_pressed: Notify,
     waited_long_at: Mutex<Option<Instant>>,
-    sightings: Mutex<Sightings>,
+    observed: Mutex<Observed>,
     /// The last block or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
     report: Mutex<Report>,
@@ -239,9 +239,9 @@ impl Cleaner {
         Self {
             name,
             log,
-            sightings: Mutex::new(Sightings {
+            observed: Mutex::new(Observed {
                 owners: Owners::since(progress.applied()),
-                ..Sightings::default()
+                ..Observed::default()
             }),
             progress,
             is_sound,
@@ -259,7 +259,7 @@ impl Cleaner {
 
     /// To be called for each entry before it is applied.
     pub fn note(&self, entry: &Entry) {
-        self.sightings.lock().note(entry, self.name);
+        self.observed.lock().note(entry, self.name);
     }
 
     pub fn report(&self) -> Report {

@@ -16,7 +16,7 @@ use super::budget::{Budget, Purpose};
 use super::plan::{Facts, Piece, Plan, plan};
 use super::sizes::Sizes;
 use super::survey::Survey;
-use super::{Cleaner, Report, Service, Setback, Wish, jobs};
+use super::{Cleaner, Report, Setback, Tenant, Wish, jobs};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
@@ -30,7 +30,7 @@ const OVERDUE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 const NOT_FREED: &str = "space cannot be freed";
 
-struct Worker<S: Service> {
+struct Worker<S: Tenant> {
     service: Arc<S>,
     jobs: S::Jobs,
     trimmer: Trimmer,
@@ -76,7 +76,7 @@ struct Look {
 }
 
 /// Cleans for ever. The gateway must have caught up, and each new trouble goes to `tell`.
-pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
+pub async fn run<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
     let cleaner = service.cleaner();
     tokio::select! {
         never = cleaner.archive.run(&cleaner.log) => never,
@@ -84,7 +84,7 @@ pub async fn run<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Inf
     }
 }
 
-async fn run_rounds<S: Service>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
+async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
     let mut worker = Worker {
         service: Arc::clone(&service),
         jobs: S::Jobs::default(),
@@ -177,7 +177,7 @@ fn largest(plan: &Plan) -> Option<u64> {
     bytes.into_iter().max_by_key(|(_, bytes)| *bytes).map(|(topic, _)| topic)
 }
 
-impl<S: Service> Worker<S> {
+impl<S: Tenant> Worker<S> {
     /// Returns whether it has done something, so that more may be due.
     async fn round(&mut self) -> Result<bool, Setback> {
         let service = Arc::clone(&self.service);
@@ -217,7 +217,7 @@ impl<S: Service> Worker<S> {
 
         // None may keep the others from their turn: on full disks the nodes take only some.
         let saved = if saves { self.save_hold(&look).await } else { Ok(()) };
-        let seen = cleaner.sightings.lock().owners.clone();
+        let seen = cleaner.observed.lock().owners.clone();
         let trimmed = self.trimmer.step(&cleaner.log, cleaner.name, holds, target, &seen).await;
         let gathered = jobs::gather(&*service, &survey.loose, *sizes).await;
         let has_trimmed = saved.and(gathered).and(trimmed.map_err(Setback::from))?;
@@ -307,7 +307,7 @@ impl<S: Service> Worker<S> {
         }
         self.checkpoint.take_if(|(it, _)| it.at < held.hold);
         if let Some(((known, bytes), (seen, size))) =
-            self.checkpoint.as_mut().zip(cleaner.sightings.lock().checkpoint)
+            self.checkpoint.as_mut().zip(cleaner.observed.lock().checkpoint)
             && *known == seen
         {
             *bytes = size;
@@ -338,7 +338,7 @@ impl<S: Service> Worker<S> {
             return !look.survey.has_inherited;
         };
         // Otherwise the services' checkpoints would cause each other.
-        let of_checkpoints = self.service.cleaner().sightings.lock().checkpoint_bytes_since;
+        let of_checkpoints = self.service.cleaner().observed.lock().checkpoint_bytes_since;
         let distance = look.holds.end.get().saturating_sub(at.get()).saturating_sub(of_checkpoints);
         let is_due = distance >= look.sizes.checkpoint_distance(bytes)
             || look.replay_from < copy_before
@@ -473,7 +473,7 @@ impl<S: Service> Worker<S> {
     /// the one that has.
     fn may_work(&mut self, is_due: bool, look: &Look) -> bool {
         let cleaner = self.service.cleaner();
-        let work_at = cleaner.sightings.lock().work_at;
+        let work_at = cleaner.observed.lock().work_at;
         if work_at <= *cleaner.own_work_end.lock() || !self.wishes.is_empty() {
             self.takeover = None;
             return true;

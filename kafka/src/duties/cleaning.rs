@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::Sequences;
-use loglog_gateway::cleaner::{Cleaner, Purpose, Report, Service, Setback};
+use loglog_gateway::cleaner::{Cleaner, Purpose, Report, Setback, Tenant};
 
 use crate::duties::compaction::Compactor;
 use crate::gateway::Gateway;
 use crate::gateway::checkpoint;
 use crate::state::command::Command;
-use crate::v1::inherit::{self, Heir};
+use crate::v1::inherit::{self, Migration};
 
 /// Steps for inherited rows in one round. A round looks at all partitions, and each needs a step.
 const INHERITED_STEPS: usize = 16;
 
 #[derive(Default)]
 pub(crate) struct Jobs {
-    heir: Heir,
+    migration: Migration,
     compactor: Compactor,
 }
 
@@ -33,7 +33,7 @@ impl Gateway {
     }
 }
 
-impl Service for Gateway {
+impl Tenant for Gateway {
     type Jobs = Jobs;
 
     fn cleaner(&self) -> &Cleaner {
@@ -77,7 +77,7 @@ impl Service for Gateway {
         }
         for _ in 0..INHERITED_STEPS {
             let Some(id) = inherit::next(self) else { break };
-            jobs.heir.step(self, id, report).await?;
+            jobs.migration.step(self, id, report).await?;
         }
         Ok(())
     }

@@ -4,15 +4,14 @@ use std::path::Path;
 
 use loglog_client::checkpoint::{self as found, Checkpoint};
 use loglog_client::{Client, Ends, Offset};
-use loglog_gateway::blocking;
 use loglog_gateway::cleaner::KAFKA;
-use loglog_gateway::runner::Beginning;
-use loglog_gateway::{DraftFile, check_continued, resume_at};
+use loglog_gateway::shell::folder::{self, DraftFile};
+use loglog_gateway::shell::start::{Beginning, check_continued, resume_at};
+use loglog_gateway::{blocking, checkpoint};
 use redb::Durability;
 use slog::{Logger, info, warn};
 
 use crate::error::GatewayError;
-use crate::gateway::checkpoint;
 use crate::store::replica::Replica;
 use crate::store::{Store, StoreResult};
 use crate::v1;
@@ -21,7 +20,7 @@ use crate::v1;
 const FILE: &str = "kafka.redb";
 const DRAFT_PREFIX: &str = "kafka-draft";
 
-pub(crate) struct Folder(loglog_gateway::Folder);
+pub(crate) struct Folder(folder::Folder);
 
 /// A new store, and the offset up to which it has the state.
 struct Draft {
@@ -32,7 +31,7 @@ struct Draft {
 
 impl Folder {
     pub(crate) fn lock(path: &Path) -> StoreResult<Self> {
-        loglog_gateway::Folder::lock(path, FILE, DRAFT_PREFIX).map(Self)
+        folder::Folder::lock(path, FILE, DRAFT_PREFIX).map(Self)
     }
 
     pub(crate) fn has_store(&self) -> bool {
@@ -102,7 +101,8 @@ impl Folder {
     ) -> Result<Option<Draft>, GatewayError> {
         info!(logger, "loading a checkpoint"; "mark" => found.at.get());
         let Draft { store, file, at } = self.draft(found.at)?;
-        Ok(checkpoint::load(log, found, store).await?.map(|store| Draft { store, file, at }))
+        let loaded = checkpoint::load(log, KAFKA, found, store).await;
+        loaded.map(|store| Some(Draft { store: store?, file, at }))
     }
 
     /// For a log before its first checkpoint of version 2, or one whose hold was released.

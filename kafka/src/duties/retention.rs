@@ -52,7 +52,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
         loop {
             let (began, step) = (Instant::now(), gateway.cleaner.report().sizes.step());
             let grown = gateway.progress.applied() + Length::new(step);
-            let is_new = || gateway.replica().state.version() > 1;
+            let is_new = || gateway.replica().has_switched();
             while began.elapsed() < LIMIT_INTERVAL
                 && !(is_new() && gateway.progress.applied() >= grown)
             {
@@ -98,7 +98,7 @@ pub(crate) async fn follow_trims(
     gateway: &Arc<Gateway>,
     known: &mut Known,
 ) -> Verdict<Result<(), GatewayError>> {
-    if gateway.replica().state.version() == 1 || v1::inherit::next(gateway).is_some() {
+    if !gateway.replica().has_switched() || v1::inherit::next(gateway).is_some() {
         return v1::retention::follow_trims(gateway, &mut known.before_switch).await.map(Ok);
     }
     let start = match gateway.log.has_archive() {

@@ -10,9 +10,9 @@ pub(crate) mod rounds;
 mod saving;
 pub(crate) mod timers;
 pub(crate) mod upgrade;
+mod v1;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use loglog_client::{Client, Trouble};
@@ -26,7 +26,6 @@ use tokio::time::timeout;
 
 pub(crate) use self::appending::Space;
 use self::appending::{Appender, InFlight};
-use self::applying::Applier;
 use self::saving::Saver;
 pub(crate) use self::saving::Snapshot;
 use crate::error::{Code, GatewayError, Refusal, Verdict};
@@ -57,14 +56,13 @@ pub(crate) struct Gateway {
     pub(crate) timers: Timers,
     /// By [`crate::store::replica::Watched`].
     pub(crate) watchers: WaitLists,
-    /// What kept topics take in this store. It depends on compaction, so apply cannot limit it.
-    pub(crate) kept_bytes: AtomicU64,
-    /// Why checkpoints of version 1 or the switch need attention, if they do.
-    pub(crate) trouble: Mutex<Option<String>>,
+    pub(crate) v1: v1::Extras,
     replica: Mutex<Replica>,
     appender: Appender,
-    applier: Applier,
     saver: Saver,
+    /// No entry is applied while a test has locked it.
+    #[cfg(test)]
+    applying: tokio::sync::Mutex<()>,
 }
 
 /// What [`Gateway::run`] takes its work from.
@@ -108,12 +106,12 @@ impl Gateway {
             presence,
             timers: Timers::new(options.group_delay),
             watchers: WaitLists::default(),
-            kept_bytes: AtomicU64::new(0),
-            trouble: Mutex::default(),
+            v1: v1::Extras::default(),
             replica: Mutex::new(replica),
             appender,
-            applier: Applier::default(),
             saver,
+            #[cfg(test)]
+            applying: ().into(),
         };
         (Arc::new(gateway), Inboxes { in_flight, failures })
     }
@@ -140,9 +138,7 @@ impl Gateway {
 
     /// Why an operator must look at the checkpoints or the nodes' disks.
     pub(crate) fn troubles(&self) -> Vec<Trouble> {
-        let own = self.trouble.lock().clone();
-        let own = own.map(|why| Trouble::warning("checkpoint_failing", "topics", why, ""));
-        own.into_iter().chain(self.cleaner.troubles()).collect()
+        self.v1.trouble().into_iter().chain(self.cleaner.troubles()).collect()
     }
 
     /// Waits until this gateway has all that any gateway has acknowledged before this call.

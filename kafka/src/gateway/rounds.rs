@@ -31,7 +31,7 @@ type Offsets = Verdict<MostlyOne<Verdict<i64>>>;
 
 /// Batches that go into one entry.
 #[derive(Default)]
-pub(crate) struct Draft {
+pub(crate) struct PendingEntry {
     pub(crate) batches: MostlyOne<Produced>,
     pub(crate) data: MostlyOne<Bytes>,
     /// At least what they add to an entry.
@@ -48,7 +48,7 @@ pub(crate) struct Terms {
 
 struct Shared {
     terms: Terms,
-    draft: Draft,
+    draft: PendingEntry,
     space: Space,
     waiters: Vec<Waiter>,
 }
@@ -79,7 +79,7 @@ impl Joined {
 pub(crate) fn join(
     (gateway, thread): (&Arc<Gateway>, usize),
     terms: Terms,
-    (mut draft, space): (Draft, Space),
+    (mut draft, space): (PendingEntry, Space),
     until: Instant,
 ) -> Joined {
     let (tell, joined) = oneshot::channel();

@@ -61,7 +61,8 @@ impl Saver {
     }
 
     pub(super) fn note_change(&self, replica: &Replica) {
-        if replica.unsaved_bytes() >= UNSAVED_BYTES || replica.state.unsaved_rows() >= UNSAVED_ROWS
+        if replica.v1.unsaved_bytes() >= UNSAVED_BYTES
+            || replica.state.unsaved_rows() >= UNSAVED_ROWS
         {
             self.save_is_due.notify_one();
         }
@@ -71,7 +72,7 @@ impl Saver {
 impl Gateway {
     /// Keeps apply from getting too far ahead of the store.
     pub(super) async fn save_if_overdue(self: &Arc<Self>) {
-        if self.replica().unsaved_bytes() >= UNSAVED_BYTES_MAX {
+        if self.replica().v1.unsaved_bytes() >= UNSAVED_BYTES_MAX {
             // Its failure ends the gateway.
             let _ = self.save(Durability::None).await;
         }
@@ -121,7 +122,7 @@ impl Gateway {
             drop(replica);
             if !changes.state.is_empty() || matches!(durability, Durability::Immediate) {
                 gateway.store.write(&changes, durability)?;
-                gateway.replica().note_saved(&changes);
+                gateway.replica().v1.note_saved(&changes);
             }
             *can_save = true;
             look(&gateway.store, noted).map(Some)
@@ -132,7 +133,7 @@ impl Gateway {
     pub(super) async fn keep_saving(self: &Arc<Self>) -> Infallible {
         // A failure ends the gateway.
         loop {
-            let has_blocks = self.replica().state.version() > 1;
+            let has_blocks = self.replica().has_switched();
             let sync_at =
                 Instant::now() + if has_blocks { SYNC_INTERVAL_WITH_BLOCKS } else { SYNC_INTERVAL };
             while Instant::now() < sync_at
@@ -148,7 +149,7 @@ impl Gateway {
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Verdict<Snapshot> {
         let note = |gateway: &Self, replica: &Replica| {
             let partitions = replica.state.topics.partitions().iter();
-            let kept = partitions.filter(|(_, it)| it.is_kept && replica.state.version() == 1);
+            let kept = partitions.filter(|(_, it)| replica.is_kept(it));
             let at = replica.last_entry().map_or(0, |last| last.offset.get());
             // Apply moves the progress under the lock of the replica.
             (at, gateway.progress.applied(), kept.map(|(id, it)| (*id, it.start)).collect())

@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::poll_immediate;
-use loglog_gateway::{SocketThread, setting};
+use loglog_gateway::SocketThread;
+use loglog_gateway::shell::setting;
 use loglog_ingress::limits::HANDSHAKE_TIMEOUT;
 use loglog_ingress::limits::client::FRAME_SILENCE_MAX;
 use loglog_ingress::limits::gateway::IDLE_MAX;

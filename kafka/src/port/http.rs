@@ -9,7 +9,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use loglog_gateway::setting::ACCESS_FILE;
+use loglog_gateway::shell::setting::ACCESS_FILE;
 use loglog_gateway::{Gate, Secret, bearer_token, metrics};
 use loglog_ingress::Slot;
 use loglog_ingress::console::{Caller, Console, Question, Refused};
@@ -137,7 +137,7 @@ async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<C
         ("POST", path @ ("/checkpoint" | "/clean")) => {
             permit(Some(Right::Manage))?;
             let (gateway, copies) = (ready().await?, path == "/clean");
-            let has_switched = gateway.replica().state.version() > 1;
+            let has_switched = gateway.replica().has_switched();
             let offset = match (has_switched, copies) {
                 (true, _) => gateway
                     .cleaner

@@ -2,14 +2,13 @@
 
 use std::ops::Range;
 
-use redb::Durability;
-
 use crate::error::{Code, Verdict};
 use crate::reads::log_reads::{self, Asker};
 use crate::reads::search::candidate;
 use crate::state::records::{self, Batch, Record};
 use crate::state::rows::Body;
 use crate::state::topics::PartitionId;
+use crate::v1;
 
 /// A walk ends after so many batches or bytes of them, since they may all be markers or aborted.
 const BATCHES_MAX: usize = 1000;
@@ -65,12 +64,8 @@ pub(crate) async fn walk<S: Sink>(
 
 /// The producers whose transactions were open at `offset`, and were aborted.
 async fn aborted_at(asker: Asker<'_>, id: PartitionId, offset: i64) -> Verdict<Vec<i64>> {
-    let (gateway, mut aborts) = (asker.gateway, Vec::new());
-    if gateway.replica().stored_end(id).is_some_and(|end| offset < end) {
-        gateway.save(Durability::None).await?;
-        aborts =
-            gateway.with_store(move |it| it.store.view()?.aborts(id, offset..offset + 1)).await?;
-    }
+    let gateway = asker.gateway;
+    let mut aborts = v1::reads::aborts_at(gateway, id, offset).await?;
     aborts.extend(gateway.replica().state.cleaning.aborts(id, offset..offset + 1));
     Ok(aborts.iter().map(|it| it.producer).collect())
 }

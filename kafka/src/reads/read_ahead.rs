@@ -18,14 +18,14 @@ const RESTS: u8 = 8;
 
 /// What a connection's earlier Fetches tell about its next.
 #[derive(Default)]
-pub(crate) struct Foresight {
+pub(crate) struct Predictor {
     /// The topic and index of the partition that is served first, while partitions take turns.
     pub(crate) turn: Option<(String, i32)>,
     /// How many in a row have not found their first block prepared. The very first could not.
     misses: Option<u8>,
 }
 
-impl Foresight {
+impl Predictor {
     /// Notes a Fetch of blocks, which `is_hit` if its first block was prepared.
     pub(crate) fn should_read_ahead(&mut self, is_hit: bool) -> bool {
         let misses = self.misses.filter(|_| !is_hit).map_or(0, |it| it % (RESTS + 1) + 1);
@@ -65,8 +65,8 @@ mod tests {
 
     #[test]
     fn reads_in_vain_become_rare_until_one_is_of_use() {
-        let mut foresight = Foresight::default();
-        let mut reads = |is_hit| foresight.should_read_ahead(is_hit);
+        let mut predictor = Predictor::default();
+        let mut reads = |is_hit| predictor.should_read_ahead(is_hit);
         assert_eq!((0..25).filter(|_| reads(false)).collect::<Vec<_>>(), [0, 1, 10, 19]);
         assert!(reads(true) && reads(false));
     }

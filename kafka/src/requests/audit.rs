@@ -2,18 +2,13 @@
 
 use std::sync::Arc;
 
-use loglog_ingress::AUDIT_TAG;
-use loglog_ingress::audit::escaped;
+use loglog_gateway::shell::audit::Change;
 use loglog_platform::machine;
-use slog::info;
 
 use crate::error::Verdict;
 use crate::gateway::{Gateway, timed_out};
 use crate::state::Outcome;
 use crate::state::command::{Command, Tenure};
-
-/// A line names at most so many bytes of what was asked.
-const LOGGED_BYTES_MAX: usize = 1000;
 
 /// What a command does, if that gets a record.
 pub(crate) fn describe(command: &Command) -> Option<String> {
@@ -45,16 +40,11 @@ pub(crate) async fn submit(
     what: String,
     (who, from): (&str, &str),
 ) -> Verdict<Outcome> {
-    let (gateway, from) = (Arc::clone(gateway), from.to_owned());
     let who = if who.is_empty() { "anyone" } else { who }.to_owned();
+    let (gateway, change) = (Arc::clone(gateway), Change { who, from: from.to_owned(), what });
     let submitting = machine::spawn(async move {
         let outcome = gateway.submit_within(tenure, command).await;
-        let answer = outcome.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
-        info!(gateway.logger, #AUDIT_TAG, "a change was asked for";
-            "audit" => true, "who" => who, "from" => from,
-            "what" => escaped(what, LOGGED_BYTES_MAX),
-            "answer" => escaped(answer, LOGGED_BYTES_MAX),
-            "offset" => outcome.as_ref().ok().map(|it| it.at));
+        change.record(&gateway.logger, outcome.as_ref().map(|it| it.at));
         outcome
     });
     submitting.await.map_err(|_| timed_out())?

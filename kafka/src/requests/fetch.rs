@@ -1,5 +1,18 @@
 //! Fetch: waits for records, and chooses the batches of the answer.
 //!
+//! | Version | What it changes |
+//! | --- | --- |
+//! | 4 | the first with today's batches, and with an isolation level |
+//! | 5 | the answer has the partition's start |
+//! | 7 | fetch sessions, which a gateway declines, so that each request names all its partitions |
+//! | 13 | topics are named by their ids |
+//!
+//! A batch lies in one of these places, from the oldest to the newest:
+//!
+//! 1. in this gateway's store, if it is from before the switch (`v1::reads`);
+//! 2. in a block of the log, or in the entry of its Produce at which the block's row points;
+//! 3. in a loose row in memory, or in the entry at which that row points.
+//!
 //! An answer is far smaller than clients allow, and their ways of ordering partitions rely on
 //! getting all that they allow. So once an answer is full, a connection's partitions take turns:
 //! each gets its whole share or nothing, and the next answer begins with the first left out.
@@ -16,7 +29,6 @@ use loglog_ingress::Permit;
 use loglog_ingress::limits::kafka::{FETCH_BYTES_MAX, FETCH_WAIT_MAX};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
-use parking_lot::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch_answer::{self, Fetched};
@@ -34,6 +46,7 @@ use crate::state::rows::{Abort, Body, Row};
 use crate::state::topics::PartitionId;
 use crate::store::StoreResult;
 use crate::store::replica::{Bounds, Replica, Watched};
+use crate::v1;
 
 pub(super) const READ_COMMITTED: i8 = 1;
 
@@ -76,15 +89,6 @@ struct Plan {
     has_more: bool,
     /// The number of the partition from which on all wait for the next answer.
     cut_at: Option<usize>,
-}
-
-/// What a partition wants of the rows of version 1.
-struct Stored {
-    id: PartitionId,
-    offsets: Range<i64>,
-    limit: usize,
-    reads_committed: bool,
-    may_use_store: bool,
 }
 
 /// The blocks from which a partition of the plan gets its rows.
@@ -139,7 +143,7 @@ impl Query {
             reads_committed: request.isolation_level == READ_COMMITTED,
             until: Instant::now() + duration(request.max_wait_ms).min(FETCH_WAIT_MAX),
         };
-        if let Some((topic, index)) = &call.session.foresight.lock().turn {
+        if let Some((topic, index)) = &call.session.predictor.lock().turn {
             query.take_turns_from((topic.as_str(), *index));
         }
         query
@@ -228,7 +232,7 @@ async fn collect(
             let turn = takes_turns.then(|| query.first_left_out(&found)).flatten();
             // A client may ask for only a few of its partitions in between, which all fit.
             if turn.is_some() || !has_more {
-                call.session.foresight.lock().turn = turn;
+                call.session.predictor.lock().turn = turn;
             }
             return Ok((found, permit));
         }
@@ -344,11 +348,11 @@ impl Plan {
                 }
                 _ if is_full => Default::default(),
                 (Some(stored_end), _) => {
-                    let offsets = from..end.min(stored_end);
-                    let mut aborts = aborts_in(offsets.clone());
-                    let stored = Stored { id, offsets, limit, reads_committed, may_use_store };
-                    let Some(rows) = plan.take_stored(gateway, replica, stored, &mut aborts)?
-                    else {
+                    let end = end.min(stored_end);
+                    let mut aborts = aborts_in(from..end);
+                    let stored = v1::reads::Stored { id, from, reads_committed, may_use_store };
+                    let take = |rows: v1::reads::Rows<'_>| plan.take(rows, end, limit);
+                    let Some(rows) = stored.read(gateway, replica, &mut aborts, take)? else {
                         return Ok(None);
                     };
                     (rows, aborts)
@@ -404,37 +408,6 @@ impl Plan {
         if let Some(unread) = self.unread.last_mut().filter(|it| it.partition == last) {
             unread.next = unread.blocks.drain(..).next().or(unread.next.take());
         }
-    }
-
-    /// Takes rows of version 1, and adds their aborts. `None` if it needs the store and may not.
-    fn take_stored(
-        &mut self,
-        gateway: &Gateway,
-        replica: MutexGuard<'_, Replica>,
-        Stored { id, offsets, limit, reads_committed, may_use_store }: Stored,
-        aborts: &mut Vec<Abort>,
-    ) -> StoreResult<Option<Vec<Row>>> {
-        let Range { start: from, end } = offsets;
-        let (unsaved, unsaved_aborts) =
-            replica.unsaved(id).map(|it| (&it.rows[..], &it.aborts[..])).unwrap_or_default();
-        aborts.extend(unsaved_aborts.iter().filter(|it| reads_committed && it.marker >= from));
-        let rows = if unsaved.first().is_some_and(|first| first.base <= from) {
-            let rows = &unsaved[unsaved.partition_point(|row| row.last < from)..];
-            self.take(rows.iter().cloned().map(Ok), end, limit)?
-        } else if may_use_store {
-            // Begun under the lock, it has all rows from the start up to the unsaved ones.
-            let view = gateway.store.view()?;
-            drop(replica);
-            let rows = self.take(view.rows(id, from)?, end, limit)?;
-            if let Some(last) = rows.last().filter(|_| reads_committed) {
-                aborts.extend(view.aborts(id, from..last.last + 1)?);
-            }
-            rows
-        } else {
-            return Ok(None);
-        };
-        aborts.retain(|abort| rows.last().is_some_and(|row| abort.first <= row.last));
-        Ok(Some(rows))
     }
 
     /// Takes blocks for the next partition, and returns their end. `None` if no block has `offsets`
@@ -545,7 +518,7 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
         return Vec::new();
     };
     let is_hit = replays::is_cached(&session.gateway, first);
-    if !session.foresight.lock().should_read_ahead(is_hit) {
+    if !session.predictor.lock().should_read_ahead(is_hit) {
         return Vec::new();
     }
     let first = cut_at.unwrap_or(0);

@@ -105,8 +105,8 @@ async fn join_as(
         return Err(Code::MemberIdRequired.into());
     }
     let mut is_new = request.member_id.is_empty() || session.take_offered_id(id);
-    let waits = !session.gateway.timers.group_delay.is_zero()
-        && session.gateway.replica().state.version() > 1;
+    let waits =
+        !session.gateway.timers.group_delay.is_zero() && session.gateway.replica().has_switched();
     loop {
         let join = Command::Join {
             group: name.to_owned(),

@@ -1,6 +1,7 @@
 //! Kafka's requests: which there are, and who answers each.
 
 pub(crate) mod audit;
+pub(crate) mod fuzzing;
 pub(crate) mod sasl;
 pub(crate) mod session;
 

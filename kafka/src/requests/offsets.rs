@@ -31,7 +31,7 @@ const COMMITS_WITH_EPOCH: i16 = 9;
 pub(super) fn positions(
     call: &Call<'_>,
 ) -> impl Fn(i64, i32, Option<&StrBytes>) -> Position + use<> {
-    let keeps_epochs = call.session.gateway.replica().state.version() > 1;
+    let keeps_epochs = call.session.gateway.replica().has_switched();
     move |offset, epoch, metadata| Position {
         offset,
         metadata: metadata.map(StrBytes::to_string).unwrap_or_default(),

@@ -1,6 +1,13 @@
 //! Produce: checks each batch, and appends those that pass.
+//!
+//! | Version | What it changes |
+//! | --- | --- |
+//! | 3 | the first with today's batches, and with a transactional id |
+//! | 5 | the answer has the partition's start |
+//! | 8 | the answer has an error message, and names the records that are refused |
+//! | 12 | a transactional batch adds its partition to the transaction |
+//! | 13 | topics are named by their ids |
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,10 +22,10 @@ use uuid::Uuid;
 use super::topic_ids::resolve;
 use super::{Answer, Begun, Call, check_not_moved, why};
 use crate::error::{Code, Refusal, Verdict, require};
-use crate::gateway::rounds::{self, Draft, Joined, MostlyOne, Terms};
+use crate::gateway::rounds::{self, Joined, MostlyOne, PendingEntry, Terms};
 use crate::gateway::timers::duration;
 use crate::gateway::{Gateway, timed_out};
-use crate::limits::{BATCH_BYTES_MAX, KEPT_BYTES_MAX};
+use crate::limits::BATCH_BYTES_MAX;
 use crate::requests::session::{Close, Session};
 use crate::state::command::{Produced, Summary};
 use crate::state::records::{self, Batch, Inspected};
@@ -159,9 +166,9 @@ fn check_transaction(call: &Call<'_>, batch: &Summary) -> Verdict {
 
 /// Checks that the topic's settings allow the batch.
 fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdict<Admitted> {
-    let state = &gateway.replica().state;
-    let is_kept = state.topics.find(topic, index)?.1.is_kept && state.version() == 1;
-    let settings = &state.topics.get(topic)?.settings;
+    let replica = gateway.replica();
+    let is_kept = replica.is_kept(replica.state.topics.find(topic, index)?.1);
+    let settings = &replica.state.topics.get(topic)?.settings;
     let (length, max) = (batch.summary.length as u64, settings.batch_bytes_max());
     require!(
         length <= max,
@@ -184,13 +191,9 @@ fn admit(gateway: &Gateway, topic: &str, index: i32, batch: &Inspected) -> Verdi
              message.timestamp.before.max.ms and .after.max.ms of '{topic}'"
         );
     }
-    require!(
-        !is_kept || gateway.kept_bytes.load(Relaxed) < KEPT_BYTES_MAX,
-        PolicyViolation,
-        "topics with cleanup.policy=compact or retention.ms=-1 may hold {} MiB together: delete \
-         records or topics, or remove that setting",
-        KEPT_BYTES_MAX >> 20
-    );
+    if is_kept {
+        gateway.v1.check_room_to_keep()?;
+    }
     Ok(Admitted { is_kept, append_time: settings.has_append_time().then_some(now) })
 }
 
@@ -221,10 +224,10 @@ async fn draft(
     acks: i16,
     (room, until): (Verdict, Instant),
     parts: &mut Parts,
-) -> MostlyOne<Draft> {
+) -> MostlyOne<PendingEntry> {
     let (session, gateway) = (call.session, &call.session.gateway);
     let serves = if acks == 0 { room } else { check_served(session, parts).and(room) };
-    let (mut drafts, mut fresh) = (MostlyOne::<Draft>::new(), None);
+    let (mut drafts, mut fresh) = (MostlyOne::<PendingEntry>::new(), None);
     for (topic, _, partitions) in parts {
         for (index, part) in partitions {
             let bytes = std::mem::take(&mut part.bytes);
@@ -252,12 +255,12 @@ async fn draft(
                 None => (bytes, batch.summary),
             };
             if is_kept {
-                gateway.kept_bytes.fetch_add(bytes.len() as u64, Relaxed);
+                gateway.v1.add_kept_bytes(bytes.len() as u64);
             }
             session.service.metrics.produced_bytes.inc_by(bytes.len() as u64);
             let size = bytes.len() + topic.len() + SUMMARY_BYTES;
             if drafts.last().is_none_or(|last| last.bytes + size > ENTRY_BYTES) {
-                drafts.push(Draft::default());
+                drafts.push(PendingEntry::default());
             }
             let draft = drafts.last_mut().expect("there is a draft");
             draft.bytes += size;
@@ -277,7 +280,7 @@ async fn submit(
     call: &Call<'_>,
     acks: i16,
     until: Instant,
-    drafts: MostlyOne<Draft>,
+    drafts: MostlyOne<PendingEntry>,
 ) -> MostlyOne<Sent> {
     let (session, mut sent) = (call.session, MostlyOne::<Sent>::with_capacity(drafts.len()));
     for draft in drafts {

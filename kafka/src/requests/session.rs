@@ -18,7 +18,7 @@ use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
 use crate::gateway::directory::Directory;
 use crate::reads::log_reads::Asker;
-use crate::reads::read_ahead::Foresight;
+use crate::reads::read_ahead::Predictor;
 use crate::requests::audit;
 use crate::requests::sasl::{self, Awaited, Next};
 use crate::service::listeners::Entrance;
@@ -59,7 +59,7 @@ pub(crate) struct Session {
     pub(crate) opened: Instant,
     /// The number of its thread.
     pub(crate) thread: usize,
-    pub(crate) foresight: Mutex<Foresight>,
+    pub(crate) predictor: Mutex<Predictor>,
     current: Current,
     slot: Slot,
     entrance: Entrance,
@@ -128,7 +128,7 @@ impl Session {
             began_at,
             opened: Instant::now(),
             thread,
-            foresight: Mutex::default(),
+            predictor: Mutex::default(),
             current,
             slot,
             entrance,

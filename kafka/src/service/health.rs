@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use loglog_client::{Client, PartReport, Trouble};
-use loglog_gateway::reporting::{self, Health};
+use loglog_gateway::shell::reporting::{self, Health};
 use loglog_proto::marks::millis;
 use tokio::time::timeout;
 

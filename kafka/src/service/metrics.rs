@@ -1,7 +1,6 @@
 //! What a gateway counts, as Prometheus reads it.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use loglog_client::Offset;
 use loglog_gateway::Port;
@@ -92,8 +91,8 @@ fn add_state(all: &mut Registry, gateway: &Gateway) {
     gauge("producers", "Idempotent and transactional producers", state.producers.count() as u64);
     gauge("open_transactions", "Open transactions", state.transactions.all_open().len() as u64);
     let help = "Before the switch to version 2: size of the compacted and endless topics";
-    gauge("kept_bytes", help, gateway.kept_bytes.load(Relaxed));
-    let mark = replica.checkpoints().keys().next_back().copied().unwrap_or_default();
+    gauge("kept_bytes", help, gateway.v1.kept_bytes());
+    let mark = replica.v1.checkpoints().keys().next_back().copied().unwrap_or_default();
     let mark = mark.max(gateway.cleaner.report().checkpoint_at.get());
     gauge("checkpoint_offset", "Log offset of the newest checkpoint", mark);
     let help = "1 if no checkpoint is written or no space is freed. /health/ready says why";

@@ -1,4 +1,4 @@
-//! A gateway's file: the state as it was at one entry, and the batches up to that entry.
+//! A gateway's file: the state as it was at one entry.
 
 mod file;
 pub(crate) mod lag;
@@ -6,17 +6,17 @@ pub(crate) mod replica;
 pub(crate) mod reports;
 pub(crate) mod slices;
 pub(crate) mod traffic;
+pub(crate) mod v1;
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::Path;
 
-use loglog_gateway::rows::{Readable, Rows, Schema, Writable};
+use loglog_gateway::rows::Schema;
 use loglog_gateway::{Damage, StoreError};
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _};
 
+use self::v1::tables::{self, RowChanges};
 use crate::state::VERSION_TAG;
-use crate::state::rows::{Abort, Row};
 use crate::state::table::Change;
 use crate::state::topics::PartitionId;
 
@@ -27,17 +27,7 @@ const VERSION_NEWEST: u64 = crate::state::command::VERSION_NEWEST as u64;
 /// Later versions must keep this table as it is.
 const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 const STATE: Schema<Vec<u8>, Vec<u8>> = Schema::new("state");
-/// By their last offset, so that the first row from an offset on contains it.
-const BATCHES: Schema<Key, Row> = Schema::new("batches");
-/// By the offset of their marker.
-const ABORTS: Schema<Key, Abort> = Schema::new("aborts");
-/// The fields of [`Extent`].
-const EXTENTS: Schema<PartitionId, (u64, i64)> = Schema::new("extents");
 
-/// Rows that one step of sweeping or compaction handles, by their memory. Saves wait meanwhile.
-const STEP_BYTES: usize = 2 << 20;
-
-type Key = (PartitionId, i64);
 pub(crate) type StoreResult<T> = Result<T, StoreError>;
 
 pub(crate) struct Store {
@@ -47,14 +37,7 @@ pub(crate) struct Store {
 /// The store as it was at one moment.
 pub(crate) struct View {
     transaction: ReadTransaction,
-    batches: Rows<Readable, Key, Row>,
-}
-
-/// What the store holds of a partition that has rows.
-pub(crate) struct Extent {
-    pub(crate) bytes: u64,
-    /// The last offset of its first row.
-    pub(crate) first: i64,
+    batches: tables::Batches,
 }
 
 /// What is written in one transaction.
@@ -62,14 +45,6 @@ pub(crate) struct Extent {
 pub(crate) struct Changes {
     pub(crate) state: Vec<Change>,
     pub(crate) partitions: BTreeMap<PartitionId, RowChanges>,
-}
-
-#[derive(Clone, Default)]
-pub(crate) struct RowChanges {
-    pub(crate) rows: Vec<Row>,
-    pub(crate) aborts: Vec<Abort>,
-    /// The last offsets of rows that go. An abort goes with its marker.
-    pub(crate) removed: Vec<i64>,
 }
 
 impl Store {
@@ -91,7 +66,7 @@ impl Store {
             later => return Err(StoreError::Later(later)),
         }
         // A write would take a table whose name is damaged for an empty one.
-        for name in [STATE.name, BATCHES.name, ABORTS.name, EXTENTS.name] {
+        for name in tables::NAMES.into_iter().chain([STATE.name]) {
             Schema::<(), ()>::new(name).read(&transaction)?;
         }
         Ok(Self { database })
@@ -104,7 +79,7 @@ impl Store {
 
     pub(crate) fn view(&self) -> StoreResult<View> {
         let transaction = self.database.begin_read()?;
-        Ok(View { batches: BATCHES.read(&transaction)?, transaction })
+        Ok(View { batches: tables::batches(&transaction)?, transaction })
     }
 
     pub(crate) fn write(&self, changes: &Changes, durability: Durability) -> StoreResult<()> {
@@ -112,8 +87,7 @@ impl Store {
         // Otherwise a start after a crash reads the whole file.
         transaction.set_quick_repair(matches!(durability, Durability::Immediate));
         transaction.set_durability(durability)?;
-        let (mut state, mut extents) = (STATE.write(&transaction)?, EXTENTS.write(&transaction)?);
-        let (mut batches, mut aborts) = (BATCHES.write(&transaction)?, ABORTS.write(&transaction)?);
+        let mut state = STATE.write(&transaction)?;
         for (key, value) in &changes.state {
             match value {
                 Some(value) => state.insert(key, value)?,
@@ -124,51 +98,10 @@ impl Store {
                 VERSION_ROW.write(&transaction)?.insert(&(), &version.unwrap_or(VERSION_NEWEST))?;
             }
         }
-        for (id, changes) in &changes.partitions {
-            let growth = changes.write(*id, &mut batches, &mut aborts)?;
-            let bytes = extents.get(id)?.map_or(0, |it| it.0).saturating_add_signed(growth);
-            match of_partition(*id, batches.starting_at(&(*id, 0))?).next().transpose()? {
-                Some(first) => extents.insert(id, &(bytes, first.last))?,
-                None => extents.remove(id)?,
-            }
-        }
-        drop((state, extents, batches, aborts));
+        drop(state);
+        tables::write(&transaction, &changes.partitions)?;
         Ok(transaction.commit()?)
     }
-
-    /// Changes the rows of one partition. The next save syncs that.
-    pub(crate) fn rewrite(&self, id: PartitionId, changes: RowChanges) -> StoreResult<()> {
-        self.write(
-            &Changes { state: Vec::new(), partitions: [(id, changes)].into() },
-            Durability::None,
-        )
-    }
-}
-
-impl RowChanges {
-    /// Returns by how many bytes the batches have grown.
-    fn write(
-        &self,
-        id: PartitionId,
-        batches: &mut Rows<Writable<'_>, Key, Row>,
-        aborts: &mut Rows<Writable<'_>, Key, Abort>,
-    ) -> StoreResult<i64> {
-        let before = batches.growth();
-        self.rows.iter().try_for_each(|row| batches.insert(&(id, row.last), row))?;
-        self.aborts.iter().try_for_each(|abort| aborts.insert(&(id, abort.marker), abort))?;
-        for last in &self.removed {
-            batches.remove(&(id, *last))?;
-            aborts.remove(&(id, *last))?;
-        }
-        Ok(batches.growth() - before)
-    }
-}
-
-fn of_partition<V>(
-    id: PartitionId,
-    rows: impl Iterator<Item = StoreResult<(Key, V)>>,
-) -> impl Iterator<Item = StoreResult<V>> {
-    rows.map_while(move |row| row.map(|((of, _), value)| (of == id).then_some(value)).transpose())
 }
 
 impl View {
@@ -185,82 +118,5 @@ impl View {
         table
             .starting_at(&Vec::new())?
             .try_for_each(|row| row.and_then(|(key, value)| visit(&key, &value)))
-    }
-
-    pub(crate) fn extents(&self) -> StoreResult<Vec<(PartitionId, Extent)>> {
-        let table = EXTENTS.read(&self.transaction)?;
-        let rows = table.starting_at(&PartitionId::default())?;
-        rows.map(|row| row.map(|(id, (bytes, first))| (id, Extent { bytes, first }))).collect()
-    }
-
-    /// The `bytes_so_far` of the last row that can go while rows of about `bytes_min` stay.
-    pub(crate) fn excess(&self, id: PartitionId, bytes_min: u64) -> StoreResult<u64> {
-        let (mut left, mut found) =
-            (EXTENTS.read(&self.transaction)?.get(&id)?.map_or(0, |it| it.0), 0);
-        for row in self.rows(id, 0)? {
-            let row = row?;
-            left = left.saturating_sub(row.memory() as u64);
-            if left < bytes_min {
-                break;
-            }
-            found = row.bytes_so_far;
-        }
-        Ok(found)
-    }
-
-    /// The batch that contains offset `from`, and all behind it.
-    pub(crate) fn rows(
-        &self,
-        id: PartitionId,
-        from: i64,
-    ) -> StoreResult<impl Iterator<Item = StoreResult<Row>>> {
-        Ok(of_partition(id, self.batches.starting_at(&(id, from))?))
-    }
-
-    /// The first rows that end in `range`, for one step of work.
-    pub(crate) fn some_rows(&self, id: PartitionId, range: Range<i64>) -> StoreResult<Vec<Row>> {
-        let (mut rows, mut bytes) = (Vec::new(), 0);
-        for row in self.rows(id, range.start)? {
-            let row = row?;
-            if row.last >= range.end || bytes >= STEP_BYTES {
-                break;
-            }
-            bytes += row.memory();
-            rows.push(row);
-        }
-        Ok(rows)
-    }
-
-    /// The aborted transactions that may have batches in `range`, in the order of their markers.
-    pub(crate) fn aborts(&self, id: PartitionId, range: Range<i64>) -> StoreResult<Vec<Abort>> {
-        let (table, mut found) = (ABORTS.read(&self.transaction)?, Vec::new());
-        for abort in of_partition(id, table.starting_at(&(id, range.start))?) {
-            let abort = abort?;
-            found.extend((abort.first < range.end).then_some(abort));
-            if abort.stable_end >= range.end {
-                break;
-            }
-        }
-        Ok(found)
-    }
-
-    /// The offset in `range` behind the last row for which `is_before` holds. It must hold for all
-    /// rows before that one, too.
-    pub(crate) fn search(
-        &self,
-        id: PartitionId,
-        range: Range<i64>,
-        is_before: impl Fn(&Row) -> bool,
-    ) -> StoreResult<i64> {
-        // Most searches end at the first row.
-        let (mut low, mut high, mut middle) = (range.start, range.end, range.start);
-        while low < high {
-            match self.rows(id, middle)?.next().transpose()? {
-                Some(row) if row.last < range.end && is_before(&row) => low = row.last + 1,
-                _ => high = middle,
-            }
-            middle = low.midpoint(high);
-        }
-        Ok(low)
     }
 }

@@ -2,7 +2,6 @@
 //!
 //! The log makes commands durable, so no answer waits for the store.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use loglog_client::follower::LastEntry;
@@ -15,11 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Code, GatewayError, Verdict};
 use crate::state::command::{Command, Decoded};
-use crate::state::rows::Row;
 use crate::state::table::{Change, Stored, Table};
 use crate::state::topics::{Partition, PartitionId};
 use crate::state::{Data, Effects, Outcome, State};
-use crate::store::{Changes, RowChanges, StoreResult, View};
+use crate::store::{Changes, StoreResult, View, v1};
 
 /// Its own tables have tags in lower case. They differ between gateways, and no checkpoint has them.
 pub(crate) struct Replica {
@@ -27,11 +25,7 @@ pub(crate) struct Replica {
     position: Table<(), LogPosition>,
     /// The offset before which a partition's records were trimmed with the log.
     floors: Table<PartitionId, i64>,
-    /// The sizes of the whole checkpoints of version 1, by their marks.
-    checkpoints: Table<u64, u64>,
-    /// Rows of version 1. Later ones are part of the state.
-    unsaved: BTreeMap<PartitionId, RowChanges>,
-    unsaved_bytes: usize,
+    pub(crate) v1: v1::Memory,
 }
 
 /// Which log was applied, and how far.
@@ -54,16 +48,16 @@ pub(crate) struct Bounds {
 /// What an entry is to a gateway.
 pub(crate) enum Content<'a> {
     /// It is no service entry. Before the switch it may be a released gateway's command.
-    Unmarked(&'a [u8]),
-    Marked(&'a [u8]),
+    Plain(&'a [u8]),
+    Service(&'a [u8]),
     Blocks(Rewrites),
 }
 
 impl<'a> Content<'a> {
     pub(crate) fn of(entry: &'a Entry) -> Self {
         match entry.is_service() {
-            true => Rewrites::of(entry, KAFKA).map_or(Self::Marked(&entry.payload), Self::Blocks),
-            false => Self::Unmarked(&entry.payload),
+            true => Rewrites::of(entry, KAFKA).map_or(Self::Service(&entry.payload), Self::Blocks),
+            false => Self::Plain(&entry.payload),
         }
     }
 }
@@ -88,16 +82,21 @@ impl Bounds {
 
 impl Replica {
     pub(crate) fn load(view: &View) -> StoreResult<Self> {
+        Self::from_rows(|visit| view.each_state_row(visit))
+    }
+
+    /// `each_row` must show its argument the stored rows, in the order of their keys.
+    pub(crate) fn from_rows(
+        each_row: impl FnOnce(&mut dyn FnMut(&[u8], &[u8]) -> StoreResult<()>) -> StoreResult<()>,
+    ) -> StoreResult<Self> {
         let mut replica = Self {
             state: State::default(),
             position: Table::new(b'p'),
             floors: Table::new(b'f'),
-            checkpoints: Table::new(b'c'),
-            unsaved: BTreeMap::new(),
-            unsaved_bytes: 0,
+            v1: v1::Memory::new(),
         };
         let (mut tables, mut sequences) = (replica.tables(), Sequences::default());
-        view.each_state_row(|key, value| {
+        each_row(&mut |key, value| {
             if Sequences::owns(key) {
                 return Ok(sequences.load(key, value).ok_or(Damage::Index)?);
             }
@@ -111,11 +110,7 @@ impl Replica {
 
     fn tables(&mut self) -> Vec<&mut dyn Stored> {
         let mut tables = self.state.tables();
-        tables.extend([
-            &mut self.position as &mut dyn Stored,
-            &mut self.floors,
-            &mut self.checkpoints,
-        ]);
+        tables.extend([&mut self.position as &mut dyn Stored, &mut self.floors, self.v1.table()]);
         tables
     }
 
@@ -123,9 +118,8 @@ impl Replica {
     /// topics only.
     pub(crate) fn begin_at(&mut self, cluster: String, offset: Offset) {
         self.position.insert((), LogPosition { cluster, end: offset.get(), last: None });
-        let partitions = self.state.topics.partitions().iter();
-        for (id, partition) in partitions.filter(|(_, it)| !it.is_kept && self.state.version() == 1)
-        {
+        let (partitions, is_old) = (self.state.topics.partitions().iter(), !self.has_switched());
+        for (id, partition) in partitions.filter(|(_, it)| is_old && !it.is_kept) {
             self.floors.insert(*id, partition.end);
         }
     }
@@ -143,8 +137,14 @@ impl Replica {
         Some(LastEntry { offset: Offset::new(offset), end: self.end(), term: TermTag::new(term) })
     }
 
-    pub(crate) fn checkpoints(&self) -> &BTreeMap<u64, u64> {
-        &self.checkpoints
+    /// Whether the log has left version 1.
+    pub(crate) fn has_switched(&self) -> bool {
+        self.state.version() > 1
+    }
+
+    /// Whether stores and checkpoints have all batches of this partition, as they can in version 1.
+    pub(crate) fn is_kept(&self, partition: &Partition) -> bool {
+        partition.is_kept && !self.has_switched()
     }
 
     pub(crate) fn bounds(&self, id: PartitionId, partition: &Partition) -> Bounds {
@@ -175,13 +175,13 @@ impl Replica {
     pub(crate) fn note_trim(&mut self, log_start: u64, floors: Vec<(PartitionId, i64)>) {
         floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
         self.floors.remove_where(|id, _| !self.state.topics.partitions().contains_key(id));
-        self.checkpoints.remove_where(|mark, _| *mark < log_start);
+        self.v1.forget_checkpoints_before(log_start);
     }
 
     /// From version 2 on: only these partitions have lost rows with the log, before these offsets.
     pub(crate) fn set_floors(&mut self, floors: Vec<(PartitionId, i64)>) {
         self.floors.remove_where(|_, _| true);
-        self.checkpoints.remove_where(|_, _| true);
+        self.v1.forget_checkpoints_before(u64::MAX);
         floors.into_iter().for_each(|(id, floor)| self.floors.insert(id, floor));
     }
 
@@ -206,18 +206,18 @@ impl Replica {
         wake: impl Fn(Watched<'_>),
     ) -> Result<Option<(u64, Verdict<Outcome>)>, GatewayError> {
         let later = |version| GatewayError::LaterCommand { offset: entry.offset, version };
-        let (is_new, at) = (self.state.version() > 1, entry.offset.get());
+        let (is_new, at) = (self.has_switched(), entry.offset.get());
         let (decoded, payload) = match content {
-            Content::Marked(payload) => (Command::decode(payload).map_err(later)?, payload),
+            Content::Service(payload) => (Command::decode(payload).map_err(later)?, payload),
             // No release that writes a later version leaves the mark out.
-            Content::Unmarked(payload) if !is_new => {
+            Content::Plain(payload) if !is_new => {
                 (Command::decode(payload).ok().flatten(), payload)
             }
             Content::Blocks(rewrites) if is_new => {
                 self.state.sequences.rewrite(rewrites);
                 (None, &[][..])
             }
-            Content::Unmarked(_) | Content::Blocks(_) => (None, &[][..]),
+            Content::Plain(_) | Content::Blocks(_) => (None, &[][..]),
         };
         self.position
             .update(&(), |it| (it.end, it.last) = (entry.end.get(), Some((at, entry.term.get()))));
@@ -225,13 +225,7 @@ impl Replica {
         if tenure.is_some_and(|it| self.state.brokers.tenure(it.id) != tenure) {
             return Ok(Some((request, Err(Code::BrokerNotAvailable.into()))));
         }
-        // A new gateway takes the first checkpoint that ends, so it would pass an overtaken one.
-        if let Command::Piece { mark, total: Some(total) } = command
-            && mark < at
-            && self.checkpoints.range(mark..).next().is_none()
-        {
-            self.checkpoints.insert(mark, total.bytes);
-        }
+        self.v1.note_command(at, &command);
         let data = Data { offset: at + (PREFIX + payload.len() - data.len()) as u64, bytes: data };
         let mut effects = Effects::default();
         let outcome = self.state.apply(at, command, data, &mut effects);
@@ -239,24 +233,9 @@ impl Replica {
             wake(Watched::Partition(rows[0].0));
         }
         self.state.absorb(&mut effects);
-        for (id, abort) in effects.aborts {
-            self.unsaved.entry(id).or_default().aborts.push(abort);
-        }
-        for (id, row) in effects.rows {
-            self.unsaved_bytes += row.memory();
-            self.unsaved.entry(id).or_default().rows.push(row);
-        }
+        self.v1.absorb(&mut effects);
         effects.groups.iter().for_each(|group| wake(Watched::Group(group)));
         Ok(Some((request, outcome)))
-    }
-
-    /// A partition's newest rows. A view that begins now has all rows before them.
-    pub(crate) fn unsaved(&self, id: PartitionId) -> Option<&RowChanges> {
-        self.unsaved.get(&id)
-    }
-
-    pub(crate) const fn unsaved_bytes(&self) -> usize {
-        self.unsaved_bytes
     }
 
     /// Adds about `count` of the rows that the store lacks, and returns whether none is left. They
@@ -269,20 +248,9 @@ impl Replica {
     }
 
     /// What the store lacks, behind the slices that were `taken` before. The rows of batches stay
-    /// here for readers until [`Self::note_saved`].
+    /// here for readers until [`v1::Memory::note_saved`].
     pub(crate) fn take_changes(&mut self, mut taken: Vec<Change>) -> Changes {
         self.take_slice(&mut taken, usize::MAX);
-        Changes { state: taken, partitions: self.unsaved.clone() }
-    }
-
-    pub(crate) fn note_saved(&mut self, saved: &Changes) {
-        self.unsaved.retain(|id, unsaved| {
-            if let Some(saved) = saved.partitions.get(id) {
-                self.unsaved_bytes -= saved.rows.iter().map(Row::memory).sum::<usize>();
-                unsaved.rows = unsaved.rows.split_off(saved.rows.len());
-                unsaved.aborts = unsaved.aborts.split_off(saved.aborts.len());
-            }
-            !unsaved.rows.is_empty()
-        });
+        Changes { state: taken, partitions: self.v1.unsaved().clone() }
     }
 }

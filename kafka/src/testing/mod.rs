@@ -16,7 +16,7 @@ use crate::duties::folder::Folder;
 use crate::error::{Code, GatewayError};
 use crate::gateway::Gateway;
 use crate::gateway::presence::Presence;
-use crate::state::command::{Command, ProducerEpoch, TimeMark};
+use crate::state::command::{Command, ProducerEpoch, TimeMark, VERSION_NEWEST};
 use crate::state::rows::{Abort, Row};
 use crate::state::{Data, Effects, Outcome, State};
 
@@ -28,6 +28,10 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
+fn switches() -> impl Iterator<Item = Command> {
+    [Command::Switch, Command::SwitchTo3].into_iter()
+}
+
 /// A state without a log. Its entries have the offsets 1, 2, 3 and so on.
 #[derive(Default)]
 pub(crate) struct Machine {
@@ -37,9 +41,16 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// With gateway 1, and the topic `t` of two partitions.
+    /// In the newest version, with gateway 1, and the topic `t` of two partitions.
     pub(crate) fn new() -> Self {
+        Self::of_version(VERSION_NEWEST)
+    }
+
+    pub(crate) fn of_version(version: u8) -> Self {
         let mut machine = Self::default();
+        machine.all(switches().take(usize::from(version) - 1));
+        assert_eq!(machine.state.version(), version);
+        machine.at = 0;
         machine.all([commands::alive(1, None), commands::create("t", 2, "")]);
         machine
     }
@@ -77,7 +88,18 @@ pub(crate) struct Rig {
 }
 
 impl Rig {
+    /// It switches the log to the newest version.
     pub(crate) async fn start(log: &Client) -> Result<Self, GatewayError> {
+        let rig = Self::without_switch(log).await?;
+        let version = rig.gateway.replica().state.version();
+        for switch in switches().skip(usize::from(version) - 1) {
+            rig.submit(switch).await;
+        }
+        Ok(rig)
+    }
+
+    /// A new log stays in version 1.
+    pub(crate) async fn without_switch(log: &Client) -> Result<Self, GatewayError> {
         let (folder, logger) =
             (tempfile::tempdir().unwrap(), slog::Logger::root(slog::Discard, slog::o!()));
         let (store, replica) = Folder::lock(folder.path())?.build(log, false, &logger).await?;

@@ -17,8 +17,10 @@ use crate::v1::checkpoint;
 #[tokio::test]
 async fn checkpoints_of_several_pieces_carry_kept_topics_also_if_they_interleave() {
     let log = MemoryLog::new();
-    let (old, other) =
-        (Rig::start(log.client()).await.unwrap(), Rig::start(log.client()).await.unwrap());
+    let (old, other) = (
+        Rig::without_switch(log.client()).await.unwrap(),
+        Rig::without_switch(log.client()).await.unwrap(),
+    );
     old.submit(create("t", 1, "retention.ms=-1")).await;
     let producer = old.submit(init(None)).await.producer.unwrap();
     for (sequence, bytes) in (0..).zip([10, 2_200_000, 5000]) {
@@ -35,7 +37,7 @@ async fn checkpoints_of_several_pieces_carry_kept_topics_also_if_they_interleave
     old.produce("t", batch([record("k", "later")])).await;
     old.trim(last).await;
 
-    let new = Rig::start(log.client()).await.unwrap();
+    let new = Rig::without_switch(log.client()).await.unwrap();
     let (rows, aborts) = new.stored("t").await;
     assert_eq!((rows.len(), aborts.len()), (5, 1));
     assert!((rows, aborts) == old.stored("t").await);
@@ -59,18 +61,18 @@ async fn an_unsound_checkpoint_is_passed_over() {
         ("a row that its table cannot read", row(0, b"T\x01", b"\x01"), Some(0)),
     ] {
         let log = MemoryLog::new();
-        let old = Rig::start(log.client()).await.unwrap();
+        let old = Rig::without_switch(log.client()).await.unwrap();
         old.submit(create("t", 1, "")).await;
         let mark = old.submit(Command::Mark).await.at;
         let total =
             crc_damage.map(|it| Total { bytes: data.len() as u64, crc: crc32c(&data) ^ it });
         old.try_submit(Command::Piece { mark, total }, &[data]).await.unwrap();
         old.trim(mark).await;
-        let refused = Rig::start(log.client()).await.err();
+        let refused = Rig::without_switch(log.client()).await.err();
         assert!(matches!(refused, Some(GatewayError::NoCheckpoint { .. })), "{what}: {refused:?}");
 
         checkpoint::write(&old.gateway).await.unwrap();
-        let new = Rig::start(log.client()).await.unwrap();
+        let new = Rig::without_switch(log.client()).await.unwrap();
         assert_eq!(digest(&new.gateway).await.unwrap(), digest(&old.gateway).await.unwrap());
     }
 }
@@ -96,7 +98,7 @@ async fn no_topics_trimmed_is_refused_while_the_cursor_or_a_store_exists() {
 #[tokio::test]
 async fn apply_goes_on_while_snapshots_wait_for_the_store_and_each_says_what_it_has() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     let mut created = vec![rig.submit(create("0", 1, "")).await.at];
     let blocked = rig.gateway.store.block_writes();
     // One waits for the disk, and the other for that one.

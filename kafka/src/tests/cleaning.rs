@@ -321,7 +321,6 @@ fn a_tombstones_time_runs_from_its_first_compaction_and_the_last_batch_stays() {
 async fn rule_3_a_pass_ends_at_a_void_rewrite() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
-    rig.submit(Command::Switch).await;
     let configured_at = rig.submit(create("t", 1, COMPACTED)).await.at;
     for one in [record("x", ""), record("a", "1"), record("x", ""), tombstone("a"), record("z", "")]
     {
@@ -348,7 +347,6 @@ async fn rule_3_a_pass_ends_at_a_void_rewrite() {
 async fn a_pass_gets_past_loose_rows_that_lose_nothing() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
-    rig.submit(Command::Switch).await;
     rig.submit(create("t", 1, COMPACTED)).await;
     // The first run takes two of them.
     for key in [1, 2, 3, 3, 4] {
@@ -367,7 +365,6 @@ async fn a_pass_gets_past_loose_rows_that_lose_nothing() {
 async fn short_space_or_many_new_bytes_end_the_rest_before_a_pass() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
-    rig.submit(Command::Switch).await;
     let mut settings = Settings::of_new_topic();
     settings.assign("cleanup.policy=compact").unwrap();
     rig.submit(Command::CreateTopic { name: "t".into(), partitions: 1, settings }).await;
@@ -515,14 +512,14 @@ fn the_switch_moves_kept_topics_and_aborts_from_a_trimmed_log_into_blocks() {
     author.produce("plain", sized(0, 5000));
     author.produce_within(&mut open, record("spans", "the switch"));
     runtime.block_on(async {
-        let old = Rig::start(log.client()).await.unwrap();
+        let old = Rig::without_switch(log.client()).await.unwrap();
         old.trim(v1::checkpoint::write(&old.gateway).await.unwrap()).await;
     });
     author.produce("plain", sized(1, 5000));
 
     let served = start(&log, 1);
     assert_eq!(consume(&served, "t"), author.written["t"]);
-    until("the switch", || served.gateway().replica().state.version() > 1);
+    until("the switch", || served.gateway().replica().has_switched());
     author.end(&mut open, false);
     author.produce("t", sized(30, 10));
     assert_eq!(consume(&served, "t"), author.written["t"]);

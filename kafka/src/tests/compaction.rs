@@ -1,7 +1,6 @@
 //! Compaction, against a list of all records.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use kafka_protocol::records::Record;
@@ -66,7 +65,7 @@ fn any_record(random: &mut StdRng) -> Record {
 
 async fn run(seed: u64) {
     let (log, random) = (MemoryLog::new(), &mut StdRng::seed_from_u64(seed));
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     rig.submit(create("t", 1, "cleanup.policy=compact")).await;
     let (mut all, mut hour, mut compactor) = (Vec::<Written>::new(), 0, Compactor::default());
     let mut writers = Vec::new();
@@ -120,7 +119,7 @@ async fn run(seed: u64) {
             }
         }
     }
-    let uncompacted = Rig::start(log.client()).await.unwrap();
+    let uncompacted = Rig::without_switch(log.client()).await.unwrap();
     assert!(rig.stored("t").await.0.len() < uncompacted.stored("t").await.0.len());
     assert_eq!(digest(&rig.gateway).await.unwrap(), digest(&uncompacted.gateway).await.unwrap());
 }
@@ -135,7 +134,8 @@ async fn only_old_and_decided_records_replace_others() {
 #[tokio::test]
 async fn above_half_of_the_limit_only_a_lag_that_was_set_delays_compaction() {
     let log = MemoryLog::new();
-    let (rig, mut compactor) = (Rig::start(log.client()).await.unwrap(), Compactor::default());
+    let (rig, mut compactor) =
+        (Rig::without_switch(log.client()).await.unwrap(), Compactor::default());
     for (topic, words) in [("t", ""), ("lagging", "min.compaction.lag.ms=1800000")] {
         rig.submit(create(topic, 1, &format!("cleanup.policy=compact {words}"))).await;
         for value in ["a", "b", "c"] {
@@ -147,7 +147,8 @@ async fn above_half_of_the_limit_only_a_lag_that_was_set_delays_compaction() {
         [(11, 0, [all, all]), (1, 1, [last, all]), (20, 0, [last, all]), (1, 1, [last, last])]
     {
         rig.pass(minutes * 60_000).await;
-        rig.gateway.kept_bytes.store(KEPT_BYTES_MAX / 2 + excess, Relaxed);
+        let v1 = &rig.gateway.v1;
+        v1.add_kept_bytes((KEPT_BYTES_MAX / 2 + excess).wrapping_sub(v1.kept_bytes()));
         compactor.look(&rig.gateway).await.unwrap();
         assert_eq!([rig.bases("t").await, rig.bases("lagging").await], expected);
     }

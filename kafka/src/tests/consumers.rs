@@ -24,12 +24,6 @@ use crate::testing::wire::{make, text};
 
 const LEAVES: i32 = -1;
 
-fn machine() -> Machine {
-    let mut machine = Machine::new();
-    machine.all([Command::Switch]);
-    machine
-}
-
 fn consumers(machine: &Machine) -> &Consumers {
     machine.state.groups.consumers("g").unwrap()
 }
@@ -55,7 +49,7 @@ fn hear(
 
 #[test]
 fn a_partition_moves_only_after_its_owner_has_given_it_up() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     assert_eq!(hear(machine, "a", JOINS, &[]), Ok((2, vec![0, 1])));
     assert_eq!(hear(machine, "b", JOINS, &[]), Ok((3, vec![])));
     for _ in 0..2 {
@@ -80,7 +74,7 @@ fn a_partition_moves_only_after_its_owner_has_given_it_up() {
 
 #[test]
 fn a_static_member_returns_to_its_partitions_without_a_rebalance() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     hear(machine, "a/1", JOINS, &[]).unwrap();
     assert_eq!(hear(machine, "a/2", JOINS, &[]), Err(UnreleasedInstanceId));
     let pattern = Some(Pattern { text: "old-.*".into(), ..Pattern::default() });
@@ -97,7 +91,7 @@ fn a_static_member_returns_to_its_partitions_without_a_rebalance() {
 
 #[test]
 fn a_new_topic_goes_at_once_to_all_members_with_that_pattern_and_caller() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     let matching = |member: &str, epoch, caller: &str, topics: &[&str]| {
         let topics = topics.iter().map(|it| (*it).into()).collect();
         let pattern = Pattern { text: "t.*".into(), caller: caller.into(), topics };
@@ -112,7 +106,7 @@ fn a_new_topic_goes_at_once_to_all_members_with_that_pattern_and_caller() {
 
 #[test]
 fn a_member_commits_with_an_earlier_epoch_only_what_it_has_had_since() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     hear(machine, "a", JOINS, &[]).unwrap();
     hear(machine, "b", JOINS, &[]).unwrap();
     hear(machine, "a", 2, &[]).unwrap();
@@ -132,7 +126,7 @@ fn a_member_commits_with_an_earlier_epoch_only_what_it_has_had_since() {
 
 #[test]
 fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     machine.all([join("a"), sync("a", 1), commit(who("a", 1), 7)]);
     assert_eq!(hear(machine, "b", JOINS, &[]), Err(CoordinatorLoadInProgress));
     machine.all([leave("a", None)]);
@@ -147,7 +141,7 @@ fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
 
 #[test]
 fn a_consumer_does_not_wait_for_a_group_of_other_programs_nor_these_for_consumers() {
-    let (machine, mut worker) = (&mut machine(), join("a"));
+    let (machine, mut worker) = (&mut Machine::new(), join("a"));
     let Command::Join { protocol_type, .. } = &mut worker else { panic!() };
     *protocol_type = "connect".into();
     machine.all([worker.clone()]);
@@ -160,12 +154,12 @@ fn a_consumer_does_not_wait_for_a_group_of_other_programs_nor_these_for_consumer
 #[test]
 fn a_heartbeat_is_void_at_another_gateway_than_the_coordinator() {
     let Command::Beat { group, beat, .. } = beat_with(heartbeat("a", JOINS)) else { panic!() };
-    assert_eq!(machine().apply(Command::Beat { group, sender: 2, beat }), Err(NotCoordinator));
+    assert_eq!(Machine::new().apply(Command::Beat { group, sender: 2, beat }), Err(NotCoordinator));
 }
 
 #[test]
 fn a_member_goes_if_it_is_silent_or_does_not_revoke_in_time() {
-    let (machine, timers, began) = (&mut machine(), Timers::default(), Instant::now());
+    let (machine, timers, began) = (&mut Machine::new(), Timers::default(), Instant::now());
     let mut timing = Timing::default();
     timing.set("consumer.session.timeout.ms", Some("40000")).unwrap();
     machine.all([Command::SetTiming { group: "g".into(), timing }]);
@@ -187,7 +181,7 @@ fn a_member_goes_if_it_is_silent_or_does_not_revoke_in_time() {
 
 #[test]
 fn a_shorter_session_counts_from_the_next_heartbeat() {
-    let (machine, timers, began) = (&mut machine(), Timers::default(), Instant::now());
+    let (machine, timers, began) = (&mut Machine::new(), Timers::default(), Instant::now());
     let joined_at = machine.all([beat_with(heartbeat("a", JOINS))]);
     let due =
         |machine: &Machine, it| timers.due(&machine.state, 1, began + Duration::from_secs(it));
@@ -202,7 +196,7 @@ fn a_shorter_session_counts_from_the_next_heartbeat() {
 
 #[test]
 fn later_heartbeats_meet_the_limits_too() {
-    let machine = &mut machine();
+    let machine = &mut Machine::new();
     let of = |number: usize, epoch| Command::Beat {
         group: number.to_string(),
         sender: 1,
@@ -219,7 +213,7 @@ fn later_heartbeats_meet_the_limits_too() {
 #[test]
 fn no_partition_ever_has_two_readers_and_all_find_one() {
     for seed in 0..50 {
-        let (machine, random) = (&mut machine(), &mut StdRng::seed_from_u64(seed));
+        let (machine, random) = (&mut Machine::new(), &mut StdRng::seed_from_u64(seed));
         machine.all([create("u", 5, "")]);
         // The epoch and the partitions that each has last been told.
         let mut clients = BTreeMap::<String, (i32, Share)>::new();

@@ -17,12 +17,6 @@ use crate::v1::switch::switch_if_due;
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-fn machine_of(version: u8) -> Machine {
-    let mut machine = Machine::new();
-    machine.all((version > 1).then_some(Command::Switch));
-    machine
-}
-
 /// Lets time pass, and then applies what the controller would append.
 fn pass(machine: &mut Machine, ms: u64) {
     for step in [30_000, ms] {
@@ -48,7 +42,7 @@ fn named(name: String) -> Command {
 #[test]
 fn a_forgotten_producer_counts_on_from_version_2() {
     for (version, expected) in [(1, Err(UnknownProducerId)), (2, Ok(3))] {
-        let mut machine = machine_of(version);
+        let mut machine = Machine::of_version(version);
         let producer = machine.producer(idempotent()).unwrap();
         machine.all([send(producer, 0, 3)]);
         pass(&mut machine, 8 * DAY_MS);
@@ -62,7 +56,7 @@ fn a_forgotten_producer_counts_on_from_version_2() {
 #[test]
 fn a_group_without_members_and_offsets_goes_within_ten_minutes_from_version_2() {
     for (version, left) in [(1, &["g", "kept"][..]), (2, &["kept"])] {
-        let mut machine = machine_of(version);
+        let mut machine = Machine::of_version(version);
         machine.all([join("a"), leave("a", None), commit(in_group("kept", -1), 3)]);
         pass(&mut machine, 4 * MINUTE_MS);
         assert_eq!(groups(&machine), ["g", "kept"]);
@@ -75,7 +69,7 @@ fn a_group_without_members_and_offsets_goes_within_ten_minutes_from_version_2() 
 
 #[test]
 fn a_group_stays_while_a_transaction_holds_its_first_offset() {
-    let mut machine = machine_of(2);
+    let mut machine = Machine::of_version(2);
     let producer = machine.producer(init(None)).unwrap();
     machine.all([commit_within(producer, None, 7)]);
     pass(&mut machine, 30 * MINUTE_MS);
@@ -86,7 +80,7 @@ fn a_group_stays_while_a_transaction_holds_its_first_offset() {
 
 #[test]
 fn throwaway_groups_go_at_once_when_they_would_lock_out_others() {
-    let mut machine = machine_of(2);
+    let mut machine = Machine::of_version(2);
     let throwaway = |number: usize| {
         let (who, partitions) = (in_group(&number.to_string(), -1), partitions(&[0]));
         [commit(who.clone(), 1), Command::DeleteOffsets { group: who.group, partitions }]
@@ -100,7 +94,7 @@ fn throwaway_groups_go_at_once_when_they_would_lock_out_others() {
 #[test]
 fn a_living_group_loses_only_week_old_offsets_of_topics_that_it_has_left() {
     for (version, left) in [(1, &[1, 2, 3][..]), (2, &[1, 3])] {
-        let mut machine = machine_of(version);
+        let mut machine = Machine::of_version(version);
         let commit_in = |topic: &str, offset| {
             let mut offsets = offsets(offset, "");
             offsets[0].0 = topic.into();
@@ -118,7 +112,7 @@ fn a_living_group_loses_only_week_old_offsets_of_topics_that_it_has_left() {
 #[test]
 fn an_id_for_each_checkpoint_of_flink_costs_no_other_producer_its_id_from_version_2() {
     for (version, expected) in [(1, Err(InvalidProducerIdMapping)), (2, Ok(2))] {
-        let mut machine = machine_of(version);
+        let mut machine = Machine::of_version(version);
         let daily = machine.producer(init(None)).unwrap();
         machine.all([write(daily, 0, true), end(daily, true, Some(u64::MAX))]);
         for day in 0..3 {
@@ -137,7 +131,7 @@ fn an_id_for_each_checkpoint_of_flink_costs_no_other_producer_its_id_from_versio
 
 #[test]
 fn when_room_is_short_a_transactional_producer_loses_its_sequences_and_goes_on() {
-    let mut machine = machine_of(2);
+    let mut machine = Machine::of_version(2);
     let producer = machine.producer(init(None)).unwrap();
     machine.all([write(producer, 0, true), end(producer, true, Some(u64::MAX))]);
     machine.all((0..PRODUCERS_MAX).map(|_| idempotent()));
@@ -149,7 +143,7 @@ fn when_room_is_short_a_transactional_producer_loses_its_sequences_and_goes_on()
 
 #[test]
 fn when_their_memory_is_full_the_oldest_tenth_of_the_transactional_ids_goes() {
-    let mut machine = machine_of(2);
+    let mut machine = Machine::of_version(2);
     let long = |number: usize| named(format!("{number:0NAME_BYTES_MAX$}"));
     let count = (0..).take_while(|it| machine.apply(long(*it)).is_ok()).count();
     assert_eq!((count, machine.apply(long(count))), (249_661, Err(PolicyViolation)));
@@ -167,7 +161,7 @@ fn when_their_memory_is_full_the_oldest_tenth_of_the_transactional_ids_goes() {
 #[tokio::test]
 async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     let version_after_a_look = async || {
         switch_if_due(&rig.gateway).await.unwrap();
         rig.gateway.replica().state.version()
@@ -186,7 +180,10 @@ async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints()
     announce(2, b"\x02").await.unwrap();
     log.client().set_hold(HeldCursor::new(KAFKA, written.at, written.first, 0)).await.unwrap();
     rig.trim(written.at.get()).await;
-    assert_eq!(Rig::start(log.client()).await.unwrap().gateway.replica().state.version(), 2);
+    assert_eq!(
+        Rig::without_switch(log.client()).await.unwrap().gateway.replica().state.version(),
+        2
+    );
     let (start, end) = (log.client().ends().await.unwrap().start, rig.gateway.progress.applied());
     let entries = rig.gateway.log.entries(start..end);
     let last = entries.map(Result::unwrap).collect::<Vec<_>>().await.pop().unwrap();
@@ -196,7 +193,7 @@ async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints()
 #[tokio::test]
 async fn version_3_waits_until_no_older_gateway_lives_and_only_then_reaches_the_store() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     let versions_after = async |id, known| {
         rig.try_submit(alive(id, None), &[Bytes::from_static(known)]).await.unwrap();
         switch_if_due(&rig.gateway).await.unwrap();

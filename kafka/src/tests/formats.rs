@@ -8,7 +8,7 @@ use loglog_client::MemoryLog;
 use loglog_client::follower::LastEntry;
 use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Field as _, Schema};
-use loglog_gateway::runner::Remedy;
+use loglog_gateway::shell::runner::Remedy;
 
 use crate::state::assignors::Assignor;
 use crate::state::brokers::choose;
@@ -201,13 +201,13 @@ async fn foreign_entries_are_skipped_and_later_commands_refused() {
     for foreign in [&b"hello"[..], b"\xffLLkafka", b"\xffLLkafka\x01\xc1", &early_switch] {
         log.client().append(foreign.to_vec()).await.unwrap();
     }
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     let mut replica = Replica::load(&rig.gateway.snapshot().await.unwrap().view).unwrap();
     assert_eq!(replica.state.version(), 1);
     drop(rig);
     let later = log.client().as_service().append(&b"\xffLLkafka\x04"[..]).await.unwrap();
     let entry = LastEntry { offset: later.offset, end: later.end, term: later.term };
-    let refusal = replica.apply(entry, Content::Marked(b"\xffLLkafka\x04"), |_| {}).unwrap_err();
+    let refusal = replica.apply(entry, Content::Service(b"\xffLLkafka\x04"), |_| {}).unwrap_err();
     let refusal = refusal.to_string();
     assert!(refusal.contains("version 4, which a later release has written: upgrade"), "{refusal}");
 }

@@ -18,7 +18,7 @@ use crate::tests::console::{ask, ask_as};
 
 fn machine() -> Machine {
     let mut machine = Machine::new();
-    machine.all([Command::Switch, Command::SwitchTo3, create("old", 1, "")]);
+    machine.all([create("old", 1, "")]);
     machine
 }
 

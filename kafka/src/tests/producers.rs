@@ -5,7 +5,7 @@ use loglog_client::MemoryLog;
 
 use crate::error::Code::*;
 use crate::limits::{NAME_BYTES_MAX, PRODUCERS_MAX};
-use crate::state::command::{Command, ProducerEpoch};
+use crate::state::command::{Command, ProducerEpoch, VERSION_NEWEST};
 use crate::state::records::Batch;
 use crate::state::rows::Abort;
 use crate::testing::commands::*;
@@ -17,7 +17,11 @@ const V1: Option<u64> = Some(u64::MAX);
 const V2: Option<u64> = None;
 
 fn begin(command: Command) -> (Machine, ProducerEpoch) {
-    let mut machine = Machine::new();
+    begin_in(VERSION_NEWEST, command)
+}
+
+fn begin_in(version: u8, command: Command) -> (Machine, ProducerEpoch) {
+    let mut machine = Machine::of_version(version);
     let producer = machine.producer(command).unwrap();
     (machine, producer)
 }
@@ -76,13 +80,17 @@ fn each_epoch_begins_at_0_and_fences_the_one_before() {
 
 #[test]
 fn only_idle_producers_without_an_open_transaction_are_forgotten() {
-    let (mut machine, open) = begin(init(None));
-    let [idle, busy] = [(); 2].map(|()| machine.producer(idempotent()).unwrap());
-    let at = machine.all([write(open, 0, true), send(idle, 0, 1), send(busy, 0, 1)]);
-    machine.all([forget(at), send(busy, 1, 1), write(open, 1, true), end(open, true, V1)]);
-    assert_eq!(machine.apply(send(idle, 1, 1)), Err(UnknownProducerId));
-    machine.all([send(idle, 0, 1), forget(u64::MAX)]);
-    assert_eq!(machine.apply(add(open, &[0])), Err(InvalidProducerIdMapping));
+    // From version 2 on, a producer that was forgotten goes on with any sequence.
+    for (version, verdict) in [(1, Err(UnknownProducerId)), (VERSION_NEWEST, Ok(6))] {
+        let (mut machine, open) = begin_in(version, init(None));
+        let [idle, busy] = [(); 2].map(|()| machine.producer(idempotent()).unwrap());
+        let at = machine.all([write(open, 0, true), send(idle, 0, 1), send(busy, 0, 1)]);
+        machine.all([forget(at), send(busy, 1, 1), write(open, 1, true), end(open, true, V1)]);
+        assert_eq!(machine.apply(send(busy, 7, 1)), Err(OutOfOrderSequenceNumber));
+        assert_eq!(machine.apply(send(idle, 7, 1)), verdict);
+        machine.all([forget(u64::MAX)]);
+        assert_eq!(machine.apply(add(open, &[0])), Err(InvalidProducerIdMapping));
+    }
 }
 
 #[test]
@@ -213,8 +221,8 @@ fn a_topic_of_the_same_name_inherits_nothing() {
 }
 
 #[test]
-fn producers_and_their_names_are_limited() {
-    let (mut machine, _) = begin(init(None));
+fn in_version_1_producers_and_their_names_are_limited() {
+    let (mut machine, _) = begin_in(1, init(None));
     let named = |bytes| Command::InitProducer {
         name: Some("y".repeat(bytes)),
         timeout_ms: 1,
@@ -272,16 +280,20 @@ fn send_to(topic: &str, producer: ProducerEpoch, sequence: i32) -> Command {
 
 #[test]
 fn a_gap_before_a_first_batch_is_out_of_order_unless_the_producer_was_forgotten() {
-    let (mut machine, producer) = begin(idempotent());
-    machine.all([create("younger", 1, "")]);
-    for refusal in [OutOfOrderSequenceNumber, UnknownProducerId] {
-        for topic in ["t", "younger"] {
-            assert_eq!(machine.apply(send_to(topic, producer, 1)), Err(refusal), "{topic}");
+    for (version, later) in [(1, [Err(UnknownProducerId); 2]), (VERSION_NEWEST, [Ok(1); 2])] {
+        let (mut machine, producer) = begin_in(version, idempotent());
+        machine.all([create("younger", 1, "")]);
+        let topics = ["t", "younger"];
+        for topic in topics {
+            assert_eq!(machine.apply(send_to(topic, producer, 1)), Err(OutOfOrderSequenceNumber));
             machine.all([send_to(topic, producer, 0)]);
         }
         machine.all([forget(u64::MAX)]);
+        assert_eq!(topics.map(|it| machine.apply(send_to(it, producer, 5))), later);
+        if version == 1 {
+            assert_eq!(topics.map(|it| machine.apply(send_to(it, producer, 0))), [Ok(1); 2]);
+        }
     }
-    assert_eq!(ends(&machine, 0), (2, 2));
 }
 
 #[test]

@@ -170,7 +170,7 @@ async fn load(rig: &Rig) -> Replica {
 #[tokio::test]
 async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_all() {
     let (log, mut dice) = (MemoryLog::new(), Dice::new(1));
-    let first = Rig::start(log.client()).await.unwrap();
+    let first = Rig::without_switch(log.client()).await.unwrap();
     let mut whole = load(&first).await;
     for round in 0..20 {
         let mark = match whole.state.version() {
@@ -178,7 +178,7 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             _ => crate::gateway::checkpoint::write(&first.gateway).await.unwrap().at.get(),
         };
         first.trim(mark).await;
-        let new = Rig::start(log.client()).await.unwrap();
+        let new = Rig::without_switch(log.client()).await.unwrap();
         let mut others = [load(&first).await, load(&new).await];
         for step in 0..60 {
             let command = match (round, step) {
@@ -191,11 +191,11 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             let apply = |replica: &mut Replica| {
                 let applied = replica.apply(
                     LastEntry { offset, end, term },
-                    Content::Marked(&payload),
+                    Content::Service(&payload),
                     |_| {},
                 );
                 let mut changes = replica.take_changes(Vec::new());
-                replica.note_saved(&changes);
+                replica.v1.note_saved(&changes);
                 changes.state.retain(|(key, _)| crate::store::replica::is_shared(key));
                 let rows = changes.partitions.into_iter().map(|(id, it)| (id, it.rows, it.aborts));
                 (applied.unwrap().unwrap().1, changes.state, rows.collect::<Vec<_>>())
@@ -216,7 +216,7 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
 #[tokio::test]
 async fn a_save_in_slices_between_commands_stores_what_a_save_at_once_does() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     for seed in 0..10 {
         let (mut dice, mut replicas) = (Dice::new(seed), [load(&rig).await, load(&rig).await]);
         let (mut stores, mut taken) = ([BTreeMap::new(), BTreeMap::new()], Vec::new());
@@ -230,7 +230,7 @@ async fn a_save_in_slices_between_commands_stores_what_a_save_at_once_does() {
             let end = offset + Length::of(payload.len() + 100);
             for replica in &mut replicas {
                 let entry = LastEntry { offset, end, term: TermTag::new(1) };
-                let applied = replica.apply(entry, Content::Marked(&payload), |_| {});
+                let applied = replica.apply(entry, Content::Service(&payload), |_| {});
                 let outcome = applied.unwrap().unwrap().1;
                 dice.producer = outcome.ok().and_then(|it| it.producer).unwrap_or(dice.producer);
             }

@@ -1,7 +1,6 @@
 //! Requests over a socket, to a whole gateway on a log in memory.
 
 use std::io::Write as _;
-use std::sync::atomic::Ordering::Relaxed;
 
 use kafka_protocol::messages::ApiKey::*;
 use kafka_protocol::messages::*;
@@ -390,7 +389,7 @@ fn before_the_switch_the_limit_of_kept_topics_spares_the_others() {
         // The gateway's duties may undo the cause.
         let refusal = (0..20).find_map(|_| {
             keep_alive();
-            gateway.kept_bytes.store(KEPT_BYTES_MAX, Relaxed);
+            gateway.v1.add_kept_bytes(KEPT_BYTES_MAX);
             errors(&answer(&mut client, &scene, (Produce, 9))).pop()
         });
         assert_eq!(refusal, expected);

@@ -1,7 +1,5 @@
 //! Which records go by a topic's limits, and which with the log.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use loglog_client::MemoryLog;
 
 use crate::state::command::Command;
@@ -15,7 +13,7 @@ use crate::v1::retention::{enforce_limits, follow_trims, sweep};
 #[tokio::test]
 async fn limits_hide_records_and_a_sweep_removes_their_rows() {
     let log = MemoryLog::new();
-    let (rig, one) = (Rig::start(log.client()).await.unwrap(), batch([record("k", "v")]));
+    let (rig, one) = (Rig::without_switch(log.client()).await.unwrap(), batch([record("k", "v")]));
     let topics = [
         ("age", "retention.ms=9000000", 3),
         ("size", &format!("retention.bytes={}", 3 * one.len()), 2),
@@ -46,21 +44,21 @@ async fn limits_hide_records_and_a_sweep_removes_their_rows() {
 #[tokio::test]
 async fn a_deleted_topic_frees_its_rows() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     let id = rig.submit(create("t", 1, "retention.ms=-1")).await.at;
     rig.produce("t", batch([record("k", &"v".repeat(9000))])).await;
     sweep(&rig.gateway).await.unwrap();
-    assert!((9000..9500).contains(&rig.gateway.kept_bytes.load(Relaxed)));
+    assert!((9000..9500).contains(&rig.gateway.v1.kept_bytes()));
     rig.submit(Command::DeleteTopic { name: "t".into(), id }).await;
     sweep(&rig.gateway).await.unwrap();
-    assert_eq!(rig.gateway.kept_bytes.load(Relaxed), 0);
+    assert_eq!(rig.gateway.v1.kept_bytes(), 0);
     assert!(rig.gateway.store.view().unwrap().extents().unwrap().is_empty());
 }
 
 #[tokio::test]
 async fn in_version_1_idle_producers_and_groups_go_after_a_week() {
     let log = MemoryLog::new();
-    let rig = Rig::start(log.client()).await.unwrap();
+    let rig = Rig::without_switch(log.client()).await.unwrap();
     for command in [create("t", 1, ""), idempotent(), commit(who("", -1), 0)] {
         rig.submit(command).await;
     }
@@ -75,7 +73,7 @@ async fn in_version_1_idle_producers_and_groups_go_after_a_week() {
 #[tokio::test]
 async fn ordinary_records_go_with_the_log_and_then_up_to_the_oldest_checkpoint() {
     let log = MemoryLog::new();
-    let (rig, mut known) = (Rig::start(log.client()).await.unwrap(), Default::default());
+    let (rig, mut known) = (Rig::without_switch(log.client()).await.unwrap(), Default::default());
     rig.submit(create("t", 1, "")).await;
     rig.submit(create("kept", 1, "retention.ms=-1")).await;
     for topic in ["kept", "t", "t", "t"] {
@@ -88,13 +86,13 @@ async fn ordinary_records_go_with_the_log_and_then_up_to_the_oldest_checkpoint()
         checkpoint::write(&rig.gateway).await.unwrap();
         rig.produce("t", batch([record("k", "v")])).await;
     }
-    assert_eq!(Rig::start(log.client()).await.unwrap().start_of("t"), 3);
+    assert_eq!(Rig::without_switch(log.client()).await.unwrap().start_of("t"), 3);
 }
 
 #[tokio::test]
 async fn retention_bytes_counts_what_compaction_has_left() {
     let log = MemoryLog::new();
-    let (rig, value) = (Rig::start(log.client()).await.unwrap(), "v".repeat(10_000));
+    let (rig, value) = (Rig::without_switch(log.client()).await.unwrap(), "v".repeat(10_000));
     rig.submit(create("t", 1, "cleanup.policy=compact,delete retention.bytes=25000")).await;
     for (keys, left) in [("a b b b b b", &[0, 5][..]), ("c", &[0, 5, 6]), ("d", &[5, 6, 7])] {
         for key in keys.split(' ') {

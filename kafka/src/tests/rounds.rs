@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::Options;
 use crate::error::Code;
-use crate::gateway::rounds::{self, Draft, Joined, Terms};
+use crate::gateway::rounds::{self, Joined, PendingEntry, Terms};
 use crate::state::command::{Command, Produced, Tenure};
 use crate::state::records::Batch;
 use crate::state::rows::Body;
@@ -26,7 +26,7 @@ async fn join(rig: &Rig, tenure: Option<Tenure>, partitions: &[i32], wait: Durat
     let batch = Batch::new(&bytes).unwrap().inspect().unwrap().summary;
     let batches =
         partitions.iter().map(|&partition| Produced { topic: "t".into(), partition, batch });
-    let draft = Draft {
+    let draft = PendingEntry {
         batches: batches.collect(),
         data: vec![bytes; partitions.len()].into(),
         bytes: 999,

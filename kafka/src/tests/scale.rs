@@ -69,7 +69,7 @@ fn metrics_keep_to_their_limits_and_lists_are_whole_across_slices() {
 #[test]
 fn the_pending_offsets_of_a_group_follow_its_transactions_and_deletions() {
     let mut machine = Machine::new();
-    machine.all([Command::Switch, commit(who("", -1), 0)]);
+    machine.all([commit(who("", -1), 0)]);
     let topic = machine.state.topics.get("t").unwrap().id;
     let open = |machine: &mut Machine, name: &str, index| {
         let init = Command::InitProducer { name: Some(name.into()), timeout_ms: 9, current: None };

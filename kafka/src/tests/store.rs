@@ -6,7 +6,8 @@ use rand::{Rng as _, SeedableRng as _};
 
 use crate::state::rows::{Abort, Body, Row};
 use crate::state::topics::PartitionId;
-use crate::store::{RowChanges, Store};
+use crate::store::Store;
+use crate::store::v1::tables::RowChanges;
 
 const ID: PartitionId = PartitionId { topic: 1, index: 1 };
 

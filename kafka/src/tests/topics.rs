@@ -1,7 +1,7 @@
 //! Topics and their settings.
 
-use crate::error::Code::*;
-use crate::state::command::Command;
+use crate::error::Code::{self, *};
+use crate::state::command::{Command, VERSION_NEWEST};
 use crate::testing::commands::*;
 use crate::testing::{HOUR_MS, Machine};
 
@@ -26,7 +26,13 @@ fn names_and_partitions_are_limited() {
 
 #[test]
 fn changes_name_the_settings_that_they_have_seen() {
-    let mut machine = Machine::new();
+    change_settings(1, Err(InvalidConfig));
+    change_settings(VERSION_NEWEST, Ok(0));
+}
+
+/// Only version 1 cannot begin to compact a topic that has records.
+fn change_settings(version: u8, compacting: Result<i64, Code>) {
+    let mut machine = Machine::of_version(version);
     let set = |configured_at, words| Command::SetConfig {
         name: "t".into(),
         configured_at,
@@ -38,15 +44,15 @@ fn changes_name_the_settings_that_they_have_seen() {
         before: vec![(0, offset)],
     };
     let kept = machine.all([set(2, "retention.ms=-1")]);
-    assert!(machine.state.topics.find("t", 1).unwrap().1.is_kept);
+    assert_eq!(machine.state.topics.find("t", 1).unwrap().1.is_kept, version == 1);
     let at = machine.all([produce("t", 0, summary(None, -1, 9), false), set(kept, "")]);
     for (command, verdict) in [
         (set(kept, ""), Err(NotLeaderOrFollower)),
         (delete(kept, 8), Err(NotLeaderOrFollower)),
-        (set(at, "cleanup.policy=compact"), Err(InvalidConfig)),
         (delete(at, 10), Err(OffsetOutOfRange)),
         (delete(at, 5), Ok(5)),
         (delete(at, 2), Ok(5)),
+        (set(at, "cleanup.policy=compact"), compacting),
     ] {
         assert_eq!(machine.apply(command), verdict);
     }

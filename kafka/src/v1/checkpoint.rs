@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_client::{Client, Entry, Offset, Status};
-use loglog_gateway::checkpoint::Cutter;
+use loglog_gateway::checkpoint::{Cutter, Loader};
 pub(crate) use loglog_gateway::cleaner::KAFKA as CURSOR;
 use loglog_proto::crc32c_append;
 use slog::{info, warn};
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::has_switched;
 use crate::error::{Code, GatewayError, Refusal, Verdict};
 use crate::gateway::Gateway;
-use crate::gateway::checkpoint::{Loader, cut};
+use crate::gateway::checkpoint::cut;
 use crate::state::command::{Command, Total};
 use crate::store::Store;
 use crate::store::replica::Replica;
@@ -36,7 +36,7 @@ fn add(total: Total, piece: &[u8]) -> Total {
 }
 
 fn is_due(replica: &Replica, start: u64) -> bool {
-    replica.checkpoints().range(start..).next_back().is_none_or(|(mark, bytes)| {
+    replica.v1.checkpoints().range(start..).next_back().is_none_or(|(mark, bytes)| {
         replica.end().get() - mark >= DISTANCE_BYTES.max(bytes.saturating_mul(DISTANCE_FACTOR))
             || *mark < replica.state.clock.older_than(INTERVAL_MS)
     })
@@ -49,13 +49,13 @@ pub(super) async fn run(gateway: &Arc<Gateway>) {
         let is_controller = gateway.presence.is_controller(&gateway.replica().state.brokers);
         held = held.filter(|(_, since)| is_controller && since.elapsed() < CURSOR_INTERVAL);
         let trouble = if is_controller { tend(gateway, &mut held).await.err() } else { None };
-        let known = std::mem::replace(&mut *gateway.trouble.lock(), trouble.clone());
+        let known = gateway.v1.replace_trouble(trouble.clone());
         if let Some(why) = trouble.as_ref().filter(|_| trouble != known) {
             warn!(gateway.logger, "{}", why);
         }
         sleep(if trouble.is_some() { RETRY_WAIT } else { LOOK_INTERVAL }).await;
     }
-    *gateway.trouble.lock() = None;
+    gateway.v1.replace_trouble(None);
 }
 
 async fn tend(gateway: &Arc<Gateway>, held: &mut Option<(u64, Instant)>) -> Result<(), String> {
@@ -67,7 +67,8 @@ async fn tend(gateway: &Arc<Gateway>, held: &mut Option<(u64, Instant)>) -> Resu
     }
     // It holds the two newest. Records go up to the oldest checkpoint that is left, so with only
     // the newest, a short log would lose records that are seconds old.
-    let wanted = gateway.replica().checkpoints().range(start..).rev().take(2).map(|it| *it.0).min();
+    let wanted =
+        gateway.replica().v1.checkpoints().range(start..).rev().take(2).map(|it| *it.0).min();
     if let Some(mark) = wanted.filter(|_| wanted != held.map(|(mark, _)| mark)) {
         let set = gateway.log.set_cursor(CURSOR, Offset::new(mark)).await;
         set.map_err(|it| {
@@ -153,7 +154,7 @@ pub(crate) async fn load(
         let Some(next) = loader.add(piece.data).await? else { break };
         loader = next;
         if piece.total == Some(total) {
-            return loader.finish().await;
+            return Ok(loader.finish().await?);
         }
     }
     Ok(None)

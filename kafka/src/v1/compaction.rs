@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use redb::Durability;
 
@@ -19,7 +18,8 @@ use crate::state::records::Record;
 use crate::state::rows::{Abort, Body, Row};
 use crate::state::topics::PartitionId;
 use crate::store::replica::{Bounds, Replica};
-use crate::store::{RowChanges, Store, StoreResult};
+use crate::store::v1::tables::RowChanges;
+use crate::store::{Store, StoreResult};
 
 /// By the log's time. A pass reads its whole partition.
 const INTERVAL_MS: u64 = 10 * 60_000;
@@ -63,7 +63,7 @@ impl Compactor {
     pub(crate) async fn look(&mut self, gateway: &Arc<Gateway>) -> Verdict {
         let now_ms = gateway.replica().state.clock.now_ms();
         // An hour of a busy changelog can exceed the limit, even if it has few keys.
-        let is_urgent = gateway.kept_bytes.load(Relaxed) > KEPT_BYTES_MAX / 2;
+        let is_urgent = gateway.v1.kept_bytes() > KEPT_BYTES_MAX / 2;
         if now_ms - self.looked_ms < if is_urgent { 1 } else { INTERVAL_MS } {
             return Ok(());
         }

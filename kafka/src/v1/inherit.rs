@@ -19,7 +19,7 @@ const ABORTS_PER_COMMAND: usize = 20_000;
 const ROWS_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Default)]
-pub(crate) struct Heir {
+pub(crate) struct Migration {
     /// Whether the store has noticed the last trim before the hold.
     knows_floors: bool,
     drafted: Option<Drafted>,
@@ -40,7 +40,7 @@ pub(crate) fn next(gateway: &Gateway) -> Option<PartitionId> {
     sequences.find(|(_, it)| it.inherited_end().is_some()).map(|(id, _)| id)
 }
 
-impl Heir {
+impl Migration {
     /// Appends the next blocks of a partition.
     pub(crate) async fn step(
         &mut self,
@@ -60,7 +60,7 @@ impl Heir {
             return Ok(gateway.submit(deletion).await.map(drop)?);
         }
         let Some((mut rewrite, is_first)) = self.plan(gateway, id) else { return Ok(()) };
-        if gateway.replica().unsaved(id).is_some() {
+        if gateway.replica().v1.unsaved().contains_key(&id) {
             gateway.save(redb::Durability::None).await?;
         }
         let range = rewrite.range.clone();

@@ -2,11 +2,12 @@
 //!
 //! Such a log has no hold and no blocks. Each store keeps a row for every batch, and compacts its
 //! own rows. Records go with the trimmed log, unless their topic is **kept**: then stores and
-//! checkpoints have all its batches.
+//! checkpoints have all its batches. `store::v1` and `gateway::v1` hold the data for all this.
 
 pub(crate) mod checkpoint;
 pub(crate) mod compaction;
 pub(crate) mod inherit;
+pub(crate) mod reads;
 pub(crate) mod retention;
 pub(crate) mod switch;
 
@@ -23,7 +24,7 @@ const STORE_INTERVAL: Duration = Duration::from_secs(5);
 const SWITCH_POLL: Duration = Duration::from_millis(100);
 
 fn has_switched(gateway: &Gateway) -> bool {
-    gateway.replica().state.version() > 1
+    gateway.replica().has_switched()
 }
 
 /// Writes checkpoints and compacts the store until the switch. No row changes afterwards.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use redb::Durability;
 use slog::info;
@@ -12,8 +11,8 @@ use crate::error::Verdict;
 use crate::gateway::{Gateway, timed_out};
 use crate::state::command::Command;
 use crate::state::topics::PartitionId;
-use crate::store::RowChanges;
 use crate::store::replica::Replica;
+use crate::store::v1::tables::RowChanges;
 
 /// The rows to drop from a partition: those whose entry lies before `at`, and those within the
 /// first `bytes` that it has ever had.
@@ -43,8 +42,8 @@ pub(crate) async fn follow_trims(gateway: &Arc<Gateway>, known: &mut (u64, u64))
         gateway.log.known_ends().await.map_err(|_| timed_out())?.start.get().max(known.0);
     let (at, cuts) = {
         let replica = gateway.replica();
-        let at = floor(replica.checkpoints(), log_start);
-        let has_lost_mark = replica.checkpoints().range(..log_start).next().is_some();
+        let at = floor(replica.v1.checkpoints(), log_start);
+        let has_lost_mark = replica.v1.checkpoints().range(..log_start).next().is_some();
         if replica.end().get() < log_start || ((log_start, at) == *known && !has_lost_mark) {
             return Ok(());
         }
@@ -116,7 +115,7 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>) -> Verdict {
 /// Removes the rows that no consumer can ask for, and counts what kept topics take. Returns the
 /// number of partitions that had rows.
 pub(crate) async fn sweep(gateway: &Arc<Gateway>) -> Verdict<usize> {
-    let counted = gateway.kept_bytes.load(Relaxed);
+    let counted = gateway.v1.kept_bytes();
     gateway.save(Durability::None).await?;
     let mut kept_bytes: u64 = 0;
     let extents = gateway.with_store(|it| it.store.view()?.extents()).await?;
@@ -137,6 +136,6 @@ pub(crate) async fn sweep(gateway: &Arc<Gateway>) -> Verdict<usize> {
         while extent.first < start && gateway.with_store(step).await? {}
     }
     // What producers have added meanwhile stays counted.
-    gateway.kept_bytes.fetch_add(kept_bytes.wrapping_sub(counted), Relaxed);
+    gateway.v1.add_kept_bytes(kept_bytes.wrapping_sub(counted));
     Ok(count)
 }

@@ -41,7 +41,7 @@ async fn switch_to_2_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
 
 async fn keep_checkpoint(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     let start = gateway.log.holds().await?.start.get();
-    if start > 0 && gateway.replica().checkpoints().range(start..).next().is_none() {
+    if start > 0 && gateway.replica().v1.checkpoints().range(start..).next().is_none() {
         super::checkpoint::write(gateway).await?;
     }
     Ok(())

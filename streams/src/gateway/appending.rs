@@ -8,6 +8,7 @@ use hyper::StatusCode;
 use loglog_client::{AppendError, Offset};
 use loglog_gateway::APPLY_TIMEOUT;
 use loglog_gateway::cleaner::Purpose;
+use loglog_gateway::shell::audit::Change;
 use loglog_ingress::console::Caller;
 use loglog_platform::machine;
 use slog::Logger;
@@ -19,7 +20,6 @@ use crate::appender::ADMISSION_WAIT;
 use crate::command::{Action, Command};
 use crate::connections::Direction;
 use crate::error::{GatewayError, StoreError};
-use crate::notices::tell_deletion;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 
@@ -32,10 +32,10 @@ fn note_deletion(
     caller: &Caller,
     submitted: &Result<(Outcome, Offset), Failure>,
 ) {
-    match submitted {
-        Ok((Outcome::Refused(_), _)) => {}
-        Ok((_, at)) => tell_deletion(logger, path, caller, Ok(*at)),
-        Err(failure) => tell_deletion(logger, path, caller, Err(failure.to_string())),
+    if !matches!(submitted, Ok((Outcome::Refused(_), _))) {
+        let (who, from) = (caller.who().to_owned(), caller.from.clone());
+        let change = Change { who, from, what: format!("delete stream {path}") };
+        change.record(logger, submitted.as_ref().map(|(_, at)| at.get()));
     }
 }
 

@@ -2,28 +2,25 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 
-use loglog_client::{Entry, Error, Offset};
-use loglog_gateway::blocks::{INLINE_BYTES_MAX, ReadError};
+use loglog_client::{Entry, Error};
+use loglog_gateway::blocks::ReadError;
 use loglog_ingress::Owner;
-use loglog_proto::entry::PREFIX;
 use slog::warn;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{Gateway, SYNC_INTERVAL, now_ms};
+use super::{Gateway, SYNC_INTERVAL};
 use crate::command::{Action, Command, Create, Fork};
 use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, ForkBase};
-use crate::old_gateways::Unmarked;
 use crate::store::Store;
 use crate::subjects::SwitchStep;
-use crate::{upgrade, upkeep};
+use crate::v1;
 
 impl Gateway {
     /// Applies the log to the store, for ever.
     pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
-        let mut end = *self.saved.borrow();
+        let mut end = self.saved();
         let mut follower = self.progress.follower();
         let (mut sync_at, mut has_garbage) = (Instant::now(), true);
         loop {
@@ -36,9 +33,9 @@ impl Gateway {
             }
             self.progress.advance(follower.end());
             if Instant::now() >= sync_at {
-                if end > *self.saved.borrow() {
+                if end > self.saved() {
                     self.with_store(Store::sync).await?;
-                    self.saved.send_replace(end);
+                    *self.saved.lock() = end;
                 }
                 sync_at = Instant::now() + SYNC_INTERVAL;
             }
@@ -51,17 +48,11 @@ impl Gateway {
         let (mut batch, mut fork_base) = (Vec::new(), ForkBase::default());
         for entry in entries {
             self.cleaner.note(&entry);
-            if let Some((command, data)) = Command::decode(&entry.payload) {
-                self.has_history.store(true, SeqCst);
-                if !entry.is_service() && command.expected.is_none() && command.author.is_none() {
-                    self.note_unmarked(entry.offset, command.now_ms);
-                }
+            self.fetcher.recent.note(&entry);
+            if let Some((command, _)) = Command::decode(&entry.payload) {
+                v1::note_command(self, &entry, &command);
                 if matches!(command.action, Action::Piece) {
                     self.uploads.note_piece(command.request);
-                }
-                if data.len() > INLINE_BYTES_MAX {
-                    let within = PREFIX + entry.payload.len() - data.len();
-                    self.fetcher.note_body(entry.offset.get() + within as u64, data);
                 }
                 if let Action::Create(Create { fork: Some(fork), .. }) = &command.action
                     && !(entry.is_service() && SwitchStep::of(&command).is_some())
@@ -71,8 +62,8 @@ impl Gateway {
                     }
                     fork_base = self.read_for_fork(&entry, fork).await?;
                 }
-            } else if upgrade::switch_of(&entry).is_some() {
-                self.old_gateways.lock().note_switch(now_ms());
+            } else {
+                self.v1.note_other_entry(&entry);
             }
             batch.push(entry);
         }
@@ -127,7 +118,7 @@ impl Gateway {
                 {
                     drop(position);
                     // If this fails, the next attempt meets the same damage.
-                    let _ = upkeep::mend(self).await;
+                    let _ = v1::repair::mend(self).await;
                     mended = Some(damage);
                 }
                 Err(error) => return Err(error),
@@ -138,13 +129,5 @@ impl Gateway {
             self.outcomes.deliver(request, outcome);
         }
         Ok(applied.has_garbage)
-    }
-
-    fn note_unmarked(&self, at: Offset, sent_ms: u64) {
-        let Some(is_applied) = self.store.switched(|it| Some(it.head.takes_unmarked)) else {
-            return;
-        };
-        let warning = self.old_gateways.lock().note(Unmarked { at, sent_ms, is_applied }, now_ms());
-        warning.iter().for_each(|it| self.tell(it));
     }
 }

@@ -4,38 +4,34 @@ mod appending;
 mod applying;
 
 use std::collections::HashSet;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use loglog_client::{Client, Offset, Trouble};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
-use loglog_gateway::setting::ARCHIVE;
+use loglog_gateway::shell::setting::ARCHIVE;
 use loglog_gateway::{Outcomes, Progress, WaitLists, blocking};
 use loglog_proto::marks::millis;
 use parking_lot::Mutex;
 use slog::{Logger, warn};
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use crate::appender::Appender;
 use crate::chunks::is_sound;
 use crate::command::{Action, Command, RequestKey};
 use crate::error::StoreError;
 use crate::fetch::Fetcher;
-use crate::old_gateways::OldGateways;
 use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
 use crate::subjects::Outdated;
 use crate::uploads::Uploads;
+use crate::v1;
 
 /// A gateway that was killed applies the entries of this time again.
 pub(crate) const SYNC_INTERVAL: Duration = Duration::from_secs(1);
-/// Each save of the cursor adds an entry to the log.
-const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(crate) struct Gateway {
     /// A service's client.
@@ -49,11 +45,8 @@ pub(crate) struct Gateway {
     pub(crate) fetcher: Fetcher,
     /// The end of the last entry in the store. No entry is applied while this is locked.
     pub(crate) position: tokio::sync::Mutex<Offset>,
-    /// Locked while damage is mended.
-    pub(crate) mending: tokio::sync::Mutex<()>,
     pub(crate) progress: Arc<Progress>,
-    /// The store's last sync has all commands before this offset.
-    saved: watch::Sender<Offset>,
+    saved: Mutex<Offset>,
     outcomes: Outcomes<RequestKey, Outcome>,
     /// By the id of their stream.
     pub(crate) readers: WaitLists,
@@ -61,13 +54,10 @@ pub(crate) struct Gateway {
     /// Streams whose time to live is being renewed.
     touched: Mutex<HashSet<u64>>,
     is_stopping: AtomicBool,
-    has_history: AtomicBool,
-    old_gateways: Mutex<OldGateways>,
     pub(crate) outdated: Mutex<Outdated>,
     /// Whether the log has switched, or is known not to for now. No write is taken before.
     pub(crate) is_settled: watch::Sender<bool>,
-    pub(crate) switch_trouble: Mutex<Option<String>>,
-    cursor_trouble: Mutex<Option<String>>,
+    pub(crate) v1: v1::Extras,
 }
 
 pub(crate) fn now_ms() -> u64 {
@@ -115,20 +105,21 @@ impl Gateway {
             store,
             fetcher: Fetcher::default(),
             position: state.end().into(),
-            mending: ().into(),
-            saved: watch::Sender::new(applied),
+            saved: Mutex::new(applied),
             outcomes: Outcomes::default(),
             readers: WaitLists::default(),
             uploads: Arc::default(),
             touched: Mutex::default(),
             is_stopping: AtomicBool::new(false),
-            has_history: AtomicBool::new(state.last.is_some()),
-            old_gateways: Mutex::default(),
             outdated: Mutex::default(),
             is_settled: watch::Sender::new(false),
-            switch_trouble: Mutex::default(),
-            cursor_trouble: Mutex::default(),
+            v1: v1::Extras::new(state.last.is_some()),
         }))
+    }
+
+    /// The store's last sync has all commands before this offset.
+    pub(crate) fn saved(&self) -> Offset {
+        *self.saved.lock()
     }
 
     /// Tells the operator of a trouble.
@@ -136,29 +127,11 @@ impl Gateway {
         warn!(self.logger, "{}", text);
     }
 
-    /// Whether the log may have had streams before the switch, and so a released gateway.
-    pub(crate) fn may_have_older_peers(&self) -> bool {
-        self.has_history.load(SeqCst)
-    }
-
-    /// Whether a gateway has written lately that would skip a command with a condition.
-    pub(crate) fn forbids_conditions(&self) -> bool {
-        self.old_gateways.lock().forbids_conditions(now_ms())
-    }
-
     /// Why an operator must look.
     pub(crate) fn troubles(&self) -> Vec<Trouble> {
-        let [cursor, switch] =
-            [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
-        let old = self.old_gateways.lock().warning(now_ms());
-        let own = [
-            self.loss(),
-            cursor.map(|why| Trouble::warning("cursor_refused", "streams", why, "")),
-            switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
-            old.map(|why| Trouble::warning("old_gateway_writes", "streams", why, "")),
-        ];
         let outdated = self.outdated.lock().troubles.clone();
-        own.into_iter().flatten().chain(outdated).chain(self.cleaner.troubles()).collect()
+        let own = self.loss().into_iter().chain(self.v1.troubles()).chain(outdated);
+        own.chain(self.cleaner.troubles()).collect()
     }
 
     /// The id of a stream that needs bytes before the log's start.
@@ -200,27 +173,6 @@ impl Gateway {
     ) -> Result<T, StoreError> {
         let store = Arc::clone(&self.store);
         blocking(move || work(&store)).await
-    }
-
-    /// Keeps the cursor with this name at the store's last sync, for ever.
-    pub(crate) async fn keep_cursor(&self, name: Option<&str>) -> Infallible {
-        let Some(name) = name else { return std::future::pending().await };
-        let mut held = *self.saved.borrow();
-        loop {
-            sleep(CURSOR_INTERVAL).await;
-            let saved = *self.saved.borrow();
-            if saved == held {
-                continue;
-            }
-            let trouble = match self.log.set_cursor(name, saved).await {
-                Err(error) if error.is_retryable() => continue,
-                Err(error) => Some(format!("the nodes refuse the cursor {name}: {error}")),
-                Ok(_) => None,
-            };
-            held = if trouble.is_none() { saved } else { held };
-            let before = std::mem::replace(&mut *self.cursor_trouble.lock(), trouble.clone());
-            trouble.iter().filter(|_| trouble != before).for_each(|why| self.tell(why));
-        }
     }
 
     /// Waits until the store has everything that any gateway has acknowledged before this call.

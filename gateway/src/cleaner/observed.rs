@@ -4,7 +4,7 @@ use loglog_client::checkpoint::{Checkpoint, Named, Owners, PIECE, Piece};
 use loglog_client::{Entry, Offset};
 
 #[derive(Debug, Default)]
-pub(super) struct Sightings {
+pub(super) struct Observed {
     pub(super) owners: Owners,
     /// The last block or checkpoint of this service, by any gateway.
     pub(super) work_at: Offset,
@@ -14,7 +14,7 @@ pub(super) struct Sightings {
     pub(super) checkpoint_bytes_since: u64,
 }
 
-impl Sightings {
+impl Observed {
     pub(super) fn note(&mut self, entry: &Entry, service: &str) {
         self.owners.note(entry, service);
         let Some(named) = Named::of(entry) else { return };

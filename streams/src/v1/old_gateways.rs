@@ -17,12 +17,12 @@ pub(crate) struct OldGateways {
     all_switched_ms: u64,
     /// Such a command forbids conditions only until this time, and causes no warning.
     doubt_ends_ms: u64,
-    last: Option<Unmarked>,
+    last: Option<Plain>,
 }
 
 /// A command without the mark, behind the switch.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Unmarked {
+pub(crate) struct Plain {
     pub(crate) at: Offset,
     /// By its sender's clock, so that a replay of old entries raises no alarm.
     pub(crate) sent_ms: u64,
@@ -35,7 +35,7 @@ impl OldGateways {
     }
 
     /// Returns the warning, if this command begins one.
-    pub(crate) fn note(&mut self, command: Unmarked, now_ms: u64) -> Option<String> {
+    pub(crate) fn note(&mut self, command: Plain, now_ms: u64) -> Option<String> {
         let sent_ms = command.sent_ms.min(now_ms);
         if command.is_applied && sent_ms < self.all_switched_ms {
             self.doubt_ends_ms = self.doubt_ends_ms.max(sent_ms + SWITCH_SPREAD_MS);
@@ -45,7 +45,7 @@ impl OldGateways {
             return None;
         }
         let is_known = self.recent(now_ms).is_some();
-        self.last = Some(Unmarked { sent_ms, ..command });
+        self.last = Some(Plain { sent_ms, ..command });
         if is_known { None } else { self.warning(now_ms) }
     }
 
@@ -58,7 +58,7 @@ impl OldGateways {
     }
 
     pub(crate) fn warning(&self, now_ms: u64) -> Option<String> {
-        let Unmarked { at, is_applied, .. } = self.recent(now_ms)?;
+        let Plain { at, is_applied, .. } = self.recent(now_ms)?;
         let found = format!("an HTTP gateway of an earlier release seems to run (offset {at})");
         Some(if is_applied {
             format!(
@@ -73,7 +73,7 @@ impl OldGateways {
         })
     }
 
-    fn recent(&self, now_ms: u64) -> Option<Unmarked> {
+    fn recent(&self, now_ms: u64) -> Option<Plain> {
         self.last.filter(|last| now_ms.saturating_sub(last.sent_ms) < SILENCE_MINUTES * 60_000)
     }
 }
@@ -84,8 +84,8 @@ mod tests {
 
     const NOW: u64 = 1_000_000;
 
-    fn applied(sent_ms: u64) -> Unmarked {
-        Unmarked { at: Offset::new(7), sent_ms, is_applied: true }
+    fn applied(sent_ms: u64) -> Plain {
+        Plain { at: Offset::new(7), sent_ms, is_applied: true }
     }
 
     #[test]
@@ -112,7 +112,7 @@ mod tests {
     fn an_ignored_command_warns_at_once_and_forbids_nothing() {
         let mut old = OldGateways::default();
         old.note_switch(NOW);
-        let warning = old.note(Unmarked { is_applied: false, ..applied(NOW) }, NOW);
+        let warning = old.note(Plain { is_applied: false, ..applied(NOW) }, NOW);
         assert!(warning.unwrap().contains("ignore its writes"));
         assert!(!old.forbids_conditions(NOW));
     }

@@ -4,10 +4,7 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::time::Duration;
 
-use loglog_client::{Client, Error, Offset};
 use tokio::time::{Instant, sleep};
-
-use crate::follow::resume_at;
 
 /// The wait before another attempt to reach a node.
 const RETRY_WAIT: Duration = Duration::from_millis(200);
@@ -92,57 +89,4 @@ async fn run_once<L: Life>(life: &mut L, is_faulty: &mut bool) -> Result<Infalli
     };
     *is_faulty = false;
     Err(Box::pin(life.serve(store)).await)
-}
-
-/// Where an empty store begins in a log that has no checkpoint of its service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Beginning {
-    At(Offset),
-    /// The service has had data, which may have lain before this start.
-    Lost(Offset),
-    /// Only the operator knows whether it had.
-    Unknown(Offset),
-}
-
-impl Beginning {
-    /// `log` must be a user's client. `is_confirmed` is the operator's word that the trimmed part had
-    /// no data of the service. It may have stayed from the first start, so evidence counts more.
-    pub async fn find(
-        log: &Client,
-        service: &str,
-        had_store: bool,
-        is_confirmed: bool,
-    ) -> Result<Self, Error> {
-        match Self::find_in(log, service, had_store, is_confirmed).await {
-            // A service that has certainly had no data need not wait for the archive.
-            Err(error) if error.is_retryable() && log.has_archive() => {
-                match Self::find_in(&log.without_archive(), service, had_store, false).await? {
-                    Self::At(start) => Ok(Self::At(start)),
-                    Self::Lost(_) | Self::Unknown(_) => Err(error),
-                }
-            }
-            found => found,
-        }
-    }
-
-    async fn find_in(
-        log: &Client,
-        service: &str,
-        had_store: bool,
-        is_confirmed: bool,
-    ) -> Result<Self, Error> {
-        let start = log.known_ends().await?.start;
-        if start == Offset::ZERO {
-            return Ok(Self::At(start));
-        }
-        if had_store || log.names().await?.iter().any(|it| it.name == service) {
-            return Ok(Self::Lost(start));
-        }
-        // Trims that took only service entries have taken those of others, or this had a hold.
-        match resume_at(log, Offset::ZERO).await {
-            Err(Error::Trimmed { start, .. }) if is_confirmed => Ok(Self::At(start)),
-            Err(Error::Trimmed { start, .. }) => Ok(Self::Unknown(start)),
-            resumed => resumed.map(Self::At),
-        }
-    }
 }

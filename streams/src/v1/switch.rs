@@ -5,13 +5,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::Entry;
-use loglog_client::checkpoint::Named;
+use loglog_client::checkpoint::{self as found, Named};
+use loglog_client::{Client, Entry, Error, Offset};
 use loglog_gateway::cleaner::{STREAMS, Setback};
 use loglog_proto::versions::GATEWAYS_2;
 use tokio::time::sleep;
 
+use super::set_trouble;
+use crate::error::StoreError;
 use crate::gateway::Gateway;
+use crate::store::Store;
 use crate::{checkpoint, subjects};
 
 /// Its body is one byte: whether commands without the mark still count.
@@ -20,6 +23,10 @@ const KIND: u8 = 2;
 const LEVEL_POLL: Duration = Duration::from_secs(1);
 /// Nodes log each hold that they refuse.
 const REFUSAL_WAIT: Duration = Duration::from_secs(5);
+
+pub(crate) fn entry(takes_unmarked: bool) -> Vec<u8> {
+    [Named::header(STREAMS, KIND), vec![takes_unmarked.into()]].concat()
+}
 
 /// Whether unmarked commands count after this entry, if it is a switch.
 pub(crate) fn switch_of(entry: &Entry) -> Option<bool> {
@@ -41,8 +48,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>) {
             }
             _ => (None, LEVEL_POLL),
         };
-        let before = std::mem::replace(&mut *gateway.switch_trouble.lock(), trouble.clone());
-        trouble.iter().filter(|_| trouble != before).for_each(|why| gateway.tell(why));
+        set_trouble(gateway, &gateway.v1.switch_trouble, trouble);
         if gateway.store.is_switched() && !gateway.store.has_subjects() {
             // So the first write to a new log has version 4. If this fails, it is tried again.
             let _ = Box::pin(subjects::switch_if_due(gateway)).await;
@@ -75,12 +81,45 @@ async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
         return Err(Setback::lasting(why));
     }
     gateway.cleaner.hold_all().await?;
-    let mut switch = Named::header(STREAMS, KIND);
-    switch.push(gateway.may_have_older_peers().into());
+    let switch = entry(gateway.v1.may_have_older_peers());
     gateway.progress.reach(gateway.log.append(switch).await?.end).await?;
     // In a trimmed log, no other gateway can start before that.
     if holds.start.get() > 0 && !gateway.store.has_inherited() {
         checkpoint::write(gateway).await?;
     }
     Ok(())
+}
+
+/// A stream of which `old` may be the only copy, since the switch has passed it over. `new` has the
+/// state at offset `at`. The stream may also just have been deleted.
+pub(crate) fn only_in(old: &Store, new: &Store, at: Offset) -> Result<Option<String>, StoreError> {
+    let takes_unmarked = new.switched(|it| Some(it.head.takes_unmarked));
+    let Some(takes_unmarked) = takes_unmarked.filter(|_| !old.is_switched()) else {
+        return Ok(None);
+    };
+    old.read(|view| {
+        for row in view.streams.starting_at(&0)? {
+            let (id, stream) = row?;
+            if (id < at.get() || !takes_unmarked) && new.read(|it| it.stream(id))?.is_none() {
+                return Ok(Some(stream.path));
+            }
+        }
+        Ok(None)
+    })
+}
+
+/// Whether a released gateway has taken the store that ends at `end` past the switch, or a
+/// checkpoint spares it the way there.
+pub(crate) async fn is_missed(log: &Client, end: Offset) -> Result<bool, Error> {
+    let Some(held) = log.holds().await?.get(STREAMS).cloned() else { return Ok(false) };
+    if found::at(log, STREAMS, held.cursor).await?.is_some() {
+        return Ok(true);
+    }
+    let mut entries = log.entries(held.hold.min(end)..end);
+    while let Some(entry) = entries.next().await.transpose()? {
+        if switch_of(&entry).is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
