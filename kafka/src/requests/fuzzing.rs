@@ -2,7 +2,6 @@
 
 use bytes::{Buf as _, Bytes};
 use kafka_protocol::messages::*;
-use kafka_protocol::protocol::Request;
 
 use super::decode::decode;
 use super::{OFFERED, older};
@@ -18,7 +17,8 @@ pub fn request(frame: Bytes) -> bool {
 fn decode_all(mut frame: Bytes) -> Option<()> {
     let mut start = frame.get(..4)?;
     let (number, mut version) = (start.get_i16(), start.get_i16());
-    let (key, ..) = OFFERED.iter().find(|it| it.0 as i16 == number && it.2.contains(&version))?;
+    let (key, name, _) =
+        OFFERED.iter().find(|it| it.0 as i16 == number && it.2.contains(&version))?;
     decode::<RequestHeader>(&mut frame, key.request_header_version(version)).ok()?;
     if version < key.valid_versions().min {
         frame = older::request(*key, version, &frame)?.into();
@@ -26,10 +26,9 @@ fn decode_all(mut frame: Bytes) -> Option<()> {
     }
     macro_rules! one_of {
         ($($request:ident)*) => {
-            match number {
-                $($request::KEY => decode::<$request>(&mut frame, version).ok().map(drop),)*
-                _ => panic!("{key:?} is offered, and has no type here"),
-            }
+            $(if stringify!($request).strip_suffix("Request") == Some(name) {
+                return decode::<$request>(&mut frame, version).ok().map(drop);
+            })*
         };
     }
     one_of! {
@@ -47,4 +46,5 @@ fn decode_all(mut frame: Bytes) -> Option<()> {
         ConsumerGroupHeartbeatRequest ConsumerGroupDescribeRequest ListConfigResourcesRequest
         DescribeTopicPartitionsRequest
     }
+    panic!("{name} is offered, and has no type here")
 }
