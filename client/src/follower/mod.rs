@@ -25,7 +25,6 @@ pub use self::own::OwnEntries;
 pub use self::progress::Progress;
 use crate::client::Client;
 use crate::error::Error;
-use crate::history::has_entry;
 use crate::read::{EntriesOptions, Entry, Follow};
 
 /// Bytes of the log that are applied in one step: its first request waits for its last.
@@ -55,11 +54,16 @@ impl LastEntry {
 
     /// Fails with [`Error::OtherHistory`] if `log` has something else in this entry's place.
     pub async fn check(self, log: &Client) -> Result<(), Error> {
-        // A node may lag, so only the leader can say that the log ends before it.
-        let is_reached = log.without_archive().known_ends().await?.end >= self.end
-            || log.end().await? >= self.end;
-        let is_there = is_reached && has_entry(log, self.offset, self.term).await?;
-        is_there.then_some(()).ok_or(Error::OtherHistory { offset: self.end })
+        // The whole entry is read, so that its CRC tells damage from another history. Terms are
+        // random, so no other log has this one at this offset.
+        match log.entries(self.offset..self.end).next().await {
+            Some(Ok(entry)) if Self::of(&entry) == self => Ok(()),
+            Some(Err(Error::Trimmed { .. })) => Ok(()),
+            Some(Ok(_) | Err(Error::NotAnEntry { .. } | Error::BeyondEnd { .. })) | None => {
+                Err(Error::OtherHistory { offset: self.end })
+            }
+            Some(Err(error)) => Err(error),
+        }
     }
 }
 
@@ -209,8 +213,10 @@ impl Follower {
     /// The new entries of the next read, or none if an own entry comes first.
     async fn read(&mut self, behind_gap: Option<Entry>) -> Result<Vec<Entry>, Error> {
         let follow = self.follow.take().unwrap_or_else(|| self.open(behind_gap));
-        // Internal entries count only once the log has shown all that was returned before.
-        let end = (self.read_to >= self.at).then(|| self.end());
+        // Internal entries count only once the log has shown all that was returned before. A bridge
+        // waits for its own entry.
+        let is_following = self.read_to >= self.at && matches!(self.purpose, Purpose::Follow);
+        let end = is_following.then(|| self.end());
         let follow = self.follow.insert(follow);
         let read = tokio::select! {
             biased;
