@@ -7,5 +7,6 @@
 pub mod alter;
 pub mod base;
 pub mod frames;
+pub mod gateways;
 pub mod input;
 pub mod look;
