@@ -14,6 +14,9 @@ use crate::limits::{BATCH_BYTES_MAX, REPLICAS_MAX};
 /// More than any sensible value needs.
 const VALUE_BYTES_MAX: usize = 128;
 const NO_LIMIT: &str = "9223372036854775807";
+/// Kafka compacts only closed segments. Below these limits it closes a topic's first one soon.
+const SHORT_SEGMENT_MS: u64 = 600_000;
+const SMALL_SEGMENT_BYTES: u64 = 16 << 20;
 
 const POLICY: &str = "cleanup.policy";
 const RETENTION_MS: &str = "retention.ms";
@@ -323,11 +326,13 @@ impl Settings {
         self.limit(COMPACTION_LAG_MAX_MS)
     }
 
-    /// Whether it has a setting that decides here or in Kafka when compaction begins.
+    /// Whether it has a setting with which Kafka may compact a new topic soon.
     pub(crate) fn tunes_compaction(&self) -> bool {
-        [COMPACTION_LAG_MS, COMPACTION_LAG_MAX_MS, DIRTY_RATIO, "segment.ms", "segment.bytes"]
-            .into_iter()
-            .any(|name| self.0.contains_key(name))
+        let is_below = |name, max| self.limit(name).is_some_and(|it| it < max);
+        let lags_or_ratio = [COMPACTION_LAG_MS, COMPACTION_LAG_MAX_MS, DIRTY_RATIO];
+        lags_or_ratio.into_iter().any(|name| self.0.contains_key(name))
+            || is_below("segment.ms", SHORT_SEGMENT_MS)
+            || is_below("segment.bytes", SMALL_SEGMENT_BYTES)
     }
 
     pub(crate) fn delete_retention_ms(&self) -> u64 {

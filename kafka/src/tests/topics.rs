@@ -108,3 +108,16 @@ fn every_way_to_lose_records_counts_as_shortening() {
         assert_eq!((new.shortens(&old), new.only_shortens(&old)), (shortens, only), "{new:?}");
     }
 }
+
+#[test]
+fn only_small_segments_bring_the_first_compaction_forward() {
+    for (words, is_early) in [
+        ("", false),
+        ("segment.bytes=104857600 segment.ms=3600000", false),
+        ("segment.bytes=1048576", true),
+        ("segment.ms=20000", true),
+        ("min.cleanable.dirty.ratio=0.01", true),
+    ] {
+        assert_eq!(settings(words).tunes_compaction(), is_early, "{words}");
+    }
+}
