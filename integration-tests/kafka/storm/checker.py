@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from history import History, Outage, Partition, Reading, Sent
+from records import TOPICS
 from timeouts import DELIVERY_SECONDS
 
 Violations = Iterator[tuple[str, str]]
@@ -118,13 +119,21 @@ def check_reading(history: History, reading: Reading, allowed: dict[str, int]) -
             yield "aborted", f"{what}, of the aborted transaction {sent.transaction}"
 
 
+def is_compacted(partition: Partition) -> bool:
+    return TOPICS[partition[0]].get("cleanup.policy") == "compact"
+
+
 def check_agreement(reference: Reading, reading: Reading) -> Violations:
     span = reading.span
     if span is None:
         offsets = [offset for offset, _ in reading.records]
         span = range(min(offsets, default=0), max(offsets, default=-1) + 1)
     expected = {record for record in reference.records if record[0] in span}
-    if differing := expected ^ set(reading.records):
+    differing = expected ^ set(reading.records)
+    if is_compacted(reference.partition):
+        newest = {key: offset for offset, key in reference.records}
+        differing -= {(offset, key) for offset, key in expected if offset < newest[key]}
+    if differing:
         verb = "lacks" if min(differing) in expected else "alone has"
         yield "offsets", f"{reading.reader} in {reading.partition} {verb} {min(differing)}"
 
@@ -175,7 +184,9 @@ def check_groups(history: History, visible: Visible) -> Violations:
     if not inputs:
         yield "stalled", "no producer has written anything"
     for key in inputs:
-        if made[key] != (copies := len(visible[key])):
+        copies = len(visible[key])
+        least = 1 if is_compacted(history.sent[key].partition) else copies
+        if not least <= made[key] <= copies:
             kind = "doubled" if made[key] > copies else "lost"
             yield kind, f"{key} was processed {made[key]} times, and not {copies}"
     read = {key for it in history.readings if it.reader == GROUP for _, key in it.records}

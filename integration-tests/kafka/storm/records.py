@@ -4,7 +4,7 @@ import hashlib
 
 from history import History
 
-# Keys are unique, so compaction may remove nothing.
+# Keys are unique, so compaction may remove only the earlier copies of a doubled record.
 TOPICS = {
     "in": {},
     "in-kept": {"cleanup.policy": "compact"},

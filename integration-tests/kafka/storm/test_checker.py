@@ -1,9 +1,11 @@
 """Spoils a sound history in each way that the checker must find. It needs no programs."""
 
 import unittest
+from unittest import mock
 
 from checker import GROUP, NOTICE_SECONDS, check
 from history import History, Outage, Reading, Sent
+from records import TOPICS
 from timeouts import DELIVERY_SECONDS
 
 IN, LEFT, RIGHT = ("in", 0), ("out", 0), ("out", 1)
@@ -50,6 +52,17 @@ class Checker(unittest.TestCase):
     def test_a_record_twice(self) -> None:
         self.log[IN].append((2, "b"))
         self.finds("doubled", "lost")
+
+    def test_compaction_may_take_only_the_earlier_copy_of_a_record(self) -> None:
+        self.log[IN].append((2, "b"))
+        self.history.readings.append(Reading("gateway", IN, [(0, "a"), (2, "b")], range(3)))
+        self.finds("doubled", "lost", "offsets")
+        with mock.patch.dict(TOPICS, {"in": {"cleanup.policy": "compact"}}):
+            self.finds("doubled")
+            self.history.readings[-1].records[1] = (1, "b")
+            self.finds("doubled", "offsets")
+            self.history.sent["B"].source = None
+            self.finds("doubled", "lost", "offsets")
 
     def test_a_writers_records_swapped(self) -> None:
         self.log[IN][:] = [(0, "b"), (1, "a")]
