@@ -132,6 +132,8 @@ impl Draft {
     /// Adds `rewrite`, with `rows` cut into blocks that weigh up to `block_bytes`. It must be the
     /// only one of its sequence.
     pub fn add(&mut self, mut rewrite: Rewrite, mut rows: &[Row], block_bytes: usize) {
+        let overlaps = rows.first().is_some_and(|row| row.last < rewrite.range.start);
+        assert!(!overlaps, "a block would overlap the one before it");
         let inline = rows.iter().filter(|row| row.pointer().is_none());
         self.data.reserve(inline.map(Row::weight).sum());
         while let Some(block) = rows.split_off(..Self::cut(rows, block_bytes))

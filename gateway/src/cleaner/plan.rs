@@ -96,6 +96,8 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     }
     let mut gone = pieces.iter().filter(|it| it.extent.start < log.start && !it.is_archivable);
     let lost = gone.find_map(|it| it.place).map(|(id, _)| id);
+    let on_nodes_only = pieces.iter().filter(|it| !it.is_archivable && it.extent.end > facts.hold);
+    let hold_max = on_nodes_only.map(|it| it.extent.start.max(facts.hold)).min();
     pieces.retain(|it| it.extent.end > facts.hold && !needs_no_node(it));
     pieces.sort_by_key(|it| it.extent.start);
     let oldest = pieces.first().map_or(facts.applied, |it| it.extent.start.min(facts.applied));
@@ -112,8 +114,7 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
         copy_limit: ahead.min(log.end.saturating_sub(sizes.margin())),
         ..Plan::default()
     };
-    let passes = |it: &Piece| it.extent.start.max(facts.hold) < plan.hold;
-    assert!(!plan.pieces.iter().any(passes), "the hold passes a live byte");
+    assert!(hold_max.is_none_or(|max| plan.hold <= max), "the hold passes a live byte");
     plan.copy_before = worth_for_space(facts, &plan).min(plan.copy_limit);
 
     let overdue_before = ahead.min(*retention_start);

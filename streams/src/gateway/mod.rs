@@ -6,13 +6,13 @@ mod applying;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use loglog_client::{Client, Offset, Trouble};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::shell::setting::ARCHIVE;
 use loglog_gateway::{Outcomes, Progress, WaitLists, blocking};
-use loglog_proto::marks::millis;
+pub(crate) use loglog_platform::clock::unix_ms as now_ms;
 use parking_lot::Mutex;
 use slog::{Logger, warn};
 use tokio::sync::watch;
@@ -58,10 +58,6 @@ pub(crate) struct Gateway {
     /// Whether the log has switched, or is known not to for now. No write is taken before.
     pub(crate) is_settled: watch::Sender<bool>,
     pub(crate) v1: v1::Extras,
-}
-
-pub(crate) fn now_ms() -> u64 {
-    millis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
 }
 
 /// A new request for the stream at `path`.
