@@ -19,7 +19,7 @@
 //! | `options` | what an operator can set |
 //! | `store` | the state in memory and in the gateway's file |
 //! | `gateway` | appending, applying and saving; tenures and timers |
-//! | `v1` | what runs only before the switch to blocks, and the switch |
+//! | `v1` | the engine from before the switch to blocks, the switch, and reads of old data |
 //! | `duties` | building a store, announcing, retention, compaction and cleaning |
 //! | `service` | what all connections share: quotas, health and metrics |
 //! | `reads` | records from memory, blocks or the store |
