@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader, Trimmer};
-use loglog_client::{HeldCursor, Holds, Length, Offset, Trouble};
+use loglog_client::{Error, HeldCursor, Holds, Length, Offset, Trouble};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::archive::Needs;
@@ -157,6 +157,13 @@ async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u6
     }
 }
 
+async fn first_segment_end(cleaner: &Cleaner, holds: &Holds) -> Result<Option<Offset>, Setback> {
+    match cleaner.log.segment_at(holds.start).await {
+        Err(Error::Trimmed { .. }) => Ok(None),
+        told => Ok(told?.segment.map(|it| it.end)),
+    }
+}
+
 /// The topic of the first piece that has an offset in one of the sorted `ranges`.
 fn first_in(pieces: &[Piece], ranges: &[Range<u64>]) -> Option<u64> {
     let overlaps = |Piece { extent, .. }: &&Piece| {
@@ -270,10 +277,13 @@ impl<S: Tenant> Worker<S> {
             None => (held.hold.get(), 0),
         };
         pieces.push(Piece { extent: from..u64::MAX, bytes, ..Piece::default() });
+        let is_ahead = held.hold.get() >= holds.start.get().saturating_add(sizes.ahead());
+        let first = if is_ahead { first_segment_end(cleaner, &holds).await? } else { None };
         let others = holds.holds.iter().filter(|it| it.name != cleaner.name);
         let facts = Facts {
             sizes,
             log: holds.start.get()..holds.end.get(),
+            first_segment_end: first.map_or(0, Offset::get),
             applied,
             hold: held.hold.get(),
             others: others.map(|it| (it.hold.get(), it.live_bytes)).collect(),

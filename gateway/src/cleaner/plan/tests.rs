@@ -40,6 +40,12 @@ fn evenly_dead_space_is_copied_from_two_thirds_on_and_only_so_far_ahead() {
 }
 
 #[test]
+fn a_stretched_first_segment_is_copied_to_its_end() {
+    let facts = Facts { hold: 450, first_segment_end: 600, ..facts(3000) };
+    assert_eq!(plan(&facts, spread(450..3000, 3)).copy_before, 600);
+}
+
+#[test]
 fn a_sixth_of_dead_space_is_copied_on_a_tight_disk() {
     let tight = |least_free| Facts { least_free, ..facts(3000) };
     assert_eq!(plan(&tight(750), spread(0..3000, 8)).copy_before, 0);
