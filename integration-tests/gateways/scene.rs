@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use loglog_client::{Client, Holds};
 use loglog_sim::cluster::{client_machine, endpoints};
-use loglog_sim::faults::Cluster;
+use loglog_sim::faults::{Cluster, RESTART, Undo};
 use loglog_sim::{Process, World};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -27,6 +27,10 @@ pub(crate) struct Scene {
     pub(crate) cluster: Cluster,
     pub(crate) bucket: Bucket,
     pub(crate) model: Rc<Model>,
+    /// Whether the disks grow if they stay full. The cleaner's present policy begins too late for
+    /// tight ones, as the story `cold-data` shows, and then commands can use up its reserve.
+    pub(crate) may_grow: bool,
+    pub(crate) has_grown: bool,
     log: Client,
     /// Those that have not ended.
     clients: Vec<Running>,
@@ -53,6 +57,8 @@ impl Scene {
             world,
             shape,
             model: Rc::default(),
+            may_grow: false,
+            has_grown: false,
             clients: Vec::new(),
             started: 0,
         };
@@ -117,9 +123,14 @@ impl Scene {
                 end.is_none()
             });
             ended?;
-            for node in &mut self.cluster.nodes {
-                if let Some(end) = node.ended().await {
-                    return Err(format!("ended: a daemon, with {end:?}"));
+            for at in 0..self.cluster.nodes.len() {
+                match self.cluster.nodes[at].ended().await {
+                    None => {}
+                    // Another program has taken the space that a cut had just freed (S2).
+                    Some(Err(why)) if why.contains("zeros") && why.contains("no storage space") => {
+                        self.cluster.undo_after(RESTART, Undo::Off(at));
+                    }
+                    Some(end) => return Err(format!("ended: a daemon, with {end:?}")),
                 }
             }
         }
@@ -132,9 +143,11 @@ impl Scene {
         kind: &str,
         lack: impl AsyncFn(&Self) -> Option<String>,
     ) -> Checked {
-        let began = Instant::now();
+        let mut began = Instant::now();
         while let Some(lack) = lack(self).await {
-            if began.elapsed() > CALM_MAX {
+            if began.elapsed() > CALM_MAX && self.grow_full_disks().await {
+                began = Instant::now();
+            } else if began.elapsed() > CALM_MAX {
                 return Err(format!(
                     "{kind}: {lack}, after {CALM_MAX:?}. {}",
                     self.describe().await
@@ -143,6 +156,18 @@ impl Scene {
             self.pass(5 * LOOK_INTERVAL).await?;
         }
         Ok(())
+    }
+
+    /// Does what health advises, once, so that the other checks still apply.
+    async fn grow_full_disks(&mut self) -> bool {
+        let grows = self.may_grow && http::health(1, KAFKA_PORT).await.contains("nearly full");
+        if grows {
+            self.tell("the disks grow");
+            (self.may_grow, self.has_grown) = (false, true);
+            self.shape.disks = self.shape.disks.map(|bytes| 5 * bytes);
+            self.heal().await;
+        }
+        grows
     }
 
     /// Waits until every client has got something done from now on.

@@ -10,6 +10,8 @@ pub(crate) const SEGMENT: u64 = UNIT / 4;
 pub(crate) const FREE_MIN: u64 = 4 * UNIT;
 /// What each partition of the busy topic keeps.
 pub(crate) const HOT_BYTES: u64 = 2 * UNIT;
+/// What the clients add in a storm, and the reserve, need about so many units.
+const BESIDE_COLD: u64 = 48;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shape {
@@ -28,8 +30,7 @@ impl Shape {
             1 => (chance.random_range(0..8), chance.random_range(50..60)),
             _ => (chance.random_range(50..70), chance.random_range(0..8)),
         };
-        // What the clients add in a storm, and the reserve, need about this much.
-        let needed = cold_topic + cold_stream + 48;
+        let needed = cold_topic + cold_stream + BESIDE_COLD;
         let least = if chance.random() { needed * 5 / 4 } else { needed * 6 };
         Self {
             cold_topic: cold_topic * UNIT,
@@ -37,5 +38,9 @@ impl Shape {
             disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),
             has_archive: chance.random_ratio(1, 3),
         }
+    }
+
+    pub(crate) const fn is_tight(&self) -> bool {
+        self.disks[0] < 2 * (self.cold_topic + self.cold_stream + BESIDE_COLD * UNIT)
     }
 }
