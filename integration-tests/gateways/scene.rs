@@ -126,7 +126,7 @@ impl Scene {
             for at in 0..self.cluster.nodes.len() {
                 match self.cluster.nodes[at].ended().await {
                     None => {}
-                    // Another program has taken the space that a cut had just freed (S2).
+                    // Another program has taken the space that a cut had just freed (S5).
                     Some(Err(why)) if why.contains("zeros") && why.contains("no storage space") => {
                         self.cluster.undo_after(RESTART, Undo::Off(at));
                     }
