@@ -80,8 +80,8 @@ fn gateways_of_0_2_0_run_beside_new_ones_until_the_switch_and_apply_nothing_afte
     assert_eq!(post(&old, &anna, 3, "3"), 200);
     stop(old);
     until("the switch", DEADLINE, || beside.ask("PUT", "chat", &with_senders, "1").status == 201);
-    assert_eq!([post(&beside, &anna, 3, "3"), post(&beside, &bert, 0, "4")], [204, 200]);
-    assert_eq!(post(&beside, &anna, 4, "5"), 200);
+    assert_eq!([post(&beside, &anna, 3, "3"), post(&beside, &anna, 4, "4")], [204, 200]);
+    assert_eq!(post(&beside, &bert, 0, "5"), 200);
     assert_eq!(beside.ask("PUT", "prices", &blue, "[8]").status, 201);
 
     // An old gateway that comes back stops at the switch.
@@ -98,7 +98,7 @@ fn gateways_of_0_2_0_run_beside_new_ones_until_the_switch_and_apply_nothing_afte
     fs::remove_dir_all(dir.join("a")).unwrap();
     for gateway in ["a", "b"].map(|it| start(&new, it)) {
         assert_eq!(["room", "chat", "prices", "own/1"].map(|it| read(&gateway, it)), expected);
-        assert_eq!([post(&gateway, &anna, 4, "5"), post(&gateway, &bert, 0, "4")], [204; 2]);
+        assert_eq!([post(&gateway, &anna, 4, "4"), post(&gateway, &bert, 0, "5")], [204; 2]);
         let list = Http::connect(gateway.address()).unwrap().get("/streams", &blue);
         assert_eq!(list.unwrap().json::<Vec<serde_json::Value>>().len(), expected.len());
     }
