@@ -26,7 +26,11 @@ pub(crate) async fn produce(mut link: Link) -> Checked {
         let request = produce_request(TOPIC, 0, [Record { value, ..wire::record("", "") }]);
         let outage = model.has_been_down_for(NOTICED_AFTER);
         let answer = link.ask(PRODUCE, &request).await;
-        let fate = match answer.map(|it| Code::try_from_code(produce_code(&it))) {
+        let answer = answer.map(|it| Code::try_from_code(produce_code(&it)));
+        if answer != Some(None) {
+            link.caller.tell(format_args!("record {number} at gateway {}: {answer:?}", link.at));
+        }
+        let fate = match answer {
             Some(None) => Fate::Done,
             Some(Some(Code::NotEnoughReplicas | Code::NotLeaderOrFollower)) => Fate::Void,
             _ if outage.is_some() && outage == model.outage.get() => Fate::Void,

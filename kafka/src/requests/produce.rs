@@ -87,7 +87,7 @@ pub(super) async fn begin(mut call: Call<'_>, body: Bytes) -> Result<Begun<'_>, 
         }
         parts.push((topic.name, topic.topic_id, partitions));
     }
-    let room = wait_for_room(&call.session.gateway, until).await;
+    let room = wait_for_room(&call.session.gateway, acks, until).await;
     if began.elapsed() >= PERMISSIONS_LIFE {
         call.renew_permissions()?;
         for (topic, _, partitions) in &mut parts {
@@ -211,9 +211,12 @@ fn check_served(session: &Session, parts: &Parts) -> Verdict {
 }
 
 /// Holds a request back while the cleaner is behind. Clients repeat a refused one.
-async fn wait_for_room(gateway: &Gateway, until: Instant) -> Verdict {
+async fn wait_for_room(gateway: &Gateway, acks: i16, until: Instant) -> Verdict {
+    let Gateway { presence, .. } = gateway;
     let loose_memory = || gateway.replica().state.sequences.loose_memory();
-    let may_wait = || Instant::now() < until && !gateway.presence.is_leaving();
+    // A request that waited out an outage would be stored after its client has repeated it.
+    let serves = || if acks == 0 { !presence.is_leaving() } else { presence.admit().is_ok() };
+    let may_wait = || Instant::now() < until && serves();
     let admitted = gateway.cleaner.admit(loose_memory, may_wait).await;
     admitted.map_err(|why| Refusal::new(Code::NotEnoughReplicas, why))
 }

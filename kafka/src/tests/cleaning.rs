@@ -200,13 +200,10 @@ fn an_endless_topic_outlives_a_busy_one_whose_space_comes_back() {
     assert!(busy.len() >= 2 && author.written["busy"].ends_with(&busy), "{}", busy.len());
 }
 
-#[test]
-fn no_batch_overtakes_one_that_has_waited_for_the_cleaner_in_vain() {
-    let log = MemoryLog::new();
-    let (served, mut author) = (start(&log, 1), Author::new(&log));
-    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+/// Pauses the log while the gateway has too many loose rows of the topic `t`.
+fn strand_the_cleaner(served: &Served, log: &MemoryLog) {
+    let mut author = Author::new(log);
     author.append(&create("t", 1, ""), &[]);
-    // The cleaner cannot append, and the gateway has too many loose rows.
     let gateway = served.gateway();
     let stopped = block_on(gateway.stop_applying());
     (0..20).for_each(|number| author.produce("t", sized(number, 4000)));
@@ -214,6 +211,27 @@ fn no_batch_overtakes_one_that_has_waited_for_the_cleaner_in_vain() {
     drop(stopped);
     let is_crowded = || gateway.replica().state.sequences.loose_memory() > 32 << 10;
     until("the rows to be applied", is_crowded);
+}
+
+#[test]
+fn a_batch_that_waits_for_the_cleaner_is_refused_when_the_gateway_misses_the_log() {
+    let log = MemoryLog::new();
+    let served = start(&log, 1);
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    strand_the_cleaner(&served, &log);
+    let answer = client.ask(9, &scene.produce(0, batch(sized(0, 1))).with_timeout_ms(i32::MAX));
+    let refused = &answer.responses[0].partition_responses[0];
+    assert_eq!(refused.error_code, Code::NotEnoughReplicas.code());
+    assert!(refused.error_message.as_ref().unwrap().contains("the log takes no appends"));
+    log.resume();
+}
+
+#[test]
+fn no_batch_overtakes_one_that_has_waited_for_the_cleaner_in_vain() {
+    let log = MemoryLog::new();
+    let served = start(&log, 1);
+    let (mut client, scene) = (served.connect("all"), Scene::named("t"));
+    strand_the_cleaner(&served, &log);
     let answer = client.ask(9, &scene.produce(0, batch(sized(0, 1))).with_timeout_ms(1));
     assert_ne!(answer.responses[0].partition_responses[0].error_code, 0);
     assert_closed(client);
