@@ -79,6 +79,13 @@ impl Plan {
     pub(super) fn bytes_before(&self, offset: u64) -> u64 {
         self.pieces.iter().take_while(|it| it.extent.start < offset).map(|it| it.bytes).sum()
     }
+
+    /// Whether the other services must find copies overdue, too. Each knows the others' live bytes
+    /// only from their holds, where they may be off by an eighth.
+    pub(super) fn is_overdue_for_all(&self, sizes: Sizes) -> bool {
+        let doubt = self.all_live / 7;
+        self.dead.saturating_sub(doubt) > sizes.overdue_dead(self.all_live.saturating_add(doubt))
+    }
 }
 
 /// `pieces` must include a whole checkpoint, or the hold would pass entries that a new gateway

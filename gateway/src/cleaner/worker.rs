@@ -522,7 +522,7 @@ impl<S: Tenant> Worker<S> {
         });
         let is_blocked = plan.hold >= holds.start.get().saturating_add(sizes.ahead());
         let other = holds.holds.first().filter(|it| it.name != name && is_blocked);
-        let other = other.filter(|_| plan.dead > sizes.overdue_dead(plan.all_live)).map(|it| {
+        let other = other.filter(|_| plan.is_overdue_for_all(*sizes)).map(|it| {
             let problem = format!(
                 "{:?} holds the log from offset {} on, and has not moved its data",
                 it.name, it.hold

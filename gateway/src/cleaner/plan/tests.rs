@@ -40,6 +40,15 @@ fn evenly_dead_space_is_copied_from_two_thirds_on_and_only_so_far_ahead() {
 }
 
 #[test]
+fn another_service_is_blamed_only_if_its_own_figures_call_for_copies() {
+    let blames = |dead| {
+        Plan { dead, all_live: 7000, ..Plan::default() }.is_overdue_for_all(Sizes::new(100, 100))
+    };
+    // With 8,000 live bytes in its books, less than two thirds of 23,000 are dead.
+    assert_eq!([16_000, 17_400, 17_401].map(blames), [false, false, true]);
+}
+
+#[test]
 fn a_stretched_first_segment_is_copied_to_its_end() {
     let facts = Facts { hold: 450, first_segment_end: 600, ..facts(3000) };
     assert_eq!(plan(&facts, spread(450..3000, 3)).copy_before, 600);
