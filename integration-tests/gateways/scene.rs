@@ -145,7 +145,7 @@ impl Scene {
     ) -> Checked {
         let mut began = Instant::now();
         while let Some(lack) = lack(self).await {
-            if began.elapsed() > CALM_MAX && self.grow_full_disks().await {
+            if began.elapsed() > CALM_MAX && self.grow_full_disks(&lack).await {
                 began = Instant::now();
             } else if began.elapsed() > CALM_MAX {
                 return Err(format!(
@@ -159,8 +159,11 @@ impl Scene {
     }
 
     /// Does what health advises, once, so that the other checks still apply.
-    async fn grow_full_disks(&mut self) -> bool {
-        let grows = self.may_grow && http::health(1, KAFKA_PORT).await.contains("nearly full");
+    async fn grow_full_disks(&mut self, lack: &str) -> bool {
+        // A node that has missed a trim keeps its old log until it has a new one (S25).
+        let lacks_copy = lack.contains("bytes for a copy");
+        let grows = self.may_grow
+            && (lacks_copy || http::health(1, KAFKA_PORT).await.contains("nearly full"));
         if grows {
             self.tell("the disks grow");
             (self.may_grow, self.has_grown) = (false, true);
