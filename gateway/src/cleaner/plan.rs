@@ -39,8 +39,9 @@ impl Piece {
 pub(super) struct Facts {
     pub(super) sizes: Sizes,
     pub(super) log: Range<u64>,
-    /// Where the first segment ends, or 0. A large batch can stretch it far beyond its limit.
-    pub(super) first_segment_end: u64,
+    /// Where the last segment within the reach of copies ends, or 0. A large batch can stretch it
+    /// far beyond its limit.
+    pub(super) last_segment_end: u64,
     /// The pieces are those of a state that has applied the log at least so far.
     pub(super) applied: u64,
     /// This service's hold, and those of the others with their live bytes.
@@ -112,7 +113,7 @@ pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
     let oldest = pieces.first().map_or(facts.applied, |it| it.extent.start.min(facts.applied));
     let live = pieces.iter().map(|it| it.bytes).sum::<u64>() + facts.loose_bytes;
     let all_live = facts.others.iter().fold(live, |sum, (_, live)| sum.saturating_add(*live));
-    let ahead = log.start.saturating_add(sizes.ahead()).max(facts.first_segment_end);
+    let ahead = log.start.saturating_add(sizes.ahead()).max(facts.last_segment_end);
     let mut plan = Plan {
         pieces,
         lost,

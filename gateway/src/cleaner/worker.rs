@@ -157,8 +157,8 @@ async fn bytes_of(cleaner: &Cleaner, checkpoint: Checkpoint) -> Result<Option<u6
     }
 }
 
-async fn first_segment_end(cleaner: &Cleaner, holds: &Holds) -> Result<Option<Offset>, Setback> {
-    match cleaner.log.segment_at(holds.start).await {
+async fn end_of_segment(cleaner: &Cleaner, at: Offset) -> Result<Option<Offset>, Setback> {
+    match cleaner.log.segment_at(at).await {
         Err(Error::Trimmed { .. }) => Ok(None),
         told => Ok(told?.segment.map(|it| it.end)),
     }
@@ -277,13 +277,13 @@ impl<S: Tenant> Worker<S> {
             None => (held.hold.get(), 0),
         };
         pieces.push(Piece { extent: from..u64::MAX, bytes, ..Piece::default() });
-        let is_ahead = held.hold.get() >= holds.start.get().saturating_add(sizes.ahead());
-        let first = if is_ahead { first_segment_end(cleaner, &holds).await? } else { None };
+        let reach = Offset::new(holds.start.get().saturating_add(sizes.ahead() - 1));
+        let last = if held.hold > reach { end_of_segment(cleaner, reach).await? } else { None };
         let others = holds.holds.iter().filter(|it| it.name != cleaner.name);
         let facts = Facts {
             sizes,
             log: holds.start.get()..holds.end.get(),
-            first_segment_end: first.map_or(0, Offset::get),
+            last_segment_end: last.map_or(0, Offset::get),
             applied,
             hold: held.hold.get(),
             others: others.map(|it| (it.hold.get(), it.live_bytes)).collect(),

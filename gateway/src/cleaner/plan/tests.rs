@@ -49,8 +49,8 @@ fn another_service_is_blamed_only_if_its_own_figures_call_for_copies() {
 }
 
 #[test]
-fn a_stretched_first_segment_is_copied_to_its_end() {
-    let facts = Facts { hold: 450, first_segment_end: 600, ..facts(3000) };
+fn a_stretched_segment_is_copied_to_its_end() {
+    let facts = Facts { hold: 450, last_segment_end: 600, ..facts(3000) };
     assert_eq!(plan(&facts, spread(450..3000, 3)).copy_before, 600);
 }
 
