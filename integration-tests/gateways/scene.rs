@@ -27,8 +27,8 @@ pub(crate) struct Scene {
     pub(crate) cluster: Cluster,
     pub(crate) bucket: Bucket,
     pub(crate) model: Rc<Model>,
-    /// Whether the disks grow if they stay full. The cleaner's present policy begins too late for
-    /// tight ones, as the story `cold-data` shows, and then commands can use up its reserve.
+    /// Whether the disks grow if they stay full, or lack room for a node's new copy of the log. The
+    /// cleaner's present policy begins too late for tight disks, and commands use up its reserve.
     pub(crate) may_grow: bool,
     pub(crate) has_grown: bool,
     log: Client,
