@@ -160,7 +160,8 @@ impl Ticket {
             }
             Answer::Cursor(offset) => ResponseBody::Cursor(offset),
             Answer::Holds(mut holds) => {
-                holds.retention_start = route.state.view.retention_start();
+                let overdue = route.state.view.overdue();
+                (holds.retention_start, holds.overdue_users_end) = (overdue.end, overdue.users_end);
                 ResponseBody::Holds(holds)
             }
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),

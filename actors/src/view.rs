@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use loglog_core::log::names::{Cursor, HoldSet, NamedWriters};
+use loglog_core::log::retention::Overdue;
 use loglog_core::{Committed, ConsensusStatus, PeerProgress, Role};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
@@ -76,8 +77,7 @@ pub struct LogView {
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
     holds: Mutex<HoldSet>,
-    /// See [`Plan::start_without_holds`](loglog_core::log::retention::Plan::start_without_holds).
-    retention_start: Mutex<Offset>,
+    overdue: Mutex<Overdue>,
     cursors: Mutex<Option<Arc<CursorSnapshot>>>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
     awaited: AtomicU64,
@@ -270,12 +270,12 @@ impl LogView {
         Arc::clone(&self.holds.lock())
     }
 
-    pub(crate) fn retention_start(&self) -> Offset {
-        *self.retention_start.lock()
+    pub(crate) fn overdue(&self) -> Overdue {
+        *self.overdue.lock()
     }
 
-    pub(crate) fn publish_retention_start(&self, start: Offset) {
-        *self.retention_start.lock() = start;
+    pub(crate) fn publish_overdue(&self, overdue: Overdue) {
+        *self.overdue.lock() = overdue;
     }
 
     pub(crate) fn publish_names(

@@ -30,6 +30,12 @@ pub struct HeldCursor {
     pub cursor: Offset,
     /// How many bytes behind the hold its owner says that it needs. Nodes only pass this on.
     pub live_bytes: u64,
+    /// Its owner refuses new data once less than this is free. The nodes count as full from the
+    /// largest such reserve on (S37). Below level 5 they keep 0.
+    pub reserve_bytes: u64,
+    /// How many of the live bytes its owner has copied from the log's start. They do not count
+    /// towards `keep.bytes_max` (S43). Below level 5 the nodes keep 0.
+    pub moved_bytes: u64,
 }
 
 /// The holds, and what their owners need to know in order to free space.
@@ -53,6 +59,8 @@ pub struct Holds {
     pub least_free_bytes: u64,
     /// Where the nodes' retention would have the log begin if there were no holds.
     pub retention_start: Offset,
+    /// Where the last user's entry ends that lies before `retention_start`.
+    pub overdue_users_end: Offset,
     /// The lowest offsets at which readers have saved cursors without a hold, each with one of
     /// their names. There are at most [`SAVED_CURSORS_TOLD`].
     pub saved_cursors: Vec<(Offset, String)>,
@@ -64,7 +72,7 @@ pub const SAVED_CURSORS_TOLD: usize = 16;
 impl HeldCursor {
     #[must_use]
     pub fn new(name: impl Into<String>, hold: Offset, cursor: Offset, live_bytes: u64) -> Self {
-        Self { name: name.into(), hold, cursor, live_bytes }
+        Self { name: name.into(), hold, cursor, live_bytes, reserve_bytes: 0, moved_bytes: 0 }
     }
 }
 

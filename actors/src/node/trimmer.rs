@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use actix::fut::wrap_future;
 use actix::{Actor, AsyncContext, Handler};
 use loglog_core::consensus::AdminRequest;
-use loglog_core::log::retention::{Keep, Plan, Retention};
+use loglog_core::log::retention::{Keep, Overdue, Plan, Retention};
 use loglog_proto::Offset;
 use loglog_proto::error::Refusal;
 use loglog_proto::versions::SEALS;
@@ -90,7 +90,7 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
             Err(refusal) => {
                 debug!(log, "this node does not trim now"; "reason" => %refusal);
                 view.publish_retention(None, Vec::new(), false);
-                view.publish_retention_start(Offset::ZERO);
+                view.publish_overdue(Overdue::default());
                 // A node that begins to lead must trim before the log has grown much.
                 let grown = view.committed() + services.identity.segment_bytes_max;
                 drop(timeout(INTERVAL, view.committed_beyond(grown)).await);
@@ -113,18 +113,20 @@ async fn trim(
     let end = view.committed();
     let known = services.order(AdminRequest::Cursors).await?;
     let now = known.clock_ms.map(Duration::from_millis);
-    let is_full = view.consensus().is_some_and(|it| it.is_majority_full);
+    let (is_full, leeway) =
+        view.consensus().map(|it| (it.is_majority_full, it.leeway)).unwrap_or_default();
     let mut retention =
         remembered.take().unwrap_or_else(|| Retention::new(keep, started.elapsed()));
+    retention.set_leeway(leeway);
     let (holds, mut names) = (view.holds(), known.names.clone());
     names.retain(|it| holds.iter().all(|(_, held)| **held != it.name));
     let lowest_hold = holds.first().map(|(hold, _)| *hold);
     let planning = move |log| (retention.plan(&log, now, &names, lowest_hold, is_full), retention);
-    let (Plan { trim, hold, holding, start_without_holds, full_at, is_overdue }, retention) =
+    let (Plan { trim, hold, holding, overdue, full_at, is_overdue }, retention) =
         services.with_log(None, end, planning).await?;
     *remembered = Some(retention);
     let needs_upgrade = keep.age_max.is_some() && known.level < SEALS;
-    view.publish_retention_start(start_without_holds);
+    view.publish_overdue(overdue);
     view.publish_retention(hold, holding, is_overdue && !needs_upgrade);
     if needs_upgrade && !std::mem::replace(advised, true) {
         warn!(log, "{NEEDS_UPGRADE}");

@@ -3,10 +3,10 @@
 use loglog_archive::Archive;
 use loglog_cli_common::exit::Outcome;
 use loglog_core::log::control::Control;
-use loglog_core::log::names::{Cursor, Named, Names};
+use loglog_core::log::names::{Claim, Cursor, Named, Names};
 use loglog_proto::entry::Kind;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::versions::{CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
+use loglog_proto::versions::{CLAIMS, CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
 use loglog_proto::{Offset, walk};
 
 /// Each control entry among the whole and checked entries at `at`, with its end.
@@ -20,7 +20,8 @@ fn controls(at: Offset, bytes: &[u8]) -> impl Iterator<Item = (Offset, Control)>
 /// The lowest level at which a log may have these entries, or 0 if the archive's own is enough.
 pub(super) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
     let of_name = |named: Option<Named>| match named {
-        Some(Named::Held { .. }) => HOLDS,
+        Some(Named::Held { claim: Claim::NONE, .. }) => HOLDS,
+        Some(Named::Held { .. }) => CLAIMS,
         Some(Named::Opened(_)) => SERVICE_ENTRIES,
         Some(Named::OfAll(_)) => CURSORS_OF_ALL,
         _ => 0,

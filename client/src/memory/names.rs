@@ -20,11 +20,14 @@ use super::model::ModelNode;
 /// How a control entry begins that changes some names: docs/reference/format.md#control-entries.
 const SOME_NAMES: [u8; 2] = [4, 0];
 
+/// The live bytes, the reserve and the moved bytes of a hold.
+type HeldBytes = [u64; 3];
+
 #[derive(Clone, Copy, Debug)]
 enum Named {
     Writer(WriterId),
     Cursor(Offset),
-    Held { cursor: Offset, hold: Offset, live_bytes: u64 },
+    Held { cursor: Offset, hold: Offset, bytes: HeldBytes },
 }
 
 /// The request that waits for a change, which decides the form of the answer.
@@ -130,7 +133,8 @@ impl<T> Names<T> {
                 (self.uncommitted.back().map_or(Offset::ZERO, |last| last.end), known)
             }
             (HoldRequest::Set(wanted), _) => {
-                let HeldCursor { mut cursor, mut hold, live_bytes, .. } = *wanted;
+                let HeldCursor { mut cursor, mut hold, .. } = *wanted;
+                let bytes = [wanted.live_bytes, wanted.reserve_bytes, wanted.moved_bytes];
                 self.plan(
                     log,
                     &NameChange::Cursor { name: name.clone(), offset: hold.max(cursor) },
@@ -140,7 +144,7 @@ impl<T> Names<T> {
                 } else if hold < log.start() {
                     return Err(Refusal::trimmed(hold, log.start()));
                 }
-                let named = Some(Named::Held { cursor, hold, live_bytes });
+                let named = Some(Named::Held { cursor, hold, bytes });
                 (self.append(log, &name, named), named)
             }
         };
@@ -226,8 +230,8 @@ impl<T> Names<T> {
             (NameChange::Writer { .. }, None) => {
                 Ok(Some(Named::Writer(WriterId::new(rand::random::<u64>().max(1)))))
             }
-            (NameChange::Cursor { offset, .. }, Some(&Named::Held { hold, live_bytes, .. })) => {
-                Ok(Some(Named::Held { cursor: *offset, hold, live_bytes }))
+            (NameChange::Cursor { offset, .. }, Some(&Named::Held { hold, bytes, .. })) => {
+                Ok(Some(Named::Held { cursor: *offset, hold, bytes }))
             }
             (NameChange::Cursor { offset, .. }, _) => Ok(Some(Named::Cursor(*offset))),
         }
@@ -244,8 +248,10 @@ fn set(names: &mut BTreeMap<String, Named>, name: &str, named: Option<Named>) ->
 
 fn held_cursors(names: &BTreeMap<String, Named>) -> Vec<HeldCursor> {
     let held = names.iter().filter_map(|(name, named)| match *named {
-        Named::Held { cursor, hold, live_bytes } => {
-            Some(HeldCursor::new(name, hold, cursor, live_bytes))
+        Named::Held { cursor, hold, bytes } => {
+            let mut held = HeldCursor::new(name, hold, cursor, 0);
+            [held.live_bytes, held.reserve_bytes, held.moved_bytes] = bytes;
+            Some(held)
         }
         _ => None,
     });
@@ -284,8 +290,11 @@ fn encode<T>(log: &ModelNode<T>, name: &str, named: Option<Named>) -> Bytes {
             Some(last) => (2, vec![id.get(), last.get()]),
         },
         Some(Named::Cursor(offset)) => (3, vec![offset.get()]),
-        Some(Named::Held { cursor, hold, live_bytes }) => {
-            (4, vec![cursor.get(), hold.get(), live_bytes])
+        Some(Named::Held { cursor, hold, bytes: [live, 0, 0] }) => {
+            (4, vec![cursor.get(), hold.get(), live])
+        }
+        Some(Named::Held { cursor, hold, bytes }) => {
+            (7, [cursor.get(), hold.get()].into_iter().chain(bytes).collect())
         }
     };
     let mut payload = SOME_NAMES.to_vec();

@@ -3,6 +3,8 @@
 use loglog_proto::marks;
 use loglog_proto::versions::TIMES_AND_NAMES;
 
+use loglog_proto::holds::{HeldCursor, HoldRequest};
+
 use super::*;
 
 #[test]
@@ -201,6 +203,40 @@ fn s37_a_leader_below_its_reserve_hands_over_though_nobody_appends() {
     cluster.nodes[at].consensus.set_available(Settings::default().free_min - 1);
     calm(&mut cluster, 500);
     assert!(cluster.leader().is_some_and(|now| now != at), "{:?}", cluster.leaders);
+}
+
+/// Announces a service's reserve of a GiB, and returns a free space just below it.
+fn reserve_a_gib(cluster: &mut Cluster, leader: usize) -> u64 {
+    let level = loglog_proto::versions::CLAIMS;
+    let mut held = HeldCursor::new("service", Offset::ZERO, Offset::ZERO, 0);
+    held.reserve_bytes = 1 << 30;
+    for request in [AdminRequest::Upgrade(level), AdminRequest::Holds(HoldRequest::Set(held))] {
+        cluster.request(leader, request);
+        calm(cluster, 100);
+    }
+    Settings::default().free_min + (1 << 30) - 1
+}
+
+#[test]
+fn s37_a_leader_below_a_services_reserve_hands_over() {
+    let (mut cluster, at) = settled();
+    let free = reserve_a_gib(&mut cluster, at);
+    cluster.nodes[at].consensus.set_available(free);
+    calm(&mut cluster, 500);
+    assert!(cluster.leader().is_some_and(|now| now != at), "{:?}", cluster.leaders);
+}
+
+#[test]
+fn s43_a_majority_below_a_services_reserve_counts_as_full_and_takes_appends() {
+    let (mut cluster, at) = settled();
+    let free = reserve_a_gib(&mut cluster, at);
+    cluster.nodes.iter_mut().for_each(|node| node.consensus.set_available(free));
+    calm(&mut cluster, 500);
+    let status = cluster.nodes[at].consensus.status();
+    assert_eq!(
+        (cluster.leader(), status.is_majority_full, status.disk_full),
+        (Some(at), true, false)
+    );
 }
 
 /// Steps of the others, as long as one is away.

@@ -6,12 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use loglog_proto::peer::{PeerStanding, SilentVoter};
-use loglog_proto::{Index, Offset, RaftId};
+use loglog_proto::{Index, Length, Offset, RaftId};
 use smallvec::SmallVec;
 
 use super::clocks::Clocks;
 use super::local::{LocalNode, ids};
 use super::{MemberRole, Moment, PeerProgress, Role};
+use crate::log::names::Claim;
+use crate::log::retention::Leeway;
 
 /// Ticks after which a member that said nothing counts as absent, in election timeouts.
 const ABSENT_TIMEOUTS: u64 = 2;
@@ -45,6 +47,8 @@ pub(super) struct Members {
     /// Bytes of the append that was refused last for want of space, until there is room
     /// for as many.
     refused_bytes: u64,
+    /// Of all holds, at the last tick.
+    claim: Claim,
     /// Of the urgent entries that this node has proposed since the disks last had room.
     urgent_bytes: u64,
     /// For so many ticks a majority has answered and appends were refused for want of space.
@@ -79,6 +83,7 @@ impl Members {
             is_held_up: false,
             available: u64::MAX,
             refused_bytes: 0,
+            claim: Claim::NONE,
             urgent_bytes: 0,
             full_ticks: 0,
             is_removed: false,
@@ -292,12 +297,13 @@ impl Members {
     }
 
     /// A tick has passed.
-    pub(super) fn watch_space(&mut self, local: &LocalNode) {
+    pub(super) fn watch_space(&mut self, local: &LocalNode, claim: Claim) {
+        self.claim = claim;
         let voters = &local.meta.membership.voters;
         let answering = voters.iter().filter(|it| self.is_active(local, it.id)).count() + 1;
         // A follower's own disk stops no append, and it may lead later.
         let may_commit = local.role == Role::Leader && answering > voters.len() / 2;
-        let is_blocked = may_commit && self.disk_full(local, self.refused_bytes);
+        let is_blocked = may_commit && self.disk_full(local, self.wanted_bytes());
         self.full_ticks = if is_blocked { self.full_ticks + 1 } else { 0 };
     }
 
@@ -379,6 +385,24 @@ impl Members {
     /// Bytes of the last append that was refused for lack of space, or 0 once it would fit.
     pub(super) fn refused_bytes(&self) -> u64 {
         self.refused_bytes
+    }
+
+    /// With less space than this, the node or a service refuses appends (S37).
+    pub(super) fn wanted_bytes(&self) -> u64 {
+        self.refused_bytes.max(self.claim.reserve)
+    }
+
+    /// The bytes that services have moved, as far as the disks have room for them beside a limit.
+    pub(super) fn leeway(&self, local: &LocalNode) -> Leeway {
+        if self.claim.moved == 0 {
+            return Leeway::default();
+        }
+        let length = local.committed.offset.get().saturating_sub(local.meta.start.offset.get());
+        let disk = length.saturating_add(self.least_space(local).unwrap_or(0));
+        Leeway {
+            moved: Length::new(self.claim.moved),
+            length_max: Length::new(disk.saturating_sub(self.claim.reserve.saturating_mul(2))),
+        }
     }
 
     /// Counts proposed bytes as used until the disk is measured again.

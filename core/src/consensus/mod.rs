@@ -114,7 +114,7 @@ impl<T> Consensus<T> {
         }
         self.history.compare_histories(&self.local);
         self.local.ticks += 1;
-        self.members.watch_space(&self.local);
+        self.members.watch_space(&self.local, self.writers.names.claim());
         self.follower.tick(&self.local);
         self.members.prepare_report(&self.local, self.follower.is_installing());
         let is_awaited = self.local.role == Role::Leader

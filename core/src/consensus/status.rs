@@ -9,6 +9,7 @@ use super::clocks::LOG_AHEAD_FROM;
 use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
 use crate::log::names::{Cursor, HoldSet, NamedWriters};
+use crate::log::retention::Leeway;
 
 /// How consensus stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +52,7 @@ pub struct ConsensusStatus {
     pub is_full_alone: bool,
     /// Whether it is known that no majority has space, so that only a trim can help.
     pub is_majority_full: bool,
+    pub leeway: Leeway,
     /// Another node whose committed log contradicts this one's (S40).
     pub fork: Option<Fork>,
     /// A member that this node has forgotten: a receipt proves that its directory was reverted
@@ -195,7 +197,8 @@ impl<T> Consensus<T> {
                 && self.members.majority_space(&self.local).is_some(),
             is_majority_full: self
                 .members
-                .is_majority_full(&self.local, self.members.refused_bytes()),
+                .is_majority_full(&self.local, self.members.wanted_bytes()),
+            leeway: self.members.leeway(&self.local),
             fork: self.history.rival(&self.local).or_else(|| self.history.fork()),
             forgotten: self.history.forgotten(),
             incomparable: self.history.incomparable(&self.local),

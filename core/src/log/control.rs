@@ -11,6 +11,7 @@
 //!                                                  or 4 cursor's offset, hold, live bytes, all u64
 //!                                                  or 5 opened cursor's offset u64
 //!                                                  or 6 offset u64 of a cursor of all entries
+//!                                                  or 7 as 4, then reserve, moved bytes, both u64
 //!     seal        5
 //!     late seal   5, end of the last client's entry u64
 //!     users' end  6, end of the last user's entry u64
@@ -39,7 +40,7 @@ use loglog_proto::versions::LEVELS;
 use loglog_proto::{Index, Length, Offset, RaftId, Sequence, Term, WriterId, legacy, marks};
 use loglog_storage::{LogStart, Member, Membership, TrimmedTerms};
 
-use crate::log::names::{Named, Statement};
+use crate::log::names::{Claim, Named, Statement};
 
 /// The most members: enough for any quorum one would want, few enough for one slot of `meta`.
 pub const MEMBERS_MAX: usize = 15;
@@ -276,9 +277,11 @@ fn put_name(out: &mut BytesMut, name: &str, named: Option<Named>) {
             out.put_u8(3);
             out.put_u64_le(offset.get());
         }
-        Some(Named::Held { cursor, hold, live_bytes }) => {
-            out.put_u8(4);
-            [cursor.get(), hold.get(), live_bytes].into_iter().for_each(|it| out.put_u64_le(it));
+        Some(Named::Held { cursor, hold, live_bytes, claim }) => {
+            let fields = [cursor.get(), hold.get(), live_bytes, claim.reserve, claim.moved];
+            let (kind, count) = if claim == Claim::NONE { (4, 3) } else { (7, 5) };
+            out.put_u8(kind);
+            fields[..count].iter().for_each(|it| out.put_u64_le(*it));
         }
         Some(Named::Opened(offset)) => {
             out.put_u8(5);
@@ -379,10 +382,15 @@ impl Fields<'_> {
                     Some(Named::Writer { id, last })
                 }
                 3 => Some(Named::Cursor(Offset::new(self.position()?))),
-                4 => Some(Named::Held {
+                kind @ (4 | 7) => Some(Named::Held {
                     cursor: Offset::new(self.position()?),
                     hold: Offset::new(self.position()?),
                     live_bytes: self.u64()?,
+                    claim: match kind {
+                        4 => Claim::NONE,
+                        _ => Some(Claim { reserve: self.u64()?, moved: self.u64()? })
+                            .filter(|it| *it != Claim::NONE)?,
+                    },
                 }),
                 5 => Some(Named::Opened(Offset::new(self.position()?))),
                 6 => Some(Named::OfAll(Offset::new(self.position()?))),
@@ -415,6 +423,10 @@ mod tests {
         }
     }
 
+    fn held(claim: Claim) -> Option<Named> {
+        Some(Named::Held { cursor: Offset::new(9), hold: Offset::new(8), live_bytes: 7, claim })
+    }
+
     fn controls() -> [Control; 7] {
         let start =
             LogStart { offset: Offset::new(77), index: Index::new(9), previous_term: Term::new(3) };
@@ -443,6 +455,8 @@ mod tests {
                         Some(Named::Writer { id: WriterId::new(8), last: Some(Sequence::new(9)) }),
                     ),
                     ("reader".to_owned(), Some(Named::Cursor(Offset::new(40)))),
+                    ("plain".to_owned(), held(Claim::NONE)),
+                    ("claims".to_owned(), held(Claim { reserve: 5, moved: 6 })),
                 ],
             }),
         ]

@@ -23,7 +23,7 @@ pub(crate) const STATEMENT_BYTES_MAX: usize = 32 << 10;
 /// that this causes then end soon.
 const FREED_PER_WRITTEN_MIN: usize = 4;
 
-/// The most bytes that a name takes in a statement. The few with a hold take eight more.
+/// The most bytes that a name takes in a statement. The few with a hold take up to 24 more.
 pub(crate) const fn bytes_of(name: &str) -> usize {
     name.len() + 18
 }
@@ -44,7 +44,18 @@ pub enum Named {
     /// A cursor whose reader also reads service entries, so that no trim moves it (S48).
     OfAll(Offset),
     /// A cursor with a hold (S47).
-    Held { cursor: Offset, hold: Offset, live_bytes: u64 },
+    Held { cursor: Offset, hold: Offset, live_bytes: u64, claim: Claim },
+}
+
+/// What the owner of a hold asks of the nodes' space, in bytes. See [`HeldCursor`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Claim {
+    pub reserve: u64,
+    pub moved: u64,
+}
+
+impl Claim {
+    pub const NONE: Self = Self { reserve: 0, moved: 0 };
 }
 
 impl Named {
@@ -199,12 +210,25 @@ impl Names {
 
     pub(crate) fn held_cursors(&self) -> Vec<HeldCursor> {
         let held = self.holds.iter().filter_map(|(_, name)| match *self.names.get(&**name)? {
-            Named::Held { cursor, hold, live_bytes } => {
-                Some(HeldCursor::new(&**name, hold, cursor, live_bytes))
+            Named::Held { cursor, hold, live_bytes, claim } => {
+                let mut held = HeldCursor::new(&**name, hold, cursor, live_bytes);
+                (held.reserve_bytes, held.moved_bytes) = (claim.reserve, claim.moved);
+                Some(held)
             }
             _ => None,
         });
         held.collect()
+    }
+
+    /// The largest reserve of all holds, and the sum of their moved bytes.
+    pub(crate) fn claim(&self) -> Claim {
+        self.holds.iter().fold(Claim::NONE, |all, (_, name)| match self.names.get(&**name) {
+            Some(Named::Held { claim, .. }) => Claim {
+                reserve: all.reserve.max(claim.reserve),
+                moved: all.moved.saturating_add(claim.moved),
+            },
+            _ => all,
+        })
     }
 
     /// See [`Holds::saved_cursors`](loglog_proto::holds::Holds::saved_cursors).
@@ -331,9 +355,10 @@ impl Names {
                 }
                 Some(Named::Writer { id: *id, last: None })
             }
-            (NameChange::Cursor { offset, .. }, Some(Named::Held { hold, live_bytes, .. })) => {
-                Some(Named::Held { cursor: *offset, hold, live_bytes })
-            }
+            (
+                NameChange::Cursor { offset, .. },
+                Some(Named::Held { hold, live_bytes, claim, .. }),
+            ) => Some(Named::Held { cursor: *offset, hold, live_bytes, claim }),
             (NameChange::Cursor { offset, .. }, Some(Named::OfAll(_))) => {
                 Some(Named::OfAll(*offset))
             }
@@ -354,6 +379,7 @@ impl Names {
         &self,
         uncommitted: &Uncommitted,
         wanted: &HeldCursor,
+        claim: Claim,
     ) -> Result<Statement, Refusal> {
         let HeldCursor { name, mut hold, mut cursor, live_bytes, .. } = wanted.clone();
         self.plan(uncommitted, &NameChange::Cursor { name: name.clone(), offset: cursor })?;
@@ -368,7 +394,7 @@ impl Names {
             }
             _ => {}
         }
-        let held = Named::Held { cursor, hold, live_bytes };
+        let held = Named::Held { cursor, hold, live_bytes, claim };
         Ok(Statement { is_full: false, names: vec![(name, Some(held))] })
     }
 

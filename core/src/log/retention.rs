@@ -43,6 +43,22 @@ pub struct Keep {
     pub never_before: Option<Duration>,
 }
 
+/// How far the log may exceed `keep.bytes_max`, so that the copies of services push no other data
+/// out of it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Leeway {
+    /// What services have copied from the log's start.
+    pub moved: Length,
+    /// The disks have no room for a longer log.
+    pub length_max: Length,
+}
+
+impl Leeway {
+    fn widen(self, limit: Length) -> Length {
+        limit.max(Length::new(limit.get().saturating_add(self.moved.get())).min(self.length_max))
+    }
+}
+
 /// The committed log at one moment. Its methods read the disk.
 #[derive(Debug)]
 pub struct CommittedLog {
@@ -98,6 +114,14 @@ impl CommittedLog {
     }
 }
 
+/// What retention would trim if no cursor had a hold (S47).
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Overdue {
+    pub end: Offset,
+    /// Where the last user's entry in it ends.
+    pub users_end: Offset,
+}
+
 /// What the leader has to do.
 #[derive(Debug, Default)]
 pub struct Plan {
@@ -105,8 +129,7 @@ pub struct Plan {
     pub hold: Option<Hold>,
     /// The cursor of `hold`, and the faster ones that would hold the trim back without it.
     pub holding: Vec<String>,
-    /// Where the log would begin if no cursor had a hold (S47).
-    pub start_without_holds: Offset,
+    pub overdue: Overdue,
     /// More is to be trimmed once the log is committed beyond this offset.
     pub full_at: Option<Offset>,
     /// All entries are too old, but the last one's end lies inside a segment, which stays until a
@@ -118,6 +141,7 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub struct Retention {
     keep: Keep,
+    leeway: Leeway,
     /// For how long the node had run when it began to lead.
     uptime: Duration,
     /// When the node started, since 1970.
@@ -152,6 +176,15 @@ impl Retention {
         Self { keep, uptime, ..Self::default() }
     }
 
+    /// For the plans from now on.
+    pub const fn set_leeway(&mut self, leeway: Leeway) {
+        self.leeway = leeway;
+    }
+
+    fn bytes_max(&self) -> Option<Length> {
+        self.keep.bytes_max.map(|limit| self.leeway.widen(limit))
+    }
+
     /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing while a
     /// majority `is_full`, since they cannot move either. `names` are those without a hold, and no
     /// trim passes the `lowest_hold`.
@@ -183,30 +216,35 @@ impl Retention {
             held.map(|(_, name, _)| name).into_iter().chain(cursors.map(|(_, name)| name));
         let holding = holding.cloned().collect();
         let before = held.map_or(due, |(at, ..)| at);
-        let start_without_holds = log.trim(before).1;
+        let overdue = match log.trim(before) {
+            (AdminRequest::Trim { passed, .. }, end) => {
+                Overdue { end, users_end: passed.start.min(end) }
+            }
+            (_, end) => Overdue { end, users_end: end },
+        };
         let (order, to) = log.trim_within(before, lowest_hold);
         let hold = held.map(|(_, name, left)| Hold {
             cursor: name.clone(),
-            bytes: (due - start_without_holds.max(start)).get(),
+            bytes: (due - overdue.end.max(start)).get(),
             left_s: left.as_secs(),
         });
         let full_at = |max: Length| {
             let next = log.bases.iter().map(|base| *base + max).find(|at| *at >= log.end);
             next.unwrap_or(log.end + Length::of(BATCH_BYTES))
         };
-        let full_at = self.keep.bytes_max.map(full_at);
+        let full_at = self.bytes_max().map(full_at);
         let is_overdue = due <= start
             && self.aged.found == log.end
             && self.keep.never_before <= self.keep.age_max
             && last_clients_end(&log.reader, log.end).is_some_and(|at| start < at && at < log.end);
         let trim = (to > start).then_some(order);
-        Plan { trim, hold, holding, start_without_holds, full_at, is_overdue }
+        Plan { trim, hold, holding, overdue, full_at, is_overdue }
     }
 
     /// From the end of the last user's entry that is due, to where the log would begin without
     /// cursors.
     fn due(&mut self, log: &CommittedLog, now: Option<Duration>) -> Range<Offset> {
-        let by_size = self.keep.bytes_max.map(|max| {
+        let by_size = self.bytes_max().map(|max| {
             log.bases.iter().copied().find(|base| log.end - *base <= max).unwrap_or(log.end)
         });
         let by_age = self.keep.age_max.map(|age| self.aged.older_than(age, log, now));
@@ -224,7 +262,7 @@ impl Retention {
     fn hold_left(&mut self, cursor: Offset, log: &CommittedLog, now: Duration) -> Duration {
         let next = log.bases.partition_point(|base| *base <= cursor);
         let base = log.bases[next - 1];
-        let keep = self.keep;
+        let keep = Keep { bytes_max: self.bytes_max(), ..self.keep };
         let since = self.due_since.entry(base).or_insert_with(|| {
             let reached = |offset| log.reached_by(offset).unwrap_or(now);
             let aged = |age| reached(log.bases.get(next).copied().unwrap_or(log.end)) + age;

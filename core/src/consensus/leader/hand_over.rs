@@ -74,7 +74,7 @@ impl<T> Leader<T> {
         // A voter that has synced what this disk has not.
         let stuck = is_stuck.then(|| self.successor(local, members, last, |_| true)).flatten();
         // Below the reserve it waits for no append: changes of names are refused too.
-        let full = || self.successor_with_room(local, members, members.refused_bytes());
+        let full = || self.successor_with_room(local, members, members.wanted_bytes());
         let is_lossy = self.links.ticks > UNTAKEN_TIMEOUTS * local.settings.election_ticks;
         let lossy = || is_lossy.then(|| self.successor_beyond_fault(local, members)).flatten();
         let successor = stuck

@@ -6,14 +6,14 @@
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::{HeldCursor, HoldRequest, Holds};
-use loglog_proto::versions::HOLDS;
+use loglog_proto::versions::{CLAIMS, HOLDS};
 
 use super::admin::beyond_end;
 use super::names::NameChanges;
 use super::{Decided, IS_NEW};
 use crate::consensus::Consensus;
 use crate::log::control::Control;
-use crate::log::names::{Cursor, Named, Statement};
+use crate::log::names::{Claim, Cursor, Named, Statement};
 
 impl<T> Consensus<T> {
     pub(super) fn decide_hold(
@@ -66,7 +66,9 @@ impl<T> Consensus<T> {
             return Err(self.leader.no_room(&self.local, &self.members, 0));
         }
         let uncommitted = changes.uncommitted(|| self.uncommitted_names());
-        self.writers.names.plan_hold(uncommitted, wanted)
+        let claim = Claim { reserve: wanted.reserve_bytes, moved: wanted.moved_bytes };
+        let claim = if level >= CLAIMS { claim } else { Claim::NONE };
+        self.writers.names.plan_hold(uncommitted, wanted, claim)
     }
 
     /// Where the log begins after the trims that it has.

@@ -92,6 +92,17 @@ fn s43_either_limit_trims_but_nothing_that_is_protected() {
 }
 
 #[test]
+fn s43_moved_bytes_push_nothing_out_of_the_log_while_the_disks_have_room() {
+    let plan = |moved, length_max| {
+        let mut retention = Retention::new(bytes_max(300), Duration::MAX);
+        let [moved, length_max] = [moved, length_max].map(Length::new);
+        retention.set_leeway(Leeway { moved, length_max });
+        start(&retention.plan(&log(), None, &[], None, false))
+    };
+    assert_eq!([plan(0, 900), plan(400, 900), plan(400, 500), plan(400, 0)], [700, 300, 500, 700]);
+}
+
+#[test]
 fn s43_a_new_leader_knows_for_how_long_a_cursor_has_held() {
     let names = [cursor("slow", 440), cursor("dead", 200), cursor("quick", 700)];
     let plan = |now, is_full| {
