@@ -1,4 +1,6 @@
-//! Trims the start of the log, as far as only services' dead entries lie there.
+//! Trims the start of the log, as far as only services' dead entries and leases' lie there.
+
+use std::ops::Range;
 
 use loglog_proto::error::Code;
 use loglog_proto::health::Trouble;
@@ -6,7 +8,7 @@ use loglog_proto::holds::{Holds, SAVED_CURSORS_TOLD};
 use loglog_proto::parts::PartKind;
 use loglog_proto::{Length, Offset};
 
-use super::owners::{Owners, owner};
+use super::owners::{Owner, Owners};
 use crate::client::Client;
 use crate::error::Error;
 
@@ -16,17 +18,78 @@ const CHECK_BYTES: Length = Length::new(256 << 20);
 /// What a service remembers between its trims.
 #[derive(Debug, Default)]
 pub struct Trimmer {
-    /// From the log's start up to here, every entry belongs to one of `services`.
+    /// From the log's start up to here, nobody needs an entry that no hold protects.
     checked_end: Offset,
-    services: Vec<String>,
-    /// The entry that has stopped that check, and its service.
-    foreign: Option<(Offset, Option<String>)>,
+    /// The entry that has stopped that check, and who needs it.
+    needed: Option<(Offset, Need)>,
+    /// A gateway without a hold whose switch was found, and where.
+    switched: Option<(&'static str, Offset)>,
     /// A trim to this base has freed nothing.
     tried: Offset,
     /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
     is_cautious: bool,
     /// Why the last step has trimmed less than the holds allow.
     obstacle: Option<Obstacle>,
+}
+
+/// Who may need an entry that no hold protects.
+#[derive(Debug)]
+enum Need {
+    User,
+    /// A reader whose cursor lies before this entry of a lease.
+    Reader,
+    /// The service with this hold, whose history it is.
+    History(String),
+    /// Gateways that have not set this hold yet.
+    Unswitched(&'static str),
+}
+
+impl Need {
+    /// Whether the entry at offset `at` must stay.
+    fn lasts(&self, at: Offset, holds: &Holds) -> bool {
+        match self {
+            Self::User => true,
+            Self::Reader => holds.saved_cursors.first().is_some_and(|(cursor, _)| *cursor <= at),
+            Self::History(name) => holds.get(name).is_some(),
+            Self::Unswitched(name) => holds.get(name).is_none(),
+        }
+    }
+
+    /// For the entry at offset `at`, which stops a trim up to `end`.
+    fn trouble(&self, at: Offset, end: Offset, holds: &Holds) -> Trouble {
+        let owner = match self {
+            Self::Reader if let Some((cursor, name)) = holds.saved_cursors.first() => {
+                return cursor_trouble(*cursor, name);
+            }
+            Self::User | Self::Reader => String::new(),
+            Self::History(name) => format!(" (the history of {name:?})"),
+            Self::Unswitched(name) => format!(" (of gateways without the hold {name:?})"),
+        };
+        Trouble::warning(
+            "entry_stops_trims",
+            "log",
+            format!(
+                "the entry at offset {at} is another program's{owner}, and only you may remove it"
+            ),
+            format!(
+                "set a limit in the nodes' [keep], which also applies to topics without a \
+                 retention. Or remove all such entries so far with `loglog trim --before {end}`. \
+                 If they must stay, move what has a limit to a second cluster"
+            ),
+        )
+    }
+}
+
+fn cursor_trouble(at: Offset, name: &str) -> Trouble {
+    Trouble::warning(
+        "cursor_stops_trims",
+        name,
+        format!("cursor {name:?} keeps the log from offset {at} on"),
+        match PartKind::of(name) {
+            Some(_) => "start its archiver, or cure what `loglog status` says of it",
+            None => "let its reader catch up. If that is gone for good, run `loglog names release`",
+        },
+    )
 }
 
 #[derive(Debug)]
@@ -121,18 +184,7 @@ impl Trimmer {
         {
             let its_base = base_of(log, *at).await?;
             if its_base == *at {
-                self.obstacle = Some(Obstacle::of(Trouble::warning(
-                    "cursor_stops_trims",
-                    name.as_str(),
-                    format!("cursor {name:?} keeps the log from offset {at} on"),
-                    match PartKind::of(name) {
-                        Some(_) => "start its archiver, or cure what `loglog status` says of it",
-                        None => {
-                            "let its reader catch up. If that is gone for good, run `loglog \
-                             names release`"
-                        }
-                    },
-                )));
+                self.obstacle = Some(Obstacle::of(cursor_trouble(*at, name)));
                 return Ok(*at);
             }
             // An archiver may hide behind these. The trim to the next base brings them together.
@@ -144,7 +196,7 @@ impl Trimmer {
         Ok(base)
     }
 
-    /// Up to where, but not beyond `end`, every entry belongs to a service with a hold.
+    /// Up to where, but not beyond `end`, nobody needs an entry that no hold protects.
     async fn check(
         &mut self,
         log: &Client,
@@ -153,48 +205,59 @@ impl Trimmer {
         end: Offset,
         seen: &Owners,
     ) -> Result<Offset, Error> {
-        let is_held = |service: &str| holds.get(service).is_some();
-        if self.checked_end < holds.start || !self.services.iter().all(|it| is_held(it)) {
-            (self.checked_end, self.services, self.foreign) = (holds.start, Vec::new(), None);
+        if self.checked_end < holds.start {
+            (self.checked_end, self.needed) = (holds.start, None);
         }
-        self.foreign.take_if(|(_, service)| service.as_deref().is_some_and(is_held));
+        self.needed.take_if(|(at, need)| !need.lasts(*at, holds));
         // What the service has applied need not be read again.
-        let are_held = seen.services.iter().all(|it| is_held(it));
-        let unseen_end = if are_held { seen.owned_from.min(end) } else { end };
-        if self.foreign.is_none() && self.checked_end < unseen_end {
+        let is_seen = seen.unmarked.iter().all(|it| holds.get(it).is_some())
+            && holds.saved_cursors.first().is_none_or(|it| it.0 >= seen.leases_end.min(end));
+        let unseen_end = if is_seen { seen.owned_from.min(end) } else { end };
+        if self.needed.is_none() && self.checked_end < unseen_end {
             let mut entries =
                 log.entries(self.checked_end..unseen_end.min(self.checked_end + CHECK_BYTES));
             while let Some(entry) = entries.next().await.transpose()? {
-                match owner(&entry, own) {
-                    Some(service) if self.services.iter().any(|it| it == service) => {}
-                    Some(service) if is_held(service) => self.services.push(service.to_owned()),
-                    service => {
-                        self.foreign = Some((entry.offset, service.map(str::to_owned)));
-                        break;
-                    }
+                let need = match Owner::of(&entry, own) {
+                    Owner::Service(_) => continue,
+                    Owner::User => Need::User,
+                    Owner::Lease => Need::Reader,
+                    Owner::History(name) => Need::History(name.to_owned()),
+                    Owner::Unmarked(name) => Need::Unswitched(name),
+                };
+                let at = entry.offset;
+                if need.lasts(at, holds) && !self.is_given_up(log, &need, at..holds.end).await? {
+                    self.needed = Some((at, need));
+                    break;
                 }
             }
-            let stopped_at = self.foreign.as_ref().map(|(at, _)| *at);
+            let stopped_at = self.needed.as_ref().map(|(at, _)| *at);
             self.checked_end = stopped_at.or(entries.at()).unwrap_or(self.checked_end);
         }
-        if let Some((at, service)) = self.foreign.as_ref().filter(|(at, _)| *at < end) {
-            let owner = service.as_ref().map(|it| format!(" (its hold {it:?} was released)"));
-            let owner = owner.unwrap_or_default();
-            self.obstacle = Some(Obstacle::of(Trouble::warning(
-                "entry_stops_trims",
-                "log",
-                format!(
-                    "the entry at offset {at} is another program's{owner}, \
-                     and only you may remove it"
-                ),
-                format!(
-                    "`loglog trim --before {end}` removes all such entries before that offset. \
-                     Limits in the nodes' [keep] do so regularly, and also apply to topics without \
-                     a retention"
-                ),
-            )));
+        if let Some((at, need)) = self.needed.as_ref().filter(|(at, _)| *at < end) {
+            self.obstacle = Some(Obstacle::of(need.trouble(*at, end, holds)));
         }
         Ok(if self.checked_end >= unseen_end { end } else { self.checked_end })
+    }
+
+    /// Whether gateways without a hold have switched early in `range`, so that they once had one.
+    async fn is_given_up(
+        &mut self,
+        log: &Client,
+        need: &Need,
+        Range { start, end }: Range<Offset>,
+    ) -> Result<bool, Error> {
+        let Need::Unswitched(name) = *need else { return Ok(false) };
+        if self.switched.is_some_and(|(known, at)| known == name && start < at) {
+            return Ok(true);
+        }
+        let mut entries = log.entries(start..end.min(start + CHECK_BYTES));
+        while let Some(entry) = entries.next().await.transpose()? {
+            if Owner::of(&entry, name) == Owner::Service(name) {
+                self.switched = Some((name, entry.offset));
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -256,11 +319,49 @@ mod tests {
             (Named::header(STREAMS, 2), [true, false]),
             (Named::header(BANK, 1), [true, false]),
             (Named::header(BANK, HISTORY), [false, false]),
-            (Named::header("released/snapshot", PIECE), [false, false]),
+            (Named::header("released/snapshot", PIECE), [true, false]),
+            (Named::header("released/snapshot", HISTORY), [true, false]),
+            (b"lease renew 77 mailer".to_vec(), [true, true]),
+            (b"lease of a flat".to_vec(), [false, false]),
             (b"text".to_vec(), [false, false]),
         ] {
             let found = [is_trimmed(&payload, true).await, is_trimmed(&payload, false).await];
             assert_eq!(found, expected, "{}", payload.escape_ascii());
         }
+    }
+
+    /// How far Kafka's trimmer gets in a log with these entries, each with or without the mark.
+    async fn trimmed(entries: &[(&[u8], bool)], cursor: Option<usize>) -> usize {
+        let memory = MemoryLog::new();
+        let (user, log, mut places) = (memory.client(), &memory.client().as_service(), Vec::new());
+        for (payload, is_marked) in entries {
+            places
+                .push(if *is_marked { log } else { user }.append(payload.to_vec()).await.unwrap());
+        }
+        let end = places.last().unwrap().end;
+        log.set_hold(HeldCursor::new(KAFKA, end, end, 0)).await.unwrap();
+        let (mut holds, mut seen) = (log.holds().await.unwrap(), Owners::since(Offset::ZERO));
+        let mut all = log.entries(Offset::ZERO..end);
+        while let Some(entry) = all.next().await {
+            seen.note(&entry.unwrap(), KAFKA);
+        }
+        holds.saved_cursors.extend(cursor.map(|it| (places[it].offset, "reader".to_owned())));
+        let checked = Trimmer::default().check(log, KAFKA, &holds, end, &seen).await.unwrap();
+        places.iter().filter(|it| it.end <= checked).count()
+    }
+
+    #[tokio::test]
+    async fn commands_from_before_a_switch_stay_unless_the_switch_follows_them() {
+        let (command, switch) =
+            ([&streams_magic(1), &b"\x95\x92"[..]].concat(), Named::header(STREAMS, 2));
+        let (command, switch) = ((&command[..], false), (&switch[..], true));
+        assert_eq!(trimmed(&[command, command], None).await, 0);
+        assert_eq!(trimmed(&[command, command, switch, command], None).await, 3);
+    }
+
+    #[tokio::test]
+    async fn a_leases_entry_stays_until_every_saved_cursor_has_passed_it() {
+        let renewals = [(&b"lease renew 77 mailer"[..], false); 3];
+        assert_eq!([trimmed(&renewals, None).await, trimmed(&renewals, Some(1)).await], [3, 1]);
     }
 }

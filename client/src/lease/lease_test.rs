@@ -155,6 +155,23 @@ async fn who_does_not_read_the_whole_log_waits_first() {
     assert!(late.try_acquire().await.unwrap().is_some());
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_trim_costs_the_holder_nothing_and_a_waiter_that_has_missed_renewals_waits_anew() {
+    let log = MemoryLog::new();
+    let (mut holder, mut waiter) = (contender(&log).await, contender(&log).await);
+    let token = holder.acquire().await.unwrap();
+    assert_eq!(waiter.try_acquire().await.unwrap(), None);
+    for _ in 0..4 {
+        sleep(TIME / 2).await;
+        assert_eq!(holder.renew().await.unwrap(), Some(token));
+        log.client().trim(log.end().await.unwrap()).await.unwrap();
+    }
+    let began = Instant::now();
+    assert_eq!(waiter.try_acquire().await.unwrap(), None);
+    assert!(waiter.acquire().await.unwrap() > token && began.elapsed() >= TIME);
+    assert_eq!(holder.renew().await.unwrap(), None);
+}
+
 #[tokio::test]
 async fn the_log_must_answer() {
     let log = MemoryLog::new();

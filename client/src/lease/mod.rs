@@ -30,7 +30,8 @@
 //! to the log, so it must be able to read as fast as others append.
 //!
 //! A lease's entries are ordinary ones, which reach every reader and state machine of the log.
-//! [`Entry::is_lease`](crate::Entry::is_lease) tells them from the others.
+//! [`Entry::is_lease`](crate::Entry::is_lease) tells them from the others. Services and gateways
+//! trim them like their own dead entries. A contender that has missed some waits for one `time`.
 
 #[cfg(test)]
 mod lease_test;
@@ -147,7 +148,7 @@ impl<L: Log> Lease<L> {
             // Until a renewal or a release comes; what others append may never pause.
             while self.replica.state().newest() == self.seen.0 && Instant::now() < at {
                 if let Ok(next) = timeout_at(at, self.replica.next()).await {
-                    next?;
+                    self.skip_trimmed(next.map(drop)).await?;
                 }
             }
         }
@@ -200,13 +201,21 @@ impl<L: Log> Lease<L> {
 
     /// Reads the log to its end.
     async fn look(&mut self) -> Result<(), LeaseError> {
-        self.replica.catch_up().await?;
+        let read = self.replica.catch_up().await;
+        self.skip_trimmed(read.map(drop)).await?;
         let newest = self.replica.state().newest();
         if newest != self.seen.0 {
             // The time after the read and never before it, so that a contender waits too long
             // rather than too short.
             self.seen = (newest, Instant::now());
         }
+        Ok(())
+    }
+
+    /// Begins anew at the log's end if `read` has met a trim. The lease then counts as another's.
+    async fn skip_trimmed(&mut self, read: Result<(), ReplicaError>) -> Result<(), LeaseError> {
+        let Err(ReplicaError::Trimmed { .. }) = read else { return Ok(read?) };
+        *self = Self::open(self.replica.log().clone(), self.name.clone(), self.time).await?;
         Ok(())
     }
 
@@ -220,7 +229,8 @@ impl<L: Log> Lease<L> {
     async fn append(&mut self, word: Word) -> Result<Option<Offset>, LeaseError> {
         let until = Instant::now() + self.time;
         let place = self.replica.log().append(word.encode(&self.name)).await?;
-        self.replica.catch_up_to(place.end).await?;
+        let read = self.replica.catch_up_to(place.end).await;
+        self.skip_trimmed(read.map(drop)).await?;
         let token = self.replica.state().token_of(self.me);
         self.held = token.map(|token| Held { token, until });
         Ok(token)
