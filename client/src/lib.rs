@@ -159,6 +159,6 @@ pub use loglog_proto::error::{Code, Detail, Refusal};
 pub use loglog_proto::health::Trouble;
 pub use loglog_proto::holds::{HeldCursor, Holds};
 pub use loglog_proto::manage::{Change, Managed, MemberStatus, Name, NameChange, NewMember};
-pub use loglog_proto::parts::{PartKind, PartReport, PartStatus, ReplicaReport};
+pub use loglog_proto::parts::{PartKind, PartReport, PartStatus, ReplicaReport, SpaceReport};
 pub use loglog_proto::response::{ActorStatus, Appended, Data, Severity, Status, Welcome};
 pub use loglog_proto::{ClusterId, Length, NodeId, Offset, Sequence, TermTag, WriterId};

@@ -1,15 +1,16 @@
 //! The metrics that every gateway has.
 
+use std::sync::atomic::AtomicU64;
 use std::time::UNIX_EPOCH;
 
-use loglog_client::Offset;
-use prometheus_client::metrics::counter::Counter;
+use loglog_client::{Offset, SpaceReport};
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 use crate::Port;
-use crate::cleaner::{Cleaner, Room};
+use crate::cleaner::{Cleaner, PINS, Room};
 
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -29,6 +30,20 @@ pub fn add_cleaner(all: &mut Registry, cleaner: &Cleaner) {
     );
     let help = "1 if new data is refused, since the nodes' disks are nearly full";
     gauge("disks_full", help, (cleaner.room(0) == Room::None).into());
+    let pinned = Family::<_, Gauge<u64, AtomicU64>>::default();
+    for by in PINS {
+        let is_pinned = report.pinned_by() == Some(by);
+        pinned.get_or_create(&[("by", by)]).set(if is_pinned { report.dead_bytes } else { 0 });
+    }
+    let help = "Dead bytes that cannot be freed. The label `by` has the code of that trouble";
+    all.register("pinned_bytes", help, pinned);
+    let SpaceReport { copied_bytes, waits, waited_ms, .. } = cleaner.space();
+    let help = "Live bytes that this gateway has copied from the log's start to its end";
+    all.register("copied_bytes", help, ConstCounter::new(copied_bytes));
+    let help = "Requests with data that have waited for the cleaner";
+    all.register("producer_waits", help, ConstCounter::new(waits));
+    let help = "How long these requests have waited, in all";
+    all.register("producer_wait_seconds", help, ConstCounter::new(waited_ms as f64 / 1000.0));
 }
 
 /// Adds them to a gateway's own, and returns `all` as Prometheus reads them.

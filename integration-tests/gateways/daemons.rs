@@ -49,6 +49,7 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
     SimulatedNode::new(world, id, COUNT, |options| {
         options.settings.segment.bytes_max = Length::new(SEGMENT);
         options.settings.data.free_min = Length::new(FREE_MIN);
+        options.settings.keep.bytes_max = shape.keep.map(Length::new);
         options.settings.network.threads = 1;
         effective.config.settings = options.settings.clone();
         effective.config.settings.data.dir = folder(id as usize - 1);

@@ -4,7 +4,7 @@
 //! Each seed gets a process of its own. Tokio draws the order of `select!` from a counter of the
 //! process, so only there does a seed give the same run again.
 //!
-//! Exit codes: 0 every seed ends as expected, 1 one does not, 2 bad usage.
+//! Exit codes: 0 every seed is clean, 1 one is not, 2 bad usage.
 
 // An unwrap that fails is a violation.
 #![allow(clippy::unwrap_used)]
@@ -89,27 +89,18 @@ impl Args {
         }
     }
 
-    /// Returns whether the seed has ended as expected.
+    /// Returns whether the seed is clean.
     fn judge(&self, seed: u64) -> bool {
         let mut printed = self.run_apart(seed);
         if self.twice && printed != self.run_apart(seed) {
             printed += &format!("{VIOLATION} chance: a second run has another transcript\n");
         }
-        let mut violations = printed.lines().filter_map(|it| it.strip_prefix(VIOLATION));
-        let is_expected = match self.story.known_failure() {
-            Some(kind) => {
-                violations.next_back().is_some_and(|it| it.starts_with(&format!(" {kind}:")))
-            }
-            None => violations.next().is_none(),
-        };
-        let remark = match (is_expected, self.story.known_failure()) {
-            (true, None) => String::new(),
-            (true, Some(_)) => "  This is a known failure.\n".to_owned(),
-            (false, None) => format!("  again: simulate_gateways {}\n", self.words_for(seed)),
-            (false, Some(kind)) => format!("  The known failure \"{kind}\" was expected.\n"),
-        };
-        print!("{printed}{remark}");
-        is_expected
+        let is_clean = !printed.lines().any(|it| it.starts_with(VIOLATION));
+        if !is_clean {
+            printed += &format!("  again: simulate_gateways {}\n", self.words_for(seed));
+        }
+        print!("{printed}");
+        is_clean
     }
 
     fn run_here(&self) {

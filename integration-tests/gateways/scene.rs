@@ -27,11 +27,7 @@ pub(crate) struct Scene {
     pub(crate) cluster: Cluster,
     pub(crate) bucket: Bucket,
     pub(crate) model: Rc<Model>,
-    /// Whether the disks grow if they stay full, or lack room for a node's new copy of the log. The
-    /// cleaner's present policy begins too late for tight disks, and commands use up its reserve.
-    pub(crate) may_grow: bool,
-    pub(crate) has_grown: bool,
-    log: Client,
+    pub(crate) log: Client,
     /// Those that have not ended.
     clients: Vec<Running>,
     started: u32,
@@ -57,8 +53,6 @@ impl Scene {
             world,
             shape,
             model: Rc::default(),
-            may_grow: false,
-            has_grown: false,
             clients: Vec::new(),
             started: 0,
         };
@@ -143,11 +137,9 @@ impl Scene {
         kind: &str,
         lack: impl AsyncFn(&Self) -> Option<String>,
     ) -> Checked {
-        let mut began = Instant::now();
+        let began = Instant::now();
         while let Some(lack) = lack(self).await {
-            if began.elapsed() > CALM_MAX && self.grow_full_disks(&lack).await {
-                began = Instant::now();
-            } else if began.elapsed() > CALM_MAX {
+            if began.elapsed() > CALM_MAX {
                 return Err(format!(
                     "{kind}: {lack}, after {CALM_MAX:?}. {}",
                     self.describe().await
@@ -156,21 +148,6 @@ impl Scene {
             self.pass(5 * LOOK_INTERVAL).await?;
         }
         Ok(())
-    }
-
-    /// Does what health advises, once, so that the other checks still apply.
-    async fn grow_full_disks(&mut self, lack: &str) -> bool {
-        // A node that has missed a trim keeps its old log until it has a new one (S25).
-        let lacks_copy = lack.contains("bytes for a copy");
-        let grows = self.may_grow
-            && (lacks_copy || http::health(1, KAFKA_PORT).await.contains("nearly full"));
-        if grows {
-            self.tell("the disks grow");
-            (self.may_grow, self.has_grown) = (false, true);
-            self.shape.disks = self.shape.disks.map(|bytes| 5 * bytes);
-            self.heal().await;
-        }
-        grows
     }
 
     /// Waits until every client has got something done from now on.
@@ -219,13 +196,17 @@ impl Scene {
     /// For a violation's text.
     pub(crate) async fn describe(&self) -> String {
         let (kafka, http) = (http::health(1, KAFKA_PORT).await, http::health(1, HTTP_PORT).await);
-        let log = self.holds().await.map(|Holds { holds, start, end, free_bytes, .. }| {
-            let each = holds.iter().map(|it| (&it.name, it.hold.get(), it.live_bytes));
-            let each = each.collect::<Vec<_>>();
-            format!(
-                "The log has {start}..{end} and {free_bytes} bytes free, and the holds {each:?}"
-            )
-        });
+        let log = self.holds().await.map(|it| Self::describe_log(&it));
         format!("{}. Kafka: {kafka}. HTTP: {http}", log.unwrap_or_else(|it| it))
+    }
+
+    pub(crate) fn describe_log(holds: &Holds) -> String {
+        let Holds { holds, start, end, free_bytes, least_free_bytes, .. } = holds;
+        let each: Vec<_> =
+            holds.iter().map(|it| (&it.name, it.hold.get(), it.live_bytes)).collect();
+        format!(
+            "The log has {start}..{end} and {free_bytes} bytes free, {least_free_bytes} on the \
+             fullest disk, and the holds {each:?}"
+        )
     }
 }

@@ -21,9 +21,17 @@ pub(crate) struct Shape {
     /// Of each node, beyond [`FREE_MIN`].
     pub(crate) disks: [u64; 3],
     pub(crate) has_archive: bool,
+    /// The nodes' `keep.bytes_max`.
+    pub(crate) keep: Option<u64>,
 }
 
 impl Shape {
+    /// For a story that writes its own data, on disks of so many units.
+    pub(crate) fn empty(disks: [u64; 3]) -> Self {
+        let disks = disks.map(|units| units * UNIT);
+        Self { cold_topic: 0, cold_stream: 0, disks, has_archive: false, keep: None }
+    }
+
     pub(crate) fn draw(chance: &mut StdRng) -> Self {
         let (cold_topic, cold_stream) = match chance.random_range(0..4) {
             0 => (chance.random_range(0..4), chance.random_range(0..4)),
@@ -37,10 +45,7 @@ impl Shape {
             cold_stream: cold_stream * UNIT,
             disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),
             has_archive: chance.random_ratio(1, 3),
+            keep: None,
         }
-    }
-
-    pub(crate) const fn is_tight(&self) -> bool {
-        self.disks[0] < 2 * (self.cold_topic + self.cold_stream + BESIDE_COLD * UNIT)
     }
 }

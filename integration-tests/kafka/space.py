@@ -3,22 +3,27 @@
 
 mixed   a busy topic with a limit, beside an endless topic, a compacted one and HTTP streams
 small   a topic with a limit of 50 MB on a volume of 1 GiB; it mounts that, so it needs root
+cold    a third of the full rate beside 10 GiB of endless data, on a volume of 25 GiB; needs root
+steady  the rate of each second at full load, beside that of the disk alone
 start   how long a gateway with an empty folder takes, with a tenth and with all of the data
 """
 
 import argparse
 import http.client
+import itertools
 import json
 import os
 import random
 import shutil
+import statistics
 import subprocess
 import threading
 import time
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, contextmanager
 
-from case import SECONDS, User, report
+from case import SECONDS, User, metrics, report, run
 from cluster import Cluster, until
 
 MIB, GIB = 1 << 20, 1 << 30
@@ -27,7 +32,9 @@ VALUE = random.Random(0).randbytes(64 << 10)
 
 def size_of(folder):
     """The blocks that its files take, of which some may go meanwhile."""
-    listed = subprocess.run(["du", "-s", "-B1", folder], capture_output=True, check=False)
+    listed = subprocess.run(
+        ["du", "-s", "-B1", folder], capture_output=True, check=False
+    )
     return int(listed.stdout.split()[0])
 
 
@@ -36,7 +43,9 @@ def produce(user, topic, records):
     errors, total, began = [], 0, time.monotonic()
     producer = user.producer(enable_idempotence=True, delivery_report_only_error=True)
     for number, (key, value) in enumerate(records):
-        producer.produce(topic, value, key, on_delivery=lambda error, _: errors.append(error))
+        producer.produce(
+            topic, value, key, on_delivery=lambda error, _: errors.append(error)
+        )
         total += len(value)
         if number % 256 == 0:
             producer.poll(0)
@@ -65,11 +74,15 @@ class Peak(threading.Thread):
 
 def each_stream(gateway, count, method, body):
     def ask(numbers):
-        with closing(http.client.HTTPConnection(gateway.address, timeout=SECONDS)) as to:
+        with closing(
+            http.client.HTTPConnection(gateway.address, timeout=SECONDS)
+        ) as to:
             for number in numbers:
                 text = f"{number:01000}"
                 headers = {"Content-Type": "text/plain"}
-                to.request(method, f"/v1/stream/{number}", text if body else "", headers)
+                to.request(
+                    method, f"/v1/stream/{number}", text if body else "", headers
+                )
                 answer = to.getresponse()
                 assert answer.read().decode() == ("" if body else text), answer.status
 
@@ -83,7 +96,10 @@ def log_end(cluster):
 
 def mixed(gib):
     with Cluster() as cluster:
-        user, streams = User(cluster.bootstrap), cluster.add_http_gateway().start().ready()
+        user, streams = (
+            User(cluster.bootstrap),
+            cluster.add_http_gateway().start().ready(),
+        )
         user.create("endless", 4, retention_ms=-1)
         user.create("compacted", 4, cleanup_policy="compact", min_compaction_lag_ms=0)
         user.create("busy", 4, retention_bytes=GIB // 4)
@@ -102,15 +118,21 @@ def mixed(gib):
         each_stream(streams.start().ready(), 10_000, "GET", body=False)
         peak.stopping.set()
     print(f"live {live / GIB:.2f} GiB, peak of the disk {peak.bytes / GIB:.2f} GiB")
-    print(f"{written / total:.2f} bytes of log for each of {total / GIB:.0f} GiB produced")
+    print(
+        f"{written / total:.2f} bytes of log for each of {total / GIB:.0f} GiB produced"
+    )
     rate, alone = total / busy_seconds / 1e6, first / seconds / 1e6
-    print(f"{rate:.0f} MB/s, and {alone:.0f} before anything was dead: {rate / alone:.2f}")
+    print(
+        f"{rate:.0f} MB/s, and {alone:.0f} before anything was dead: {rate / alone:.2f}"
+    )
 
 
 def small(gib):
     cluster = Cluster()
     (volume := cluster.nodes[0].data).mkdir(mode=0o700)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1G,mode=700", "none", volume], check=True)
+    subprocess.run(
+        ["mount", "-t", "tmpfs", "-o", "size=1G,mode=700", "none", volume], check=True
+    )
     with cluster:
         try:
             user, peak = User(cluster.bootstrap), Peak(volume)
@@ -119,7 +141,140 @@ def small(gib):
             peak.stopping.set()
         finally:
             subprocess.run(["umount", "--lazy", volume], check=True)
-    print(f"{total / GIB:.0f} GiB at {total / seconds / 1e6:.0f} MB/s, peak {peak.bytes >> 20} MiB")
+    print(
+        f"{total / GIB:.0f} GiB at {total / seconds / 1e6:.0f} MB/s, peak {peak.bytes >> 20} MiB"
+    )
+
+
+def paced(user, topic, rate, goes_on):
+    """Sends so many bytes a second. Returns when each record was sent, and its latency."""
+    producer, latencies, began = (
+        user.producer(enable_idempotence=True),
+        [],
+        time.monotonic(),
+    )
+
+    def note(error, record):
+        assert not error, error
+        latencies.append((time.monotonic() - record.latency(), record.latency()))
+
+    for number in itertools.count():
+        while (early := began + number * len(VALUE) / rate - time.monotonic()) > 0:
+            producer.poll(early)
+        while len(producer) * len(VALUE) > 512 * MIB:
+            producer.poll(0.005)
+        producer.produce(topic, VALUE, on_delivery=note)
+        if number % 256 == 0 and not goes_on():
+            break
+    assert producer.flush(SECONDS) == 0
+    return latencies
+
+
+def worst_p99(latencies):
+    minutes = defaultdict(list)
+    for at, latency in latencies:
+        minutes[(at - latencies[0][0]) // 60].append(latency)
+    return max(
+        statistics.quantiles(it, n=100)[98] for it in minutes.values() if len(it) > 1000
+    )
+
+
+@contextmanager
+def volume_at(folder, size):
+    image = folder.with_suffix(".image")
+    folder.mkdir(mode=0o700)
+    run("fallocate", "--length", str(size), image)
+    run(
+        "mkfs.ext4",
+        "-q",
+        "-m0",
+        "-Enodiscard,lazy_itable_init=0,lazy_journal_init=0",
+        image,
+    )
+    device = run("losetup", "--find", "--show", "--direct-io=on", image).stdout.strip()
+    try:
+        run("mount", device, folder)
+        yield
+    finally:
+        run("umount", "--lazy", folder, check=False)
+        run("losetup", "--detach", device)
+        image.unlink()
+
+
+def cold(gib):
+    cluster = Cluster()
+    node, gateway = cluster.nodes[0], cluster.gateways[0]
+    volume = node.data.with_name("volume")
+    node.command.append(f"--set=data.dir={volume}/log")
+    with volume_at(volume, int(2.5 * gib * GIB)), cluster:
+        user = User(cluster.bootstrap)
+        user.create("busy", 4, retention_bytes=GIB // 16)
+        user.create("endless", 4, retention_ms=-1)
+        total, seconds = produce(user, "busy", bulk(4 * GIB))
+        rate, until_ = total / seconds / 3, time.monotonic() + 120
+        alone = paced(user, "busy", rate, lambda: time.monotonic() < until_)
+        produce(user, "endless", bulk(gib * GIB))
+        latencies, peak = [], Peak(volume)
+        for cycle in 1, 2:
+            end = log_end(cluster)
+            is_left = lambda end=end: metrics(gateway)["loglog_kafka_hold_offset"] < end
+            latencies += (own := paced(user, "busy", rate, is_left))
+            copied = metrics(gateway)["loglog_kafka_copied_bytes_total"] / GIB
+            print(
+                f"cycle {cycle}: {len(own) * len(VALUE) / GIB:.1f} GiB, {copied:.1f} GiB copied"
+            )
+            gateway.stop()
+            node.stop()
+            node.start()
+            gateway.start().ready()
+        peak.stopping.set()
+    print(f"{rate / 1e6:.0f} MB/s, and the disk peaks at {peak.bytes / GIB:.1f} GiB")
+    for name, each in ("without cold data", alone), ("with it", latencies):
+        longest = max(latency for _, latency in each)
+        print(
+            f"{name}: worst p99 {worst_p99(each) * 1000:.0f} ms, longest {longest * 1000:.0f} ms"
+        )
+
+
+def each_second(seconds, step):
+    """`step` writes, and returns how many bytes are durable since. Tells the rates."""
+    rates, began = [0] * seconds, time.monotonic()
+    while time.monotonic() - began < seconds:
+        done = step()
+        rates[min(int(time.monotonic() - began), seconds - 1)] += done
+    median = statistics.median(rates)
+    low = sum(it < median / 2 for it in rates)
+    return f"median {median / 1e6:.0f} MB/s, least {min(rates) / median:.2f}, {low} s below half"
+
+
+def steady(gib):
+    with Cluster() as cluster:
+        user = User(cluster.bootstrap)
+        user.create("busy", 12, retention_bytes=GIB // 48)
+        user.create("endless", 4, retention_ms=-1)
+        produce(user, "endless", bulk(gib * GIB))
+        producer, done = user.producer(enable_idempotence=True), []
+
+        def send():
+            while len(producer) * len(VALUE) < 32 * MIB:
+                producer.produce(
+                    "busy", VALUE, on_delivery=lambda error, _: done.append(not error)
+                )
+            done.clear()
+            producer.poll(0.005)
+            return sum(done) * len(VALUE)
+
+        print("LogLog:", each_second(300, send))
+        producer.flush(SECONDS)
+        with open(cluster.folder / "plain", "wb", buffering=0) as file:
+
+            def write():
+                file.seek(file.tell() % GIB)
+                file.write(VALUE * 64)
+                os.fdatasync(file.fileno())
+                return 64 * len(VALUE)
+
+            print("the disk alone:", each_second(60, write))
 
 
 def start(gib):
@@ -137,7 +292,11 @@ def start(gib):
                 times.append(time.monotonic() - began)
                 status = f"/proc/{gateway.process.pid}/status"
                 with open(status) as lines:
-                    peaks += [int(it.split()[1]) >> 10 for it in lines if it.startswith("VmHWM")]
+                    peaks += [
+                        int(it.split()[1]) >> 10
+                        for it in lines
+                        if it.startswith("VmHWM")
+                    ]
             until("the gateway", lambda: gateway.http("/health/ready")[0] == 200)
             live = json.loads(gateway.http("/topics")[1])[0]["bytes"]
             folder = size_of(gateway.data) >> 10
@@ -148,14 +307,22 @@ def start(gib):
 
 
 def main():
-    parts = {"mixed": (mixed, 30), "small": (small, 5), "start": (start, 10)}
+    parts = {
+        "mixed": (mixed, 30),
+        "small": (small, 5),
+        "cold": (cold, 10),
+        "steady": (steady, 0.25),
+    }
+    parts["start"] = (start, 10)
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("part", choices=parts)
-    parser.add_argument("--gib", type=float, help="to produce; by default 30, 5 and 10")
+    parser.add_argument(
+        "--gib", type=float, help="to produce; by default 30, 5, 10, 0.25 and 10"
+    )
     options = parser.parse_args()
-    if options.part == "small" and os.geteuid() != 0:
+    if options.part in ("small", "cold") and os.geteuid() != 0:
         parser.error("mounting a volume needs root")
     part, gib = parts[options.part]
     part(options.gib or gib)

@@ -49,6 +49,9 @@ pub struct PartReport {
     /// What a replica of a service adds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica: Option<ReplicaReport>,
+    /// What a gateway adds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub space: Option<SpaceReport>,
     /// An operator's order to the service, for the leader's audit log. Nothing else is kept then.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<String>,
@@ -68,6 +71,25 @@ pub struct ReplicaReport {
     pub snapshot_bytes: u64,
     /// Whether it has yet to catch up from a snapshot, and so needs the log from its offset on.
     pub is_loading: bool,
+}
+
+/// What a gateway says of the log's space. Its counts begin at its own start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SpaceReport {
+    /// What its kind of gateway needs of the log.
+    pub live_bytes: u64,
+    /// What no service needs there.
+    pub dead_bytes: u64,
+    /// What cannot be freed of that. Its troubles say why.
+    pub pinned_bytes: u64,
+    /// What it has copied from the log's start to its end.
+    pub copied_bytes: u64,
+    /// Its clients' requests that have waited for the cleaner.
+    pub waits: u64,
+    /// The sum of their waits.
+    pub waited_ms: u64,
 }
 
 /// A replicated service's hold has its name and this.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use loglog_client::Error;
+use loglog_client::{Error, Offset};
 use loglog_gateway::Behind;
 use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Recent, Row, load_bodies};
 use loglog_ingress::{Owner, Quota};
@@ -19,6 +19,8 @@ use crate::store::Store;
 
 /// Reads of the log, and lists, that requests have in flight.
 const READS_MAX: usize = 32;
+/// So often a page is read while trims overtake it. Then its client must ask again.
+const TRIES_MAX: usize = 4;
 
 pub(crate) struct Fetcher {
     pub(crate) reads: Quota,
@@ -164,16 +166,21 @@ impl Gateway {
         id: u64,
         range: Range<u64>,
     ) -> Result<Vec<u8>, FetchError> {
-        let fetch = || self.fetch_once(owner, (id, range.clone()), PAGE_BYTES);
-        let fetched = match fetch().await {
-            // Rule 6: a gateway that has caught up knows where the cleaner has copied them.
-            Err(FetchError::Log(ReadError::Log(Error::Trimmed { .. }))) => {
-                self.progress.catch_up().await?;
-                fetch().await
+        // Rule 6: once it has caught up, the gateway knows where the cleaner has copied all that
+        // was trimmed before. Only what still lies there is lost.
+        let mut known_start = Offset::ZERO;
+        for _ in 0..TRIES_MAX {
+            match self.fetch_once(owner, (id, range.clone()), PAGE_BYTES).await {
+                Err(FetchError::Log(ReadError::Log(Error::Trimmed { offset, start })))
+                    if offset >= known_start =>
+                {
+                    known_start = start;
+                    self.progress.catch_up().await?;
+                }
+                fetched => return Ok(fetched?.concat()),
             }
-            fetched => fetched,
-        };
-        Ok(fetched?.concat())
+        }
+        Err(Behind::Lags.into())
     }
 
     /// Whether a read may begin at `position`.

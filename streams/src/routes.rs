@@ -113,6 +113,7 @@ impl Routes {
         let count = gateway.store.read(|view| view.paths.count())?;
         let troubles = [gateway.troubles(), self.access.gate.troubles()].concat();
         Ok(Health {
+            space: gateway.cleaner.space(),
             applied: gateway.progress.applied(),
             summary: format!("streams {count}"),
             troubles,
@@ -222,6 +223,17 @@ impl Routes {
                 let (page, next) = list::page(&gateway, &question).await?;
                 let ok = ok.with_some("link", next.map(|it| format!("<?{it}>; rel=\"next\"")));
                 Ok(ok.with("content-type", "application/json").body(format!("{page}\n")))
+            }
+            ("POST", "/clean") => {
+                known()?.caller()?.may(Right::Manage)?;
+                let gateway = self.started().await?;
+                if !gateway.store.is_switched() {
+                    return Err(Failure::unavailable("first run `loglog upgrade`"));
+                }
+                let hold = gateway.progress.unless_ended(gateway.cleaner.wish(true)).await;
+                let hold = hold.map_err(Failure::unavailable)?.map_err(Failure::unavailable)?;
+                let answer = format!("{}\n", serde_json::json!({ "offset": hold }));
+                Ok(ok.with("content-type", "application/json").body(answer))
             }
             ("GET", "/stream" | "/messages") => {
                 let answer = console::answer(self.gateway(), &question()?).await?;

@@ -44,6 +44,16 @@ impl Client {
         Ok(found.map_or(ends.start, |found| found.max(ends.start)))
     }
 
+    /// As [`Client::offset_at`], but it asks no archive. So the result is never before the start of
+    /// the nodes' log.
+    ///
+    /// # Errors
+    /// As [`Client::offset_at`].
+    pub async fn offset_at_on_nodes(&self, time: SystemTime) -> Result<Offset, Error> {
+        let Managed { start, found, .. } = self.search(time, self.end().await?).await?;
+        Ok(found.unwrap_or_default().max(Offset::new(start)))
+    }
+
     async fn search(&self, time: SystemTime, end: Offset) -> Result<Managed, Error> {
         let unix_ms = marks::millis(time.duration_since(UNIX_EPOCH).unwrap_or_default());
         let what = Change::Since { unix_ms, end };

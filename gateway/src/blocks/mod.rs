@@ -8,6 +8,7 @@
 
 mod cache;
 mod format;
+mod layout;
 mod reads;
 mod recent;
 mod row;
@@ -15,6 +16,7 @@ mod sequences;
 
 pub use cache::Cache;
 pub use format::{Block, Bodies, Draft, Place, Rewrite, Rewrites, Summary, decode, decode_bodies};
+pub use layout::{Outline, Part};
 pub use reads::{IsSound, ReadError, load_bodies, read_block, read_bodies};
 pub use recent::Recent;
 pub use row::{Body, INLINE_BYTES_MAX, Row, SequenceId};

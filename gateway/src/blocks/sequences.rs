@@ -3,11 +3,15 @@
 //! They are a function of the log, and apply reads no block for them. They know what their store
 //! lacks. A loose row that becomes part of a block between two saves never reaches the store.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 
+use loglog_client::Offset;
 use serde::{Deserialize, Serialize};
 
 use super::format::{Block, Rewrite, Rewrites};
+use super::layout::{Layout, Outline, Part};
 use super::row::{Row, SequenceId};
 use crate::rows::Field;
 
@@ -25,8 +29,15 @@ pub struct Sequences {
     loose_memory: usize,
     /// Those whose `is_changed` is set.
     changed: VecDeque<SequenceId>,
+    books: Books,
+}
+
+/// What must learn of the changes of every sequence.
+#[derive(Debug, Default)]
+struct Books {
     /// Keys that the store may have, and whose rows are gone.
     removed: Vec<Vec<u8>>,
+    layout: Layout,
 }
 
 /// Its blocks lie before its loose rows. Compaction leaves gaps between rows.
@@ -35,14 +46,17 @@ pub struct Sequence {
     head: Head,
     /// By their last positions.
     blocks: BTreeMap<i64, Block>,
+    /// Of the bodies of their rows.
+    block_bytes: u64,
     loose: VecDeque<Row>,
     loose_bytes: u64,
+    loose_pointed_bytes: u64,
     loose_memory: usize,
     is_changed: bool,
-    /// The store has the loose rows that end before this position,
+    /// The store has the loose rows that end before this position.
     saved_end: i64,
-    /// and the blocks of the entries up to this offset.
-    saved_at: u64,
+    /// The last positions of the blocks that it lacks.
+    unsaved: BTreeSet<i64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -104,19 +118,28 @@ impl Sequence {
         self.loose_bytes
     }
 
+    /// Of those of them that lie outside their rows.
+    pub const fn loose_pointed_bytes(&self) -> u64 {
+        self.loose_pointed_bytes
+    }
+
+    /// The last position of the first such row, and the part of the log that has all those bodies.
+    pub fn loose_pointers(&self) -> Option<(i64, Range<u64>)> {
+        let rows = (self.loose_pointed_bytes > 0).then_some(&self.loose)?.iter();
+        let pointers = rows.filter_map(|row| Some((row.last, row.pointer()?)));
+        pointers.reduce(|(first, a), (_, b)| (first, a.start.min(b.start)..a.end.max(b.end)))
+    }
+
     pub const fn loose_memory(&self) -> usize {
         self.loose_memory
     }
 
-    /// The position behind the last row that needs a byte of the log before `offset`.
-    pub fn end_of_rows_before(&self, offset: u64) -> Option<i64> {
-        let pointers = self.loose.iter().take_while(|row| row.at < offset);
-        let loose = pointers.filter(|row| row.pointer().is_some()).last().map(|row| row.last);
-        let block = || self.blocks(0).rfind(|it| it.extent().start < offset);
-        loose.or_else(|| block().map(|it| it.summary.last)).map(|last| last + 1)
+    /// Of the bodies of all its rows.
+    pub const fn body_bytes(&self) -> u64 {
+        self.block_bytes + self.loose_bytes
     }
 
-    /// The same, but it stops at the first row that needs no such byte.
+    /// The position behind its first rows that all need a byte of the log before `offset`.
     pub fn end_of_first_rows_before(&self, offset: u64) -> Option<i64> {
         let blocks = self.blocks(0).map(|it| (it.summary.last, it.extent().start < offset));
         let loose = self.loose.iter().map(|it| (it.last, it.pointer().is_some() && it.at < offset));
@@ -125,17 +148,29 @@ impl Sequence {
 
     fn push(&mut self, row: Row) {
         self.loose_bytes += row.body.len() as u64;
+        self.loose_pointed_bytes += row.pointer().map_or(0, |_| row.body.len() as u64);
         self.loose_memory += row.memory();
         self.loose.push_back(row);
     }
 
+    /// Returns whether it had no block that ends at the same position.
+    fn insert(&mut self, id: SequenceId, block: Block, books: &mut Books) -> bool {
+        let Entry::Vacant(place) = self.blocks.entry(block.summary.last) else { return false };
+        self.block_bytes += u64::from(block.summary.body_bytes);
+        books.layout.add(id, place.insert(block));
+        true
+    }
+
     /// Removes the blocks and loose rows that end in `range`, which has the first loose row or none.
-    fn remove(&mut self, id: SequenceId, range: std::ops::Range<i64>, removed: &mut Vec<Vec<u8>>) {
+    fn remove(&mut self, id: SequenceId, range: Range<i64>, Books { removed, layout }: &mut Books) {
         for (last, block) in self.blocks.extract_if(range.clone(), |_, _| true) {
-            removed.extend((block.entry_at <= self.saved_at).then(|| key(DIRECTORY, id, last)));
+            self.block_bytes -= u64::from(block.summary.body_bytes);
+            layout.remove(id, &block);
+            removed.extend((!self.unsaved.remove(&last)).then(|| key(DIRECTORY, id, last)));
         }
         while let Some(row) = self.loose.pop_front_if(|row| row.last < range.end) {
             self.loose_bytes -= row.body.len() as u64;
+            self.loose_pointed_bytes -= row.pointer().map_or(0, |_| row.body.len() as u64);
             self.loose_memory -= row.memory();
             removed.extend((row.last < self.saved_end).then(|| key(LOOSE, id, row.last)));
         }
@@ -181,16 +216,66 @@ impl Sequences {
         self.all.iter().map(|(id, sequence)| (*id, sequence))
     }
 
+    /// The sequence `first`, or the next one, and all behind it.
+    pub fn iter_from(&self, first: SequenceId) -> impl Iterator<Item = (SequenceId, &Sequence)> {
+        self.all.range(first..).map(|(id, sequence)| (*id, sequence))
+    }
+
+    /// Where the blocks lie that a service with this `hold` still needs on the nodes. It lists
+    /// their parts for as long as `goes_on`.
+    pub fn outline(&self, hold: Offset, goes_on: impl FnMut(&Part) -> bool) -> Outline {
+        self.books.layout.outline(hold.get(), |id, last| self.block(id, last), goes_on)
+    }
+
+    fn block(&self, id: SequenceId, last: i64) -> &Block {
+        &self.all[&id].blocks[&last]
+    }
+
+    /// The oldest offset that a block needs, and that block's sequence.
+    pub fn oldest_block(&self) -> Option<(Offset, SequenceId)> {
+        let (start, id, _) = self.books.layout.starts_in(0..u64::MAX).next()?;
+        Some((Offset::new(start), id))
+    }
+
+    /// A sequence that may need a byte in `range`. Of the blocks that begin before it, it looks at
+    /// no more than `blocks_max`.
+    pub fn find_in(&self, range: &Range<u64>, blocks_max: usize) -> Option<SequenceId> {
+        let overlaps = |it: Range<u64>| it.start < range.end && range.start < it.end;
+        let mut near = self.books.layout.starts_in(0..range.end).rev().take(blocks_max);
+        let block = near.find(|(_, id, last)| overlaps(self.block(*id, *last).extent()));
+        block.map(|(_, id, _)| id).or_else(|| {
+            let is_in = |it: &Sequence| it.loose_pointers().is_some_and(|it| overlaps(it.1));
+            self.iter().find(|(_, it)| is_in(it)).map(|(id, _)| id)
+        })
+    }
+
+    /// For each sequence that needs a byte of the log before `offset`: the position behind the last
+    /// such row.
+    pub fn ends_of_rows_before(&self, offset: u64) -> BTreeMap<SequenceId, i64> {
+        let blocks = self.books.layout.starts_in(0..offset).map(|(_, id, last)| (id, last));
+        let loose =
+            self.iter().filter(|(_, it)| it.loose_pointed_bytes > 0).filter_map(|(id, it)| {
+                let old = it.loose.iter().take_while(|row| row.at < offset);
+                Some((id, old.filter(|row| row.pointer().is_some()).last()?.last))
+            });
+        let mut ends = BTreeMap::new();
+        for (id, last) in blocks.chain(loose) {
+            let end = ends.entry(id).or_insert(i64::MIN);
+            *end = last.saturating_add(1).max(*end);
+        }
+        ends
+    }
+
     /// What all loose rows take in memory.
     pub const fn loose_memory(&self) -> usize {
         self.loose_memory
     }
 
     /// Does nothing if there is no such sequence.
-    fn change(&mut self, id: SequenceId, change: impl FnOnce(&mut Sequence, &mut Vec<Vec<u8>>)) {
+    fn change(&mut self, id: SequenceId, change: impl FnOnce(&mut Sequence, &mut Books)) {
         let Some(sequence) = self.all.get_mut(&id) else { return };
         self.loose_memory -= sequence.loose_memory;
-        change(sequence, &mut self.removed);
+        change(sequence, &mut self.books);
         self.loose_memory += sequence.loose_memory;
         if !std::mem::replace(&mut sequence.is_changed, true) {
             self.changed.push_back(id);
@@ -198,7 +283,7 @@ impl Sequences {
     }
 
     /// Begins a sequence whose rows in `range` lie in the stores.
-    pub fn inherit(&mut self, id: SequenceId, range: std::ops::Range<i64>) {
+    pub fn inherit(&mut self, id: SequenceId, range: Range<i64>) {
         let (start, end) = (range.start, range.end);
         self.all.entry(id).or_default().head =
             Head { start, end, inherited_end: end, ..Head::default() };
@@ -217,15 +302,15 @@ impl Sequences {
 
     /// Deletes what lies before position `start`.
     pub fn delete_before(&mut self, id: SequenceId, start: i64) {
-        self.change(id, |sequence, removed| {
+        self.change(id, |sequence, books| {
             sequence.head.start = sequence.head.start.max(start);
-            sequence.remove(id, i64::MIN..start, removed);
+            sequence.remove(id, i64::MIN..start, books);
         });
     }
 
     pub fn delete(&mut self, id: SequenceId) {
         self.delete_before(id, i64::MAX);
-        self.removed.extend(self.all.remove(&id).map(|_| key(HEAD, id, 0)));
+        self.books.removed.extend(self.all.remove(&id).map(|_| key(HEAD, id, 0)));
     }
 
     /// Voids the rewrites that were made before the entry at `at`.
@@ -241,21 +326,25 @@ impl Sequences {
             let place = |summary: super::Summary| {
                 let block = Block { entry_at, offset, summary };
                 offset = block.place().end;
-                (block.summary.last, block)
+                block
             };
             let blocks: Vec<_> = blocks.into_iter().map(place).collect();
             if is_admitted {
-                self.change(id, |sequence, removed| {
+                self.change(id, |sequence, books| {
                     if range.start < sequence.head.inherited_end {
                         sequence.head.drafted_at = entry_at;
                     }
                     if adopts {
                         sequence.head.inherited_end = 0;
                     }
-                    sequence.remove(id, range, removed);
-                    let count = sequence.blocks.len() + blocks.len();
-                    sequence.blocks.extend(blocks);
-                    assert_eq!(sequence.blocks.len(), count, "a block has replaced a live one");
+                    sequence.remove(id, range, books);
+                    for block in blocks {
+                        sequence.unsaved.insert(block.summary.last);
+                        assert!(
+                            sequence.insert(id, block, books),
+                            "a block has replaced a live one"
+                        );
+                    }
                     sequence.head.changed_at = entry_at;
                 });
             }
@@ -275,10 +364,13 @@ impl Sequences {
         match tag {
             HEAD => {
                 sequence.head = rmp_serde::from_slice(value).ok()?;
-                (sequence.saved_end, sequence.saved_at) =
-                    (sequence.head.end, sequence.head.changed_at);
+                sequence.saved_end = sequence.head.end;
             }
-            DIRECTORY => drop(sequence.blocks.insert(last, rmp_serde::from_slice(value).ok()?)),
+            DIRECTORY => {
+                let block = rmp_serde::from_slice::<Block>(value).ok()?;
+                (block.summary.last == last && sequence.insert(id, block, &mut self.books))
+                    .then_some(())?;
+            }
             _ => {
                 let row = <Row as Field>::take(&mut value)?;
                 self.loose_memory += row.memory();
@@ -295,19 +387,17 @@ impl Sequences {
 
     /// The same, but it begins no sequence once `changes` has the length `len_max`.
     pub fn take_changes_until(&mut self, changes: &mut Vec<Change>, len_max: usize) {
-        changes.extend(std::mem::take(&mut self.removed).into_iter().map(|key| (key, None)));
+        changes.extend(std::mem::take(&mut self.books.removed).into_iter().map(|key| (key, None)));
         while changes.len() < len_max
             && let Some(id) = self.changed.pop_front()
         {
             let Some(it) = self.all.get_mut(&id) else { continue };
             changes.push((key(HEAD, id, 0), packed(&it.head)));
-            if it.saved_at < it.head.changed_at {
-                let new = it.blocks.iter().filter(|(_, block)| block.entry_at > it.saved_at);
-                changes.extend(new.map(|(last, block)| (key(DIRECTORY, id, *last), packed(block))));
-            }
+            let new = std::mem::take(&mut it.unsaved).into_iter();
+            changes.extend(new.map(|last| (key(DIRECTORY, id, last), packed(&it.blocks[&last]))));
             let new = it.loose(it.saved_end);
             changes.extend(new.map(|row| (key(LOOSE, id, row.last), Some(row.encode()))));
-            (it.is_changed, it.saved_end, it.saved_at) = (false, it.head.end, it.head.changed_at);
+            (it.is_changed, it.saved_end) = (false, it.head.end);
         }
     }
 }

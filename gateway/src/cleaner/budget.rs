@@ -2,12 +2,12 @@
 //!
 //! It is kept as an offset of the log. So every append counts against it, whoever has made it.
 
-use loglog_client::Holds;
+use loglog_client::{Holds, Offset};
 
 use super::sizes::Sizes;
 
-/// Space is short from this part of the disks on, counted before the reserve.
-const SHORT_PARTS: u64 = 10;
+/// Space is low from this part of the disks on, counted before the reserve.
+const LOW_PARTS: u64 = 10;
 
 /// What a write is for. Each purpose leaves the space that the next one needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,8 +16,9 @@ pub enum Purpose {
     Data,
     /// Gathering, merging and compaction. They only add to the log until its start is trimmed.
     Tidying,
-    /// What lets the hold move: copies from the log's start, and checkpoints. It leaves room for
-    /// commands.
+    /// Clients' other commands, such as commits of offsets. Those that delete need no budget.
+    Commands,
+    /// What lets the hold move: copies from the log's start, and checkpoints.
     Freeing,
 }
 
@@ -25,6 +26,8 @@ pub enum Purpose {
 pub(super) struct Budget {
     /// Once the log ends here, the nodes refuse appends.
     spent_at: u64,
+    /// The same for all services and the nodes (S37).
+    reserve: u64,
     sizes: Sizes,
     checkpoint_bytes: u64,
     disk_bytes: u64,
@@ -32,54 +35,106 @@ pub(super) struct Budget {
 
 impl Default for Budget {
     fn default() -> Self {
-        Self { spent_at: u64::MAX, sizes: Sizes::default(), checkpoint_bytes: 0, disk_bytes: 0 }
+        let sizes = Sizes::default();
+        Self { spent_at: u64::MAX, reserve: 0, sizes, checkpoint_bytes: 0, disk_bytes: u64::MAX }
     }
 }
 
 impl Budget {
-    pub(super) fn of(holds: &Holds, sizes: Sizes, checkpoint_bytes: u64) -> Self {
+    /// For the service whose hold has this `name`.
+    pub(super) fn of(holds: &Holds, name: &str, sizes: Sizes, checkpoint_bytes: u64) -> Self {
         let spent_at = holds.end.get().saturating_add(holds.free_bytes);
-        Self { spent_at, sizes, checkpoint_bytes, disk_bytes: spent_at - holds.start.get() }
+        let is_announced = holds.get(name).is_some_and(|it| it.reserve_bytes > 0);
+        let own = if is_announced { 0 } else { sizes.reserve(checkpoint_bytes) };
+        let reserve = holds.holds.iter().map(|it| it.reserve_bytes).fold(own, u64::max);
+        Self {
+            spent_at,
+            reserve,
+            sizes,
+            checkpoint_bytes,
+            disk_bytes: spent_at - holds.start.get(),
+        }
     }
 
     /// The free space that writes for this purpose must leave.
     pub(super) fn left_by(&self, purpose: Purpose) -> u64 {
+        let to_free = self.sizes.room_to_free().saturating_add(self.checkpoint_bytes);
         match purpose {
-            Purpose::Data => self.sizes.reserve(self.checkpoint_bytes),
-            Purpose::Tidying => self.sizes.room_to_free().saturating_add(self.checkpoint_bytes),
+            Purpose::Data => self.reserve,
+            Purpose::Tidying => to_free.saturating_add(self.sizes.margin() / 2),
+            Purpose::Commands => to_free,
             Purpose::Freeing => self.sizes.round() / 2,
         }
     }
 
     /// Whether writes for this purpose may take the log to `end`.
-    pub(super) fn allows(&self, purpose: Purpose, end: u64) -> bool {
-        end.saturating_add(self.left_by(purpose)) < self.spent_at
+    pub(super) fn allows(&self, purpose: Purpose, end: Offset) -> bool {
+        end.get().saturating_add(self.left_by(purpose)) <= self.spent_at
     }
 
-    /// Whether clients' data is refused soon, or now, if the log has this `end`.
-    pub(super) fn is_short(&self, end: u64) -> bool {
-        !self.allows(Purpose::Data, end.saturating_add(self.disk_bytes / SHORT_PARTS))
+    /// How much data a log with this `end` can still take.
+    pub(super) const fn room(&self, end: Offset) -> u64 {
+        self.spent_at.saturating_sub(end.get()).saturating_sub(self.reserve)
+    }
+
+    /// Whether less than a tenth of the disks is left for data, if the log has this `end`.
+    pub(super) const fn is_low(&self, end: Offset) -> bool {
+        self.room(end) < self.disk_bytes / LOW_PARTS
+    }
+
+    /// Whether that is so even in a log of only so many `live` bytes.
+    pub(super) const fn is_low_with(&self, live: u64) -> bool {
+        let room = self.disk_bytes.saturating_sub(live).saturating_sub(self.reserve);
+        room < self.disk_bytes / LOW_PARTS
+    }
+
+    /// Whether so many `live` bytes take over half of the disks.
+    pub(super) const fn is_half_taken_by(&self, live: u64) -> bool {
+        live > self.disk_bytes / 2
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use loglog_client::Offset;
+    use loglog_client::HeldCursor;
 
     use super::*;
 
+    fn holds() -> Holds {
+        let mut holds = Holds::default();
+        (holds.start, holds.end, holds.free_bytes) = (Offset::new(7), Offset::new(9), 4000);
+        holds
+    }
+
+    fn stop(budget: Budget, purpose: Purpose) -> u64 {
+        (9..).find(|end| !budget.allows(purpose, Offset::new(*end))).unwrap()
+    }
+
     #[test]
-    fn space_is_short_before_data_stops_and_tidying_leaves_room_to_copy_a_segment() {
+    fn policy_4_each_purpose_leaves_room_for_the_next_and_all_leave_room_to_copy_a_segment() {
         for (unit, segment, checkpoint) in [(256, 64, 0), (24, 64, 3), (12, 1, 0), (16, 32, 50)] {
-            let mut holds = Holds::default();
-            (holds.start, holds.end, holds.free_bytes) = (Offset::new(7), Offset::new(9), 4000);
-            let budget = Budget::of(&holds, Sizes::new(unit, segment), checkpoint);
-            let stop = |purpose| (9..).find(|end| !budget.allows(purpose, *end)).unwrap();
-            let short = (9..).find(|end| budget.is_short(*end)).unwrap();
-            let [data, tidying, freeing] =
-                [Purpose::Data, Purpose::Tidying, Purpose::Freeing].map(stop);
-            assert!(9 < short && short < data && data + unit <= tidying, "{budget:?}");
-            assert!(tidying + segment + checkpoint < freeing && freeing < 4009, "{budget:?}");
+            let budget = Budget::of(&holds(), "own", Sizes::new(unit, segment), checkpoint);
+            let low = (9..).find(|end| budget.is_low(Offset::new(*end))).unwrap();
+            let [data, tidying, commands, freeing] =
+                [Purpose::Data, Purpose::Tidying, Purpose::Commands, Purpose::Freeing]
+                    .map(|it| stop(budget, it));
+            assert!(9 < low && low < data && data + unit / 2 <= tidying, "{budget:?}");
+            assert!(tidying + unit / 2 <= commands, "{budget:?}");
+            assert!(commands + segment + checkpoint < freeing && freeing < 4009, "{budget:?}");
+        }
+    }
+
+    #[test]
+    fn policy_1_all_services_refuse_data_at_the_largest_reserve() {
+        let mut holds = holds();
+        let sizes = Sizes::new(100, 0);
+        for (name, checkpoint) in [("small", 10), ("large", 300)] {
+            holds.holds.push(HeldCursor::new(name, holds.start, holds.start, 0));
+            holds.holds.last_mut().unwrap().reserve_bytes = sizes.reserve(checkpoint);
+        }
+        // The checkpoint of the large one has grown since it has announced its reserve.
+        for (name, checkpoint) in [("small", 10), ("large", 320), ("new", 0)] {
+            assert_eq!(stop(Budget::of(&holds, name, sizes, checkpoint), Purpose::Data), 3010);
         }
     }
 }

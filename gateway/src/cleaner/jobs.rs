@@ -1,12 +1,12 @@
 //! The jobs that write blocks for every service: gathering, copying and merging.
 
 use std::collections::VecDeque;
-use std::ops::Range;
 
 use futures_util::future::try_join_all;
+use loglog_client::Offset;
 use loglog_platform::machine;
 
-use super::plan::Piece;
+use super::plan::Plan;
 use super::runs::Run;
 use super::sizes::Sizes;
 use super::{Purpose, Setback, Tenant};
@@ -25,6 +25,14 @@ enum Bodies {
     Left,
 }
 
+#[derive(Clone, Copy)]
+struct Job {
+    bodies: Bodies,
+    purpose: Purpose,
+    /// It begins no entry once it has written so much.
+    bytes_max: u64,
+}
+
 pub(super) async fn gather(
     service: &impl Tenant,
     loose: &[(SequenceId, bool)],
@@ -34,20 +42,24 @@ pub(super) async fn gather(
     // One entry may not take all full blocks of a busy sequence, whose rows would then pile up.
     let again = loose.iter().map(|(id, _)| (*id, false));
     let wanted = loose.iter().copied().chain(std::iter::repeat_n(again, FURTHER_TURNS).flatten());
-    rewrite(service, wanted.collect(), run, (Bodies::Left, Purpose::Tidying), sizes).await
+    let job = Job { bodies: Bodies::Left, purpose: Purpose::Tidying, bytes_max: sizes.round() };
+    rewrite(service, wanted.collect(), run, job, sizes).await
 }
 
-/// Copies the oldest of the pieces that begin in the log's `range` or before, as far as one round
-/// goes. What the archive alone has before that range stays there.
+/// What the archive alone has before the `hold` stays there.
 pub(super) async fn copy(
     service: &impl Tenant,
-    pieces: &[Piece],
-    Range { start: from, end: offset }: Range<u64>,
+    Plan { pieces, copies, .. }: &Plan,
+    hold: Offset,
     sizes: Sizes,
 ) -> Result<(), Setback> {
-    let old = pieces.iter().take_while(|it| it.extent.start < offset).filter_map(|it| it.place);
-    let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, offset), sizes);
-    rewrite(service, old.collect(), run, (Bodies::Copied { from }, Purpose::Freeing), sizes).await
+    let old =
+        pieces.iter().take_while(|it| it.extent.start < copies.before).filter_map(|it| it.place);
+    let before = copies.before.get();
+    let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, before), sizes);
+    let bodies = Bodies::Copied { from: hold.get() };
+    let job = Job { bodies, purpose: Purpose::Freeing, bytes_max: copies.bytes };
+    rewrite(service, old.collect(), run, job, sizes).await
 }
 
 pub(super) async fn merge(
@@ -56,8 +68,9 @@ pub(super) async fn merge(
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
-    let how = (Bodies::Copied { from: 0 }, Purpose::Tidying);
-    rewrite(service, small.iter().copied().collect(), run, how, sizes).await
+    let bodies = Bodies::Copied { from: 0 };
+    let job = Job { bodies, purpose: Purpose::Tidying, bytes_max: sizes.round() };
+    rewrite(service, small.iter().copied().collect(), run, job, sizes).await
 }
 
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
@@ -65,11 +78,11 @@ async fn rewrite<P: Copy>(
     service: &impl Tenant,
     mut wanted: VecDeque<(SequenceId, P)>,
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
-    (bodies, purpose): (Bodies, Purpose),
+    Job { bodies, purpose, bytes_max }: Job,
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
-    while written < sizes.round() && cleaner.may_write(purpose) {
+    while written < bytes_max && cleaner.may_write(purpose) {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
         if runs.is_empty() {
             break;
@@ -94,6 +107,9 @@ async fn rewrite<P: Copy>(
         let (bytes, payload) = encoding.await.ok_or_else(Setback::of_panic)?;
         written += bytes as u64;
         cleaner.append_encoded(payload).await?;
+        if purpose == Purpose::Freeing {
+            cleaner.totals.lock().copied_bytes += bytes as u64;
+        }
     }
     Ok(())
 }

@@ -7,12 +7,16 @@
 
 mod archive;
 mod budget;
+mod idle;
 mod jobs;
 mod observed;
+mod obstacles;
+mod pace;
 mod plan;
 mod runs;
 mod sizes;
 mod survey;
+mod throttle;
 mod troubles;
 mod worker;
 
@@ -24,7 +28,9 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use loglog_client::checkpoint::{Checkpoint, Owners};
 pub use loglog_client::checkpoint::{KAFKA, STREAMS};
-use loglog_client::{AppendError, Client, Entry, Error, HeldCursor, Offset, Trouble};
+use loglog_client::{
+    AppendError, Client, Entry, Error, HeldCursor, Holds, Length, Offset, SpaceReport, Trouble,
+};
 use loglog_ingress::{Owner, Quota};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -34,8 +40,10 @@ use self::archive::ArchiveWatch;
 use self::budget::Budget;
 pub use self::budget::Purpose;
 use self::observed::Observed;
+pub(crate) use self::obstacles::PINS;
 pub use self::runs::Run;
 pub use self::sizes::Sizes;
+use self::throttle::Throttle;
 pub use self::worker::run;
 use crate::blocks::{
     Draft, IsSound, ReadError, Row, SequenceId, Sequences, load_bodies, read_block,
@@ -168,7 +176,7 @@ pub struct Report {
     pub dead_bytes: u64,
     /// While the nodes' retention waits for a hold: where it would have the log begin.
     pub overdue_before: Option<Offset>,
-    /// A sequence that needs bytes before the log's start, since its hold was released.
+    /// A sequence that needs bytes before the log's start. Without an archive they are lost.
     pub lost: Option<SequenceId>,
     /// Whether data from before the switch still depends on the gateways' folders.
     is_inheriting: bool,
@@ -179,10 +187,28 @@ pub struct Report {
     largest: Option<String>,
     /// A topic or stream that needs bytes which neither the nodes nor the archive have.
     lost_in_archive: Option<String>,
-    /// Whether dead space grows faster than it is freed.
-    is_behind: bool,
+    /// Whether copying from the log's start is late, so that producers are slowed.
+    pub is_behind: bool,
+    throttle: Throttle,
+    /// Whether much is copied, since live data takes over half of the disks.
+    is_costly: bool,
     /// Why space is not freed.
     obstacles: Vec<Trouble>,
+}
+
+impl Report {
+    /// The code of the trouble that keeps the dead bytes in the log.
+    pub(crate) fn pinned_by(&self) -> Option<&'static str> {
+        PINS.into_iter().find(|code| self.obstacles.iter().any(|it| it.code == *code))
+    }
+}
+
+/// What this gateway has done since its start.
+#[derive(Clone, Copy, Debug, Default)]
+struct Totals {
+    copied_bytes: u64,
+    waits: u64,
+    waited: Duration,
 }
 
 /// Whether clients may append data.
@@ -223,6 +249,7 @@ pub struct Cleaner {
     /// The last block or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
     report: Mutex<Report>,
+    totals: Mutex<Totals>,
     wishes: Mutex<Vec<Wish>>,
     is_wished: Notify,
 }
@@ -252,6 +279,7 @@ impl Cleaner {
             waited_long_at: Mutex::default(),
             own_work_end: Mutex::default(),
             report: Mutex::default(),
+            totals: Mutex::default(),
             wishes: Mutex::default(),
             is_wished: Notify::new(),
         }
@@ -266,14 +294,24 @@ impl Cleaner {
         self.report.lock().clone()
     }
 
+    pub fn space(&self) -> SpaceReport {
+        let (report, totals, mut space) =
+            (self.report(), *self.totals.lock(), SpaceReport::default());
+        (space.live_bytes, space.dead_bytes) = (report.live_bytes, report.dead_bytes);
+        space.pinned_bytes = report.pinned_by().map_or(0, |_| report.dead_bytes);
+        (space.copied_bytes, space.waits) = (totals.copied_bytes, totals.waits);
+        space.waited_ms = totals.waited.as_millis().try_into().unwrap_or(u64::MAX);
+        space
+    }
+
     /// Whether the nodes have space left for this purpose. Ask before each entry.
     pub fn may_write(&self, purpose: Purpose) -> bool {
-        self.report.lock().budget.allows(purpose, self.progress.applied().get())
+        self.report.lock().budget.allows(purpose, self.progress.applied())
     }
 
     /// Fails if so many bytes would take the space that commands need.
     fn check_room(&self, bytes: u64) -> Result<(), Setback> {
-        let end = self.progress.applied().get().saturating_add(bytes);
+        let end = self.progress.applied() + Length::new(bytes);
         match self.report.lock().budget.allows(Purpose::Freeing, end) {
             true => Ok(()),
             false => Err(Setback::lasting("the nodes lack the space for its next entry")),
@@ -304,13 +342,20 @@ impl Cleaner {
     /// `loose_memory` is that of the service's sequences.
     pub(crate) fn room(&self, loose_memory: usize) -> Room {
         let report = self.report.lock();
-        if !report.budget.allows(Purpose::Data, self.progress.applied().get()) {
+        if !report.budget.allows(Purpose::Data, self.progress.applied()) {
             Room::None
-        } else if report.is_behind || loose_memory >= 2 * report.sizes.loose() {
+        } else if loose_memory >= 2 * report.sizes.loose()
+            || report.throttle.holds_back(|| self.observed.lock().produced_bytes)
+        {
             Room::Soon
         } else {
             Room::Enough
         }
+    }
+
+    /// Refuses a command that deletes nothing, if it would take the space that copies need.
+    pub fn admit_command(&self) -> Result<(), &'static str> {
+        if self.may_write(Purpose::Commands) { Ok(()) } else { Err(FULL) }
     }
 
     /// Holds clients' data back while the cleaner is behind, and `may_wait` allows it. The error is
@@ -328,7 +373,11 @@ impl Cleaner {
             }
             match room {
                 Room::Enough => return Ok(()),
-                Room::Soon if may_wait() => sleep(ROOM_POLL).await,
+                Room::Soon if may_wait() => {
+                    self.totals.lock().waits += u64::from(began.is_none());
+                    let (now, ()) = (Instant::now(), sleep(ROOM_POLL).await);
+                    self.totals.lock().waited += now.elapsed();
+                }
                 Room::Soon => return Err("the cleaner is behind: see the gateways' /health/ready"),
                 Room::None => return Err(FULL),
             }
@@ -350,9 +399,9 @@ impl Cleaner {
         Ok(())
     }
 
-    async fn set_hold(&self, held: HeldCursor) -> Result<(), Setback> {
+    async fn set_hold(&self, held: HeldCursor) -> Result<Holds, Setback> {
         match self.log.set_hold(held).await {
-            Ok(_) => Ok(()),
+            Ok(holds) => Ok(holds),
             Err(error) => {
                 let is_trimmed =
                     matches!(&error, Error::Refused(it) if it.code == loglog_client::Code::Trimmed);

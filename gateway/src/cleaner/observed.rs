@@ -1,6 +1,6 @@
 //! What the cleaner learns from the entries that its gateway applies.
 
-use loglog_client::checkpoint::{Checkpoint, Named, Owners, PIECE, Piece};
+use loglog_client::checkpoint::{Checkpoint, KAFKA, Named, Owners, PIECE, Piece, STREAMS};
 use loglog_client::{Entry, Offset};
 
 #[derive(Debug, Default)]
@@ -12,12 +12,18 @@ pub(super) struct Observed {
     pub(super) checkpoint: Option<(Checkpoint, u64)>,
     /// Of all services' checkpoints, since that one began.
     pub(super) checkpoint_bytes_since: u64,
+    /// Of all entries that no cleaner has written.
+    pub(super) produced_bytes: u64,
 }
 
 impl Observed {
     pub(super) fn note(&mut self, entry: &Entry, service: &str) {
         self.owners.note(entry, service);
-        let Some(named) = Named::of(entry) else { return };
+        let named = Named::of(entry);
+        if !named.as_ref().is_some_and(|it| [KAFKA, STREAMS].contains(&it.service)) {
+            self.produced_bytes += (entry.end - entry.offset).get();
+        }
+        let Some(named) = named else { return };
         if named.service == service {
             self.work_at = entry.offset;
         }

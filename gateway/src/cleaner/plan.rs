@@ -1,175 +1,370 @@
-//! Decides where the hold belongs and what is worth a copy. It is a pure function.
+//! The cleaner's policy: one pure function from what a round has seen to what it must do.
+//!
+//! It remembers nothing, so a restart or another gateway decides the same.
+//!
+//! Source: docs/internals/cleaner.md#the-policy.
 
 use std::ops::Range;
 
-use super::sizes::Sizes;
-use crate::blocks::SequenceId;
+use loglog_client::checkpoint::Checkpoint;
+use loglog_client::{HeldCursor, Holds, Length, Offset};
+use loglog_proto::versions::CLAIMS;
 
-/// Something live in the log: a block, or the large bodies of a sequence's loose rows.
+use super::budget::{Budget, Purpose};
+use super::pace::{Pace, Profile};
+use super::sizes::Sizes;
+use super::survey::Place;
+
+/// The live bytes of another service are taken to lie in so many even parts behind its hold.
+const PARTS_OF_OTHERS: u64 = 32;
+/// Unless data is refused, a copy must free at least this part of what it writes.
+const GAIN_PARTS: u64 = 64;
+
+/// Something live in the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Piece {
-    /// It needs no byte of the log outside this.
-    pub(super) extent: Range<u64>,
+    /// Each entry that it needs begins in here.
+    pub(super) extent: Range<Offset>,
     pub(super) bytes: u64,
-    /// A position in it. `None` for the checkpoint, which is copied by writing another.
-    pub(super) place: Option<(SequenceId, i64)>,
+    /// `None` for a sum of many blocks, and for the checkpoint, which is copied by writing another.
+    pub(super) place: Option<Place>,
     /// Whether the archive's copy is enough, once the nodes' retention waits for it.
     pub(super) is_archivable: bool,
-    /// Of a block whose bodies lie outside it, and may be far older.
-    pub(super) pointing: Option<Pointing>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Pointing {
-    pub(super) bodies_end: u64,
-    /// The piece's extent and bytes without those bodies.
-    pub(super) extent: Range<u64>,
-    pub(super) bytes: u64,
 }
 
 impl Piece {
-    /// No entry with one of its bodies begins from here on.
-    fn bodies_end(&self) -> u64 {
-        self.pointing.as_ref().map_or(self.extent.end, |it| it.bodies_end)
+    /// So many bytes, anywhere from `start` on.
+    pub(super) const fn anywhere_from(start: Offset, bytes: u64) -> Self {
+        Self { extent: start..Offset::new(u64::MAX), bytes, place: None, is_archivable: false }
     }
 }
 
-/// All offsets and sizes are the log's.
+/// The service's newest whole checkpoint.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Saved {
+    pub(super) checkpoint: Checkpoint,
+    pub(super) bytes: u64,
+    /// A new gateway reads the log from here on.
+    pub(super) replay_from: Offset,
+    /// What all services' checkpoints have taken since it began.
+    pub(super) checkpoint_bytes_since: u64,
+}
+
+/// What operators have asked for.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Wished {
+    /// A checkpoint of a state that has got at least so far.
+    pub(super) checkpoint: Offset,
+    /// A copy of all that lies before this offset.
+    pub(super) copy_before: Offset,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     pub(super) sizes: Sizes,
-    pub(super) log: Range<u64>,
-    /// Where the last segment within the reach of copies ends, or 0. A large batch can stretch it
-    /// far beyond its limit.
-    pub(super) last_segment_end: u64,
+    pub(super) holds: Holds,
+    /// This service's among them.
+    pub(super) held: HeldCursor,
+    /// Whether that may be saved again although it moves little.
+    pub(super) is_hold_old: bool,
     /// The pieces are those of a state that has applied the log at least so far.
-    pub(super) applied: u64,
-    /// This service's hold, and those of the others with their live bytes.
-    pub(super) hold: u64,
-    pub(super) others: Vec<(u64, u64)>,
-    pub(super) least_free: u64,
-    /// Where the nodes' retention would have the log begin.
-    pub(super) retention_start: u64,
-    /// What the archive has behind its last hole.
-    pub(super) archived: Range<u64>,
+    pub(super) applied: Offset,
+    pub(super) saved: Option<Saved>,
+    /// Whether some rows lie only in the stores, so that all behind the hold is needed.
+    pub(super) has_inherited: bool,
     /// What is live but not in a piece: the small bodies of loose rows.
     pub(super) loose_bytes: u64,
+    /// What the cleaner has copied from before the hold.
+    pub(super) moved_bytes: u64,
+    /// Where the last segment within the reach of copies ends, or 0. A large batch can stretch it
+    /// far beyond its limit.
+    pub(super) last_segment_end: Offset,
+    /// What the archive has behind its last hole.
+    pub(super) archived: Range<Offset>,
+    /// What lies before this offset was appended over a day ago.
+    pub(super) day_ago: Offset,
+    pub(super) wished: Wished,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// Up to so many bytes of the pieces that begin before an offset, oldest first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Copies {
+    pub(super) before: Offset,
+    pub(super) bytes: u64,
+}
+
+#[derive(Clone, Debug, Default)]
 pub(super) struct Plan {
     /// The pieces that the nodes must keep, oldest first.
     pub(super) pieces: Vec<Piece>,
-    pub(super) hold: u64,
+    /// Where this service's hold belongs, and the lowest of all holds then.
+    pub(super) hold: Offset,
+    pub(super) front: Offset,
     /// Of this service, and of all.
     pub(super) live: u64,
     pub(super) all_live: u64,
     pub(super) dead: u64,
-    /// The pieces that begin before this offset are worth a copy.
-    pub(super) copy_before: u64,
-    /// Whatever the reason, a copy of what begins from here on would free nothing yet.
-    pub(super) copy_limit: u64,
-    /// If retention waits for pieces that only a copy can free: the offset before which they begin.
-    pub(super) overdue_before: u64,
-    /// A sequence with a piece that begins before the log, and that no archive stands for.
-    pub(super) lost: Option<SequenceId>,
+    pub(super) budget: Budget,
+    pub(super) pace: Pace,
+    /// A copy of what begins from here on would free nothing yet.
+    pub(super) copy_limit: Offset,
+    pub(super) copies: Copies,
+    pub(super) writes_checkpoint: bool,
+    /// The hold, if it must be saved.
+    pub(super) saves: Option<HeldCursor>,
+    /// While the cleaner is behind: the [share](Pace::share) of producers. Merging and compaction
+    /// then wait.
+    pub(super) share: Option<f64>,
+    /// Whether copying the live bytes would free enough.
+    pub(super) has_gain: bool,
 }
 
 impl Plan {
     /// What a copy of the pieces before `offset` would write.
-    pub(super) fn bytes_before(&self, offset: u64) -> u64 {
+    pub(super) fn bytes_before(&self, offset: Offset) -> u64 {
         self.pieces.iter().take_while(|it| it.extent.start < offset).map(|it| it.bytes).sum()
     }
 
-    /// Whether the other services must find copies overdue, too. Each knows the others' live bytes
-    /// only from their holds, where they may be off by an eighth.
-    pub(super) fn is_overdue_for_all(&self, sizes: Sizes) -> bool {
-        let doubt = self.all_live / 7;
-        self.dead.saturating_sub(doubt) > sizes.overdue_dead(self.all_live.saturating_add(doubt))
+    /// Whether a copy of the pieces before `offset` fits even if nothing is trimmed meanwhile.
+    pub(super) fn fits(&self, offset: Offset, end: Offset) -> bool {
+        self.budget.room(end) > self.bytes_before(offset)
     }
 }
 
-/// `pieces` must include a whole checkpoint, or the hold would pass entries that a new gateway
-/// needs (rule 2).
-pub(super) fn plan(facts: &Facts, mut pieces: Vec<Piece>) -> Plan {
-    let Facts { sizes, log, retention_start, archived, .. } = facts;
-    let is_overdue = |end: u64| *retention_start > log.start && end <= *retention_start;
-    let needs_no_node = |it: &Piece| {
-        let end = it.bodies_end();
-        let is_archived = archived.start <= it.extent.start && end <= archived.end;
-        it.is_archivable && (end <= facts.hold || (is_overdue(end) && is_archived))
-    };
-    for piece in pieces.iter_mut().filter(|it| needs_no_node(it)) {
-        if let Some(own) = piece.pointing.take() {
-            (piece.bytes, piece.extent) = (own.bytes, own.extent);
-        }
-    }
-    let mut gone = pieces.iter().filter(|it| it.extent.start < log.start && !it.is_archivable);
-    let lost = gone.find_map(|it| it.place).map(|(id, _)| id);
-    let on_nodes_only = pieces.iter().filter(|it| !it.is_archivable && it.extent.end > facts.hold);
-    let hold_max = on_nodes_only.map(|it| it.extent.start.max(facts.hold)).min();
-    pieces.retain(|it| it.extent.end > facts.hold && !needs_no_node(it));
-    pieces.sort_by_key(|it| it.extent.start);
-    let oldest = pieces.first().map_or(facts.applied, |it| it.extent.start.min(facts.applied));
-    let live = pieces.iter().map(|it| it.bytes).sum::<u64>() + facts.loose_bytes;
-    let all_live = facts.others.iter().fold(live, |sum, (_, live)| sum.saturating_add(*live));
-    let ahead = log.start.saturating_add(sizes.ahead()).max(facts.last_segment_end);
-    let mut plan = Plan {
-        pieces,
-        lost,
-        hold: oldest.max(facts.hold),
-        live,
-        all_live,
-        dead: (log.end - log.start).saturating_sub(all_live),
-        copy_limit: ahead.min(log.end.saturating_sub(sizes.margin())),
-        ..Plan::default()
-    };
-    assert!(hold_max.is_none_or(|max| plan.hold <= max), "the hold passes a live byte");
-    plan.copy_before = worth_for_space(facts, &plan).min(plan.copy_limit);
-
-    let overdue_before = ahead.min(*retention_start);
-    // What lies before `archived` never gets there, unless it is copied.
-    let waits_for_archive = |it: &Piece| {
-        it.is_archivable && is_overdue(it.bodies_end()) && archived.start <= it.extent.start
-    };
-    let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < overdue_before);
-    if *retention_start > log.start
-        && overdue.clone().next().is_some()
-        && !overdue.any(waits_for_archive)
-    {
-        plan.overdue_before = overdue_before;
-        if plan.bytes_before(overdue_before) <= (overdue_before - log.start) / 10 {
-            plan.copy_before = plan.copy_before.max(overdue_before);
-        }
-    }
+pub(super) fn plan(facts: &Facts, pieces: Vec<Piece>) -> Plan {
+    let mut plan = facts.take_stock(pieces);
+    facts.plan_copies(&mut plan);
+    plan.writes_checkpoint = facts.is_checkpoint_due(&plan);
+    plan.saves = facts.hold_to_save(&plan);
     plan
 }
 
-/// Up to where a copy pays by the dead space that it frees.
-fn worth_for_space(Facts { sizes, log, others, least_free, .. }: &Facts, plan: &Plan) -> u64 {
-    let length = log.end - log.start;
-    if plan.dead <= sizes.dead() {
-        return 0;
+impl Facts {
+    fn others(&self) -> impl Iterator<Item = &HeldCursor> {
+        self.holds.holds.iter().filter(|it| it.name != self.held.name)
     }
-    if plan.dead >= length / 3 * 2 || (plan.dead >= length / 6 && *least_free < length / 4) {
-        return log.end;
+
+    /// Without a checkpoint, or with rows that only stores have, all behind the hold is needed.
+    fn usable_checkpoint(&self) -> Option<Saved> {
+        self.saved.filter(|_| !self.has_inherited)
     }
-    // What lies before the hold goes without a copy, so it must not make one look cheap.
-    let (mut live, mut found) = (0, 0);
-    let ends = plan.pieces.iter().skip(1).map(|it| it.extent.start).chain([log.end]);
-    for (piece, end) in plan.pieces.iter().zip(ends) {
-        live += piece.bytes;
-        // The piece may be all that keeps the log before another service's hold.
-        let holds = others.iter().map(|(hold, _)| *hold);
-        for end in holds.filter(|hold| (piece.extent.start + 1..end).contains(hold)).chain([end]) {
-            let of_others = others.iter().filter(|(hold, _)| *hold < end);
-            let live = of_others.fold(live, |sum, (_, live)| sum.saturating_add(*live));
-            if live <= end.saturating_sub(plan.hold) / 10 {
-                found = end.max(found);
-            }
+
+    fn checkpoint_bytes(&self) -> u64 {
+        self.usable_checkpoint().map_or(0, |it| it.bytes)
+    }
+
+    /// Whether the nodes' retention would have trimmed all before `end`.
+    fn is_overdue(&self, end: Offset) -> bool {
+        self.holds.retention_start > self.holds.start && end <= self.holds.retention_start
+    }
+
+    /// The hold follows only from applied entries and a whole checkpoint (rule 2).
+    fn take_stock(&self, mut pieces: Vec<Piece>) -> Plan {
+        let Self { sizes, holds, held, archived, .. } = self;
+        let replay_from = self.usable_checkpoint().map_or(held.hold, |it| it.replay_from);
+        pieces.push(Piece::anywhere_from(replay_from, self.checkpoint_bytes()));
+        let on_nodes_only =
+            pieces.iter().filter(|it| !it.is_archivable && it.extent.end > held.hold);
+        let hold_max = on_nodes_only.map(|it| it.extent.start.max(held.hold)).min();
+        pieces.retain(|Piece { extent, is_archivable, .. }| {
+            let is_archived = archived.start <= extent.start && extent.end <= archived.end;
+            extent.end > held.hold
+                && !(*is_archivable && is_archived && self.is_overdue(extent.end))
+        });
+        pieces.sort_by_key(|it| it.extent.start);
+        let oldest = pieces.first().map_or(self.applied, |it| it.extent.start.min(self.applied));
+        let hold = oldest.max(held.hold);
+        assert!(hold_max.is_none_or(|max| hold <= max), "the hold passes a live byte");
+
+        let live = pieces.iter().map(|it| it.bytes).sum::<u64>() + self.loose_bytes;
+        let all_live = self.others().fold(live, |sum, it| sum.saturating_add(it.live_bytes));
+        let budget = Budget::of(holds, &held.name, *sizes, self.checkpoint_bytes());
+        let reach = (holds.start + Length::new(sizes.ahead())).max(self.last_segment_end);
+        Plan {
+            pieces,
+            hold,
+            front: self.others().map(|it| it.hold).fold(hold, Offset::min),
+            live,
+            all_live,
+            dead: (holds.end - holds.start).get().saturating_sub(all_live),
+            budget,
+            pace: self.pace(all_live, self.capacity(self.free_bytes(all_live, budget), budget)),
+            copy_limit: reach.min(holds.end.saturating_back(Length::new(sizes.margin()))),
+            ..Plan::default()
         }
     }
-    found
+
+    /// How long the log can be before data is refused, on a disk with so many `free` bytes.
+    fn capacity(&self, free: u64, budget: Budget) -> u64 {
+        let disk = (self.holds.end - self.holds.start).get().saturating_add(free);
+        disk.saturating_sub(budget.left_by(Purpose::Data))
+    }
+
+    /// Those of the fullest disk for as long as that can keep up, and then those of a majority.
+    fn free_bytes(&self, live: u64, budget: Budget) -> u64 {
+        let Holds { free_bytes, least_free_bytes, .. } = self.holds;
+        let keeps_up = live <= self.capacity(least_free_bytes, budget) / 8 * 7;
+        if keeps_up { least_free_bytes } else { free_bytes }
+    }
+
+    /// The log may be three times as long as its live bytes, and twice while retention waits.
+    fn pace(&self, live: u64, capacity: u64) -> Pace {
+        let Self { sizes, holds, .. } = self;
+        let times = |factor: u64| live.saturating_mul(factor).saturating_add(sizes.dead());
+        let kept = holds.end.get().saturating_sub(holds.retention_start.get());
+        let wanted = match holds.retention_start > holds.start {
+            true => kept.clamp(times(2), times(3)),
+            false => times(3),
+        };
+        Pace::of(*sizes, live, capacity, wanted)
+    }
+
+    fn plan_copies(&self, plan: &mut Plan) {
+        let Self { sizes, holds, wished, .. } = self;
+        // What is left of a disk that another program has filled is for deleting.
+        if self.has_inherited || holds.free_bytes < sizes.round() {
+            return;
+        }
+        let length = holds.end.get().saturating_sub(plan.front.get());
+        let even = self.profile(plan, |_| false);
+        // A service whose hold is far ahead may wait for this one, and have all its bytes there.
+        let gap = Length::new(sizes.ahead() / 2);
+        let is_ahead = |it: &HeldCursor| it.hold > plan.hold + gap;
+        let dense = self.profile(plan, is_ahead);
+        let next =
+            self.others().filter(|it| is_ahead(it)).map(|it| it.hold.saturating_back(gap)).min();
+        let paced = |profile, before: Offset| {
+            let debt = plan.pace.debt(profile, length);
+            let copies =
+                Copies { before: before.min(plan.copy_limit), bytes: debt.min(sizes.round()) };
+            Some(copies).filter(|_| debt >= sizes.entry() as u64)
+        };
+        let at_once = |before: Offset| Copies { before, bytes: sizes.round() };
+        let for_wish = match plan.fits(wished.copy_before, holds.end) {
+            true => wished.copy_before,
+            false => wished.copy_before.min(plan.copy_limit),
+        };
+        // The last bytes before much dead space are cheap, too, but they keep their pace.
+        let is_paced = plan.pace.debt(&even, length + 2 * sizes.round()) > 0;
+        let wanted = [
+            paced(&even, holds.end),
+            next.and_then(|next| paced(&dense, next)),
+            (!is_paced).then(|| at_once(self.cheap_end(plan).min(plan.copy_limit))),
+            Some(at_once(self.overdue_end(plan))),
+            Some(at_once(for_wish)),
+        ];
+        let wanted = wanted.into_iter().flatten().filter(|it| it.before > plan.hold);
+        plan.copies = wanted.fold(Copies::default(), |all, it| Copies {
+            before: all.before.max(it.before),
+            bytes: all.bytes.max(it.bytes),
+        });
+        // Nobody waits for a disk that is full already, while a majority has room.
+        let free = Some(self.free_bytes(plan.all_live, plan.budget)).filter(|it| *it > 0);
+        let room =
+            free.unwrap_or(holds.free_bytes).saturating_sub(plan.budget.left_by(Purpose::Data));
+        plan.share = plan.pace.share(&dense, room);
+        plan.has_gain = even.has_gain();
+    }
+
+    /// Where all services' live bytes lie. Those of another lie right behind its hold if it
+    /// `is_dense`, and are spread evenly if not.
+    fn profile(&self, plan: &Plan, is_dense: impl Fn(&HeldCursor) -> bool) -> Profile {
+        let Self { sizes, holds, .. } = self;
+        let mut live: Vec<_> = plan.pieces.iter().map(|it| (it.extent.start, it.bytes)).collect();
+        live.push((holds.end, self.loose_bytes));
+        for other in self.others() {
+            let parts = if is_dense(other) { 1 } else { PARTS_OF_OTHERS };
+            let distance = holds.end.get().saturating_sub(other.hold.get()) / parts;
+            let starts = (0..parts).map(|part| other.hold + Length::new(part * distance));
+            live.extend(starts.map(|start| (start, other.live_bytes / parts)));
+        }
+        let is_full = !plan.budget.allows(Purpose::Data, holds.end);
+        // A round of another service's copies looks like dead bytes until its hold has moved.
+        let gains = |live: u64, dead: u64| {
+            let least = if is_full { 0 } else { live / GAIN_PARTS };
+            dead > sizes.round() + least.max(sizes.overhead(live))
+        };
+        Profile::of(plan.front..holds.end, live, gains)
+    }
+
+    /// The end of the longest beginning of the log of which nine tenths are dead, so that a small
+    /// topic pins no large log.
+    fn cheap_end(&self, plan: &Plan) -> Offset {
+        if plan.dead <= self.sizes.dead() {
+            return Offset::ZERO;
+        }
+        let (mut live, mut found) = (0, Offset::ZERO);
+        let ends = plan.pieces.iter().skip(1).map(|it| it.extent.start).chain([self.holds.end]);
+        for (piece, end) in plan.pieces.iter().zip(ends) {
+            live += piece.bytes;
+            // The piece may be all that keeps the log before another service's hold.
+            let holds = self.others().map(|it| it.hold);
+            for end in holds.filter(|it| piece.extent.start < *it && *it < end).chain([end]) {
+                let of_others = self.others().filter(|it| it.hold < end);
+                let live = of_others.fold(live, |sum, it| sum.saturating_add(it.live_bytes));
+                // What lies before the hold goes without a copy, so it must not make one look
+                // cheap.
+                if live <= end.get().saturating_sub(plan.hold.get()) / 10 {
+                    found = end.max(found);
+                }
+            }
+        }
+        found
+    }
+
+    /// What is copied because the nodes' retention waits for it: all that is cheap, and what has
+    /// kept a user's entry in the log, once it has lain there for a day.
+    fn overdue_end(&self, plan: &Plan) -> Offset {
+        let Self { sizes, holds, archived, .. } = self;
+        let reach = (holds.start + Length::new(sizes.ahead())).max(self.last_segment_end);
+        let end = reach.min(holds.retention_start);
+        // What lies before `archived` never gets there, unless it is copied.
+        let waits_for_archive = |it: &Piece| {
+            it.is_archivable && self.is_overdue(it.extent.end) && archived.start <= it.extent.start
+        };
+        let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < end);
+        if end <= holds.start || overdue.any(waits_for_archive) {
+            Offset::ZERO
+        } else if plan.bytes_before(end) <= (end - holds.start).get() / 10 {
+            end
+        } else {
+            // The entry's segment goes only as a whole.
+            let entry_end = holds.overdue_users_end + Length::new(holds.segment_bytes_max);
+            let has_entry = holds.overdue_users_end > holds.start;
+            if has_entry { end.min(entry_end).min(self.day_ago) } else { Offset::ZERO }
+        }
+    }
+
+    fn is_checkpoint_due(&self, plan: &Plan) -> bool {
+        let Some(saved) = self.saved else { return !self.has_inherited };
+        let Saved { checkpoint: Checkpoint { at, first }, bytes, replay_from, .. } = saved;
+        // Otherwise the services' checkpoints would cause each other.
+        let since = self.holds.end.get().saturating_sub(at.get());
+        let distance = since.saturating_sub(saved.checkpoint_bytes_since);
+        let is_due = distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes))
+            || replay_from < plan.copies.before.max(self.wished.checkpoint);
+        let fits = plan.budget.allows(Purpose::Freeing, self.holds.end + Length::new(bytes));
+        // While the cursor cannot be saved, each would be in vain.
+        is_due && fits && first <= self.held.cursor && !self.has_inherited
+    }
+
+    fn hold_to_save(&self, plan: &Plan) -> Option<HeldCursor> {
+        let Self { sizes, holds, held, .. } = self;
+        let cursor = self.saved.map_or(held.cursor, |it| it.checkpoint.first);
+        let mut new = HeldCursor::new(&held.name, plan.hold, cursor, plan.live);
+        if holds.level >= CLAIMS {
+            new.reserve_bytes = sizes.reserve(self.checkpoint_bytes());
+            new.moved_bytes = self.moved_bytes;
+        }
+        let tolerance = plan.pace.tolerance(plan.all_live).min(plan.live / 8).max(sizes.step());
+        let moved = (plan.hold - held.hold).get();
+        let is_due = cursor > held.cursor
+            || moved > sizes.step()
+            || (moved > 0 && (self.is_hold_old || self.wished.checkpoint > Offset::ZERO))
+            || new.live_bytes.abs_diff(held.live_bytes) > tolerance
+            || new.reserve_bytes.abs_diff(held.reserve_bytes) > new.reserve_bytes / 8;
+        is_due.then_some(new)
+    }
 }
 
 #[cfg(test)]

@@ -80,7 +80,7 @@ impl Sizes {
         self.unit.max(bytes.saturating_mul(16))
     }
 
-    /// So much dead space is not worth a copy.
+    /// So much dead space is not worth a copy, unless the disks are tight.
     pub const fn dead(self) -> u64 {
         2 * self.unit
     }
@@ -106,8 +106,15 @@ impl Sizes {
         self.segment.saturating_add(self.unit)
     }
 
-    /// The dead space at which producers wait for the cleaner.
-    pub(super) fn overdue_dead(self, live: u64) -> u64 {
-        live.saturating_mul(2).saturating_add(3 * self.unit).saturating_add(self.segment)
+    /// By so much the log is longer than its holds need: a trim follows a round, and takes whole
+    /// segments.
+    pub(super) fn trim_lag(self) -> u64 {
+        self.segment.saturating_add(self.round())
+    }
+
+    /// About the dead bytes that a copy of so many `live` ones writes beside them, in the headers
+    /// of its entries and in its holds.
+    pub(super) fn overhead(self, live: u64) -> u64 {
+        (live / self.entry() as u64).saturating_mul(256)
     }
 }

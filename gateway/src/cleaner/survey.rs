@@ -1,36 +1,67 @@
 //! One look at all sequences: what is live in the log, and what is due to be gathered or merged.
+//!
+//! Apply waits meanwhile. So it takes a time that grows with the sequences, and not with the
+//! blocks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
-use super::plan::{Piece, Pointing};
+use loglog_client::Offset;
+
+use super::plan::Piece;
 use super::sizes::Sizes;
-use crate::blocks::{Row, Sequence, SequenceId, Sequences};
+use crate::blocks::{Outline, Part, Sequence, SequenceId, Sequences};
 
 /// So many small blocks in a row are merged.
 const SMALL_NEIGHBOURS: usize = 32;
+/// One look reads so many blocks of the directory for each of its questions, which takes under a
+/// millisecond.
+const BLOCKS_MAX: usize = 2048;
+
+/// A position in a sequence.
+pub(super) type Place = (SequenceId, i64);
+
+/// What a survey must know beside the sequences.
+pub(super) struct Scope<'a> {
+    pub(super) sizes: Sizes,
+    pub(super) hold: Offset,
+    /// The topics whose overdue rows may stay in the archive alone.
+    pub(super) archivable: &'a BTreeSet<u64>,
+    /// The search for small blocks goes on here.
+    pub(super) small_from: Place,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Survey {
     pub(super) pieces: Vec<Piece>,
     /// Of the bodies that lie in loose rows.
     pub(super) inline_bytes: u64,
+    /// See [`Outline::moved_bytes`].
+    pub(super) moved_bytes: u64,
+    /// Where the oldest live byte lies, perhaps before the hold, and its sequence.
+    pub(super) oldest: Option<(Offset, SequenceId)>,
     /// Sequences to gather, and whether even their last rows, which fill no block.
     pub(super) loose: Vec<(SequenceId, bool)>,
     /// Where runs of small blocks begin.
-    pub(super) small: Vec<(SequenceId, i64)>,
+    pub(super) small: Vec<Place>,
+    /// The next [`Scope::small_from`].
+    pub(super) small_from: Place,
     pub(super) has_inherited: bool,
     /// Whether loose rows are about to hold producers up.
     pub(super) is_crowded: bool,
 }
 
 impl Survey {
-    /// `archivable` has the topics whose overdue rows may stay in the archive alone.
-    pub(super) fn of(sequences: &Sequences, sizes: Sizes, archivable: &BTreeSet<u64>) -> Self {
-        let is_crowded = sequences.loose_memory() >= sizes.loose() / 2 * 3;
-        let mut survey = Self { is_crowded, ..Self::default() };
-        for (id, sequence) in sequences.iter() {
-            survey.add(id, sequence, sizes, archivable.contains(&id.topic));
-        }
+    pub(super) fn of(sequences: &Sequences, scope: &Scope) -> Self {
+        let sizes = scope.sizes;
+        let mut survey = Self {
+            is_crowded: sequences.loose_memory() >= sizes.loose() / 2 * 3,
+            oldest: sequences.oldest_block(),
+            ..Self::default()
+        };
+        survey.add_blocks(sequences, scope);
+        sequences.iter().for_each(|(id, sequence)| survey.add_loose(id, sequence, scope));
+        survey.find_small(sequences, scope);
         if sequences.loose_memory() >= sizes.loose() {
             // The largest give the largest blocks. A quarter goes, so that this is seldom due.
             let mut largest: Vec<_> =
@@ -49,36 +80,74 @@ impl Survey {
         survey
     }
 
-    fn add(&mut self, id: SequenceId, sequence: &Sequence, sizes: Sizes, is_archivable: bool) {
+    /// Lists what two rounds can copy, and sums up the rest.
+    fn add_blocks(&mut self, sequences: &Sequences, scope: &Scope) {
+        let is_archivable = |part: &Part| scope.archivable.contains(&part.id.topic);
+        let (mut count, mut bytes) = (0, 0);
+        let Outline { parts, rest, moved_bytes } = sequences.outline(scope.hold, |part| {
+            let needs_copy = part.extent.end > scope.hold && !is_archivable(part);
+            (count, bytes) = (count + 1, bytes + if needs_copy { part.bytes } else { 0 });
+            count < BLOCKS_MAX && bytes < 2 * scope.sizes.round()
+        });
+        self.moved_bytes = moved_bytes;
+        self.pieces.extend(parts.into_iter().map(|part| Piece {
+            is_archivable: is_archivable(&part),
+            extent: part.extent,
+            bytes: part.bytes,
+            place: Some((part.id, part.last)),
+        }));
+        self.pieces
+            .extend(rest.into_iter().map(|(start, bytes)| Piece::anywhere_from(start, bytes)));
+    }
+
+    fn add_loose(&mut self, id: SequenceId, sequence: &Sequence, scope: &Scope) {
         self.has_inherited |= sequence.inherited_end().is_some();
-        let (mut small_from, mut small_count) = (0, 0);
-        for block in sequence.blocks(0) {
-            let (extent, place) = (block.extent(), Some((id, block.summary.last)));
-            let pointing = block.summary.oldest_pointer.map(|_| Pointing {
-                bodies_end: block.summary.last_at.saturating_add(1),
-                extent: block.entry_at..extent.end,
-                bytes: block.summary.length.into(),
-            });
-            let bytes = block.live_bytes();
-            self.pieces.push(Piece { extent, bytes, place, is_archivable, pointing });
-            let is_small = block.weight() < sizes.small_block();
-            small_count = if is_small { small_count + 1 } else { 0 };
-            match small_count {
-                1 => small_from = block.summary.last,
-                SMALL_NEIGHBOURS => self.small.push((id, small_from)),
-                _ => {}
-            }
-        }
-        let pointers = sequence.loose(0).filter(|row| row.pointer().is_some());
-        let bytes = pointers.clone().map(|row| row.body.len() as u64).sum();
+        let bytes = sequence.loose_pointed_bytes();
         self.inline_bytes += sequence.loose_bytes() - bytes;
-        let place = pointers.clone().next().map(|first| (id, first.last));
-        let extents = pointers.filter_map(Row::pointer);
-        if let Some(extent) = extents.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) {
-            self.pieces.push(Piece { extent, bytes, place, is_archivable, pointing: None });
+        if let Some((first, extent)) = sequence.loose_pointers() {
+            let extent = Offset::new(extent.start)..Offset::new(extent.end);
+            self.oldest = self.oldest.into_iter().chain([(extent.start, id)]).min();
+            let is_archivable = scope.archivable.contains(&id.topic);
+            self.pieces.push(Piece { extent, bytes, place: Some((id, first)), is_archivable });
         }
-        if sequence.loose_bytes() >= sizes.block() as u64 {
+        if sequence.loose_bytes() >= scope.sizes.block() as u64 {
             self.loose.push((id, false));
         }
     }
+
+    /// Searches the next part of the directory. It stays at the first run until that is merged.
+    fn find_small(&mut self, sequences: &Sequences, Scope { sizes, small_from, .. }: &Scope) {
+        let mut left = BLOCKS_MAX;
+        'search: for (id, sequence) in sequences.iter_from(small_from.0) {
+            let (mut first, mut count) = (0, 0);
+            for block in sequence.blocks(if id == small_from.0 { small_from.1 } else { 0 }) {
+                count = if block.weight() < sizes.small_block() { count + 1 } else { 0 };
+                first = if count <= 1 { block.summary.last } else { first };
+                self.small.extend((count == SMALL_NEIGHBOURS).then_some((id, first)));
+                left -= 1;
+                if left == 0 {
+                    self.small_from = (id, first);
+                    break 'search;
+                }
+            }
+        }
+        self.small_from = self.small.first().copied().unwrap_or(self.small_from);
+    }
 }
+
+/// A topic that needs a byte in one of the `ranges`.
+pub(super) fn topic_in(sequences: &Sequences, ranges: &[Range<u64>]) -> Option<u64> {
+    ranges.iter().find_map(|range| sequences.find_in(range, BLOCKS_MAX)).map(|id| id.topic)
+}
+
+/// The topic with the most live bytes.
+pub(super) fn largest_topic(sequences: &Sequences) -> Option<u64> {
+    let mut bytes = BTreeMap::<u64, u64>::new();
+    for (id, sequence) in sequences.iter() {
+        *bytes.entry(id.topic).or_default() += sequence.body_bytes();
+    }
+    bytes.into_iter().max_by_key(|(_, bytes)| *bytes).map(|(topic, _)| topic)
+}
+
+#[cfg(test)]
+mod tests;

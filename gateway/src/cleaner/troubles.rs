@@ -20,11 +20,18 @@ impl Cleaner {
             let problem = "the gateways still copy their data into the log";
             Trouble::warning("switch_copying", self.name, problem, "keep their folders")
         });
-        let own = [self.space(&report), self.waiting(), self.outage(), loss(&report), inheriting];
+        let own = [
+            self.shortage(&report),
+            self.waiting(),
+            self.cost(&report),
+            self.outage(),
+            loss(&report),
+            inheriting,
+        ];
         own.into_iter().flatten().chain(report.obstacles).collect()
     }
 
-    fn space(&self, Report { largest, is_short, .. }: &Report) -> Option<Trouble> {
+    fn shortage(&self, Report { largest, is_short, .. }: &Report) -> Option<Trouble> {
         let subject = largest.as_deref().unwrap_or("disks");
         let most = largest.as_ref().map(|it| format!(", and {it} takes the most space"));
         let most = most.unwrap_or_default();
@@ -38,6 +45,17 @@ impl Cleaner {
         }
         let problem = format!("the nodes' disks fill up, so that producers must soon wait{most}");
         is_short.then(|| Trouble::warning("space_short", subject, problem, MAKE_ROOM))
+    }
+
+    fn cost(&self, report: &Report) -> Option<Trouble> {
+        (report.is_costly && !report.is_short).then(|| {
+            Trouble::warning(
+                "copying_costly",
+                self.name,
+                "live data takes over half of the disks, so more is copied than produced",
+                "add space, or let old records lie only in the archive, with archive.serve",
+            )
+        })
     }
 
     fn waiting(&self) -> Option<Trouble> {

@@ -1,34 +1,36 @@
-//! The cleaner's rounds. Each looks at the log and the state, and then does what is due in the
-//! order copy, apply, hold, trim. So a crash anywhere only wastes a copy (rule 2).
+//! The cleaner's rounds. Each looks at the log and the state, has [`plan`] decide, and carries that
+//! out. A hold follows only from the applied copies of earlier rounds, and a trim from saved holds.
+//! So a crash anywhere only wastes a copy (rule 2).
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use loglog_client::checkpoint::{self, Checkpoint, ReadError, Reader, Trimmer};
 use loglog_client::{Error, HeldCursor, Holds, Length, Offset, Trouble};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::archive::Needs;
-use super::budget::{Budget, Purpose};
-use super::plan::{Facts, Piece, Plan, plan};
+use super::idle::Idle;
+use super::obstacles::{NOT_FREED, Obstacles, is_stuck};
+use super::plan::{Facts, Plan, Saved, Wished, plan};
 use super::sizes::Sizes;
-use super::survey::Survey;
-use super::{Cleaner, Report, Setback, Tenant, Wish, jobs};
+use super::survey::{self, Place, Scope, Survey};
+use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, jobs};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
 const GROWTH_POLL: Duration = Duration::from_millis(20);
 /// So long work must be due before another gateway than the last one does it.
 const PATIENCE_MS: Range<u64> = 10_000..20_000;
-/// A hold that moves little, and the live bytes beside it, are saved no more often.
+/// A hold that moves little is saved no more often.
 const HOLD_INTERVAL: Duration = Duration::from_secs(2);
-/// What outlives the nodes' retention, and is costly to copy, is copied so often.
-const OVERDUE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
-
-const NOT_FREED: &str = "space cannot be freed";
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// Between two searches for the offset of a day ago, each of which may read a segment.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(600);
+/// For so long after a copy, on large disks, health says that copies are costly.
+const COST_TOLD_FOR: Duration = Duration::from_secs(3600);
 
 struct Worker<S: Tenant> {
     service: Arc<S>,
@@ -40,37 +42,28 @@ struct Worker<S: Tenant> {
     patience: Duration,
     /// Since when this gateway waits for another's work, and the last signs of that.
     takeover: Option<(Instant, [Offset; 3])>,
-    /// With the end of the log when each came.
-    wishes: Vec<(Wish, u64)>,
-    sweep: Sweep,
-    /// What lies before this offset may be copied for the nodes' retention, since then.
-    overdue_pass: Option<(u64, Instant)>,
+    wishes: Vec<Granted>,
+    small_from: Place,
+    /// See [`Facts::day_ago`], and when it was searched.
+    day_ago: Option<(Offset, Instant)>,
+    copied_at: Option<Instant>,
+    obstacles: Obstacles,
+    idle: Idle,
 }
 
-/// On full disks any dead space is worth a copy of all that lies before it.
-#[derive(Clone, Copy)]
-enum Sweep {
-    Idle,
-    /// All before this offset is being copied.
-    Until(u64),
-    /// The least that was dead behind the lowest hold since, and the most that was live.
-    Done {
-        dead: u64,
-        live: u64,
-    },
+/// A wish that is being carried out.
+struct Granted {
+    wish: Wish,
+    /// The end of the log, and the time, when it came.
+    end: Offset,
+    since: Instant,
 }
 
-/// What a round has seen.
+/// What a round has seen, and what follows from it.
 struct Look {
-    holds: Holds,
-    held: HeldCursor,
-    sizes: Sizes,
+    facts: Facts,
     survey: Survey,
     plan: Plan,
-    /// A new gateway reads the log from here on.
-    replay_from: u64,
-    is_full: bool,
-    budget: Budget,
     /// A topic that needs bytes which the archive has lost.
     lost_in_archive: Option<u64>,
 }
@@ -94,8 +87,11 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         patience: Duration::from_millis(rand::random_range(PATIENCE_MS)),
         takeover: None,
         wishes: Vec::new(),
-        sweep: Sweep::Idle,
-        overdue_pass: None,
+        small_from: Place::default(),
+        day_ago: None,
+        copied_at: None,
+        obstacles: Obstacles::default(),
+        idle: Idle::default(),
     };
     let (cleaner, mut told) = (service.cleaner(), None);
     // It works until it sees that another gateway does.
@@ -104,12 +100,10 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         let began_at = cleaner.progress.applied();
         let outcome = Box::pin(worker.round()).await;
         if let Err(trouble) = &outcome {
-            worker
-                .wishes
-                .drain(..)
-                .for_each(|(wish, _)| drop(wish.answer.send(Err(trouble.clone()))));
+            let new = std::mem::take(&mut *cleaner.wishes.lock());
+            let wishes = worker.wishes.drain(..).map(|it| it.wish).chain(new);
+            wishes.for_each(|wish| drop(wish.answer.send(Err(trouble.clone()))));
             let report = &mut *cleaner.report.lock();
-            report.is_behind = false;
             if !trouble.is_passing {
                 let problem = format!("{NOT_FREED}: {trouble}");
                 report.obstacles.retain(|it| it.code != "space_not_freed");
@@ -164,24 +158,8 @@ async fn end_of_segment(cleaner: &Cleaner, at: Offset) -> Result<Option<Offset>,
     }
 }
 
-/// The topic of the first piece that has an offset in one of the sorted `ranges`.
-fn first_in(pieces: &[Piece], ranges: &[Range<u64>]) -> Option<u64> {
-    let overlaps = |Piece { extent, .. }: &&Piece| {
-        let next = ranges.get(ranges.partition_point(|it| it.end <= extent.start));
-        next.is_some_and(|it| it.start < extent.end)
-    };
-    pieces.iter().find(overlaps)?.place.map(|(id, _)| id.topic)
-}
-
-/// The topic with the most bytes on the nodes, unless another service needs more than this one.
-fn largest(plan: &Plan) -> Option<u64> {
-    let mut bytes = BTreeMap::<u64, u64>::new();
-    for piece in plan.pieces.iter().filter(|_| plan.live >= plan.all_live / 2) {
-        if let Some((id, _)) = piece.place {
-            *bytes.entry(id.topic).or_default() += piece.bytes;
-        }
-    }
-    bytes.into_iter().max_by_key(|(_, bytes)| *bytes).map(|(topic, _)| topic)
+fn trim_target(holds: &Holds, sizes: Sizes) -> Offset {
+    Trimmer::target(holds, Length::new(sizes.margin()))
 }
 
 impl<S: Tenant> Worker<S> {
@@ -189,63 +167,72 @@ impl<S: Tenant> Worker<S> {
     async fn round(&mut self) -> Result<bool, Setback> {
         let service = Arc::clone(&self.service);
         let cleaner = service.cleaner();
-        let new: Vec<_> = std::mem::take(&mut *cleaner.wishes.lock());
-        let known = self.wishes.len();
-        self.wishes.extend(new.into_iter().map(|wish| (wish, 0)));
         let Some(look) = self.look().await? else { return cleaner.hold_all().await.map(|()| true) };
-        self.wishes[known..].iter_mut().for_each(|it| it.1 = look.holds.end.get());
+        let Look { facts: Facts { holds, held, sizes, .. }, survey, plan, .. } = &look;
+        self.obstacles.watch(holds, plan);
         self.answer_wishes(&look)?;
-        let is_stuck = look.holds.free_bytes < self.room_to_work(&look);
-        for (wish, _) in self.wishes.extract_if(.., |_| is_stuck) {
-            drop(wish.answer.send(Err(Setback::lasting("the nodes' disks are full: add space"))));
-        }
 
-        let copy_before = self.copy_before(&look);
-        let Look { holds, sizes, survey, plan, .. } = &look;
-        let report = self.publish(&look, copy_before);
+        let report = self.publish(&look);
         let copies =
-            plan.pieces.iter().any(|it| it.place.is_some() && it.extent.start < copy_before);
+            plan.pieces.iter().any(|it| it.place.is_some() && it.extent.start < plan.copies.before);
         let gathers = !survey.loose.is_empty() && cleaner.may_write(Purpose::Tidying);
-        let merges = !survey.small.is_empty() && !look.is_full && !survey.has_inherited;
-        let checkpoints = self.is_checkpoint_due(&look, copy_before);
+        let may_merge = cleaner.may_write(Purpose::Data) && !report.is_behind;
+        let merges = !survey.small.is_empty() && may_merge && !survey.has_inherited;
         let works = service.has_work(&mut self.jobs, &report);
-        let writes = copies || merges || checkpoints || works || gathers;
-        let saves = self.is_hold_due(&look);
-        let target = Trimmer::target(holds, Length::new(sizes.margin()));
-        let trims = target > holds.start + Length::new(holds.segment_bytes_max);
+        let idle = self.idle.due(&look.facts);
+        let rewrites = copies || merges || plan.writes_checkpoint || works || idle.is_some();
+        let writes = rewrites || gathers;
+        let trims = trim_target(holds, *sizes) > holds.start + Length::new(holds.segment_bytes_max);
+        let is_stuck = is_stuck(&look.facts, plan);
         if is_stuck {
             // What follows may wait for the disks.
             self.tell_obstacles(&look);
         }
-        if !self.may_work(writes || saves || trims, &look) {
+        if !self.may_work(writes || plan.saves.is_some() || trims, &look) {
             cleaner.report.lock().obstacles.retain(|_| trims || writes || is_stuck);
             return Ok(false);
         }
 
-        // None may keep the others from their turn: on full disks the nodes take only some.
-        let saved = if saves { self.save_hold(&look).await } else { Ok(()) };
-        let seen = cleaner.observed.lock().owners.clone();
-        let trimmed = self.trimmer.step(&cleaner.log, cleaner.name, holds, target, &seen).await;
-        let gathered = jobs::gather(&*service, &survey.loose, *sizes).await;
-        let has_trimmed = saved.and(gathered).and(trimmed.map_err(Setback::from))?;
-        if checkpoints {
-            self.write_checkpoint().await?;
-        }
-        if copies {
-            jobs::copy(&*service, &plan.pieces, look.held.hold.get()..copy_before, *sizes).await?;
-        }
-        if works {
-            service.work(&mut self.jobs, &report).await?;
-        }
-        if merges {
-            jobs::merge(&*service, &survey.small, *sizes).await?;
-        }
+        // Neither may keep the other from its turn: on full disks the nodes take only some writes.
+        let Self { trimmer, hold_saved, .. } = self;
+        let freeing = async {
+            let saved = match plan.saves.clone() {
+                Some(new) => cleaner.set_hold(new).await.inspect(|_| *hold_saved = Instant::now()),
+                None => Ok(holds.clone()),
+            };
+            let newest = saved.as_ref().unwrap_or(holds);
+            // What was seen reaches only to the end that this round has looked at.
+            let target = trim_target(newest, *sizes).min(holds.end);
+            let seen = cleaner.observed.lock().owners.clone();
+            let trimmed = trimmer.step(&cleaner.log, cleaner.name, newest, target, &seen).await;
+            saved.and(trimmed.map_err(Setback::from))
+        };
+        let writing = async {
+            jobs::gather(&*service, &survey.loose, *sizes).await?;
+            if plan.writes_checkpoint {
+                self.checkpoint = Some((service.write_checkpoint().await?, 0));
+                *cleaner.own_work_end.lock() = cleaner.log.end().await?;
+            }
+            if copies {
+                self.copied_at = Some(Instant::now());
+                jobs::copy(&*service, plan, held.hold, *sizes).await?;
+            }
+            if let Some(idle) = idle {
+                self.idle.carry(cleaner, idle, &look.facts).await?;
+            }
+            if works {
+                service.work(&mut self.jobs, &report).await?;
+            }
+            if merges {
+                jobs::merge(&*service, &survey.small, *sizes).await?;
+            }
+            Ok::<_, Setback>(())
+        };
+        let (trimmed, written) = tokio::join!(freeing, writing);
+        let has_trimmed = trimmed.and_then(|has_trimmed| written.map(|()| has_trimmed))?;
         self.tell_obstacles(&look);
-        Ok(copies
-            || merges
-            || checkpoints
-            || works
-            || saves
+        Ok(rewrites
+            || plan.saves.is_some()
             || has_trimmed
             || (gathers && survey.loose.iter().any(|it| it.1)))
     }
@@ -254,58 +241,74 @@ impl<S: Tenant> Worker<S> {
     async fn look(&mut self) -> Result<Option<Look>, Setback> {
         let service = Arc::clone(&self.service);
         let cleaner = service.cleaner();
+        // Only those that came before the question are sure to lie before its end.
+        let new_wishes = cleaner.wishes.lock().len();
         let holds = cleaner.log.holds().await?;
         let Some(held) = holds.get(cleaner.name).cloned() else { return Ok(None) };
+        let grant = |wish| Granted { wish, end: holds.end, since: Instant::now() };
+        self.wishes.extend(cleaner.wishes.lock().drain(..new_wishes).map(grant));
         cleaner.progress.reach(holds.end).await?;
         self.learn_checkpoint(&held).await?;
-        let (sizes, archivable) = (Sizes::of(&holds, cleaner.unit), service.archivable());
-        let applied = cleaner.progress.applied().get();
-        let mut survey = service.sequences(|it| Survey::of(it, sizes, &archivable));
-        let mut pieces = std::mem::take(&mut survey.pieces);
-        let oldest = pieces.iter().map(|it| it.extent.start).min();
+
+        let (sizes, archivable) = (Sizes::of(&holds, cleaner.unit), &service.archivable());
+        let (applied, missing) = (cleaner.progress.applied(), cleaner.archive.missing());
+        let scope = Scope { sizes, hold: held.hold, archivable, small_from: self.small_from };
+        let (mut survey, lost_in_archive) =
+            service.sequences(|it| (Survey::of(it, &scope), survey::topic_in(it, &missing)));
+        self.small_from = survey.small_from;
+        let alone = survey.oldest.map(|(oldest, _)| oldest.get()..holds.start.get());
         let archived = cleaner.archive.want(Needs {
-            alone: oldest.map(|it| it..holds.start.get()).filter(|it| !it.is_empty()),
+            alone: alone.filter(|it| !it.is_empty()),
             hold: held.hold.get(),
             waits: holds.retention_start > held.hold && !archivable.is_empty(),
         });
-        let lost_in_archive = first_in(&pieces, &cleaner.archive.missing());
-        // Without a checkpoint, or with rows that only stores have, all behind the hold is needed.
-        let (from, bytes) = match self.checkpoint.filter(|_| !survey.has_inherited) {
-            Some((Checkpoint { at, .. }, bytes)) => {
-                (service.oldest_read_since(at.get()).unwrap_or(u64::MAX).min(at.get()), bytes)
-            }
-            None => (held.hold.get(), 0),
-        };
-        pieces.push(Piece { extent: from..u64::MAX, bytes, ..Piece::default() });
-        let reach = Offset::new(holds.start.get().saturating_add(sizes.ahead() - 1));
+        let saved = self.saved();
+        let reach = holds.start + Length::new(sizes.ahead() - 1);
         let last = if held.hold > reach { end_of_segment(cleaner, reach).await? } else { None };
-        let others = holds.holds.iter().filter(|it| it.name != cleaner.name);
         let facts = Facts {
             sizes,
-            log: holds.start.get()..holds.end.get(),
-            last_segment_end: last.map_or(0, Offset::get),
+            is_hold_old: self.hold_saved.elapsed() >= HOLD_INTERVAL,
             applied,
-            hold: held.hold.get(),
-            others: others.map(|it| (it.hold.get(), it.live_bytes)).collect(),
-            least_free: holds.least_free_bytes,
-            retention_start: holds.retention_start.get(),
-            archived,
+            saved,
+            has_inherited: survey.has_inherited,
             loose_bytes: survey.inline_bytes,
-        };
-        let budget = Budget::of(&holds, sizes, bytes);
-        let is_full = !budget.allows(Purpose::Data, holds.end.get());
-        let plan = plan(&facts, pieces);
-        Ok(Some(Look {
-            plan,
+            moved_bytes: survey.moved_bytes,
+            last_segment_end: last.unwrap_or_default(),
+            archived: Offset::new(archived.start)..Offset::new(archived.end),
+            day_ago: self.day_ago(&holds).await,
+            wished: self.wished(),
             holds,
             held,
-            sizes,
-            survey,
-            replay_from: from,
-            is_full,
-            budget,
-            lost_in_archive,
-        }))
+        };
+        let plan = plan(&facts, std::mem::take(&mut survey.pieces));
+        Ok(Some(Look { facts, survey, plan, lost_in_archive }))
+    }
+
+    fn saved(&self) -> Option<Saved> {
+        let (checkpoint, bytes) = self.checkpoint?;
+        let read = self.service.oldest_read_since(checkpoint.at.get()).map(Offset::new);
+        Some(Saved {
+            checkpoint,
+            bytes,
+            replay_from: read.map_or(checkpoint.at, |it| it.min(checkpoint.at)),
+            checkpoint_bytes_since: self.service.cleaner().observed.lock().checkpoint_bytes_since,
+        })
+    }
+
+    fn wished(&self) -> Wished {
+        let ends = |copies: bool| self.wishes.iter().filter(move |it| it.wish.copies || !copies);
+        let end = |copies| ends(copies).map(|it| it.end).max().unwrap_or_default();
+        Wished { checkpoint: end(false), copy_before: end(true) }
+    }
+
+    /// It is searched only while a user's entry is overdue, and is 0 if that fails.
+    async fn day_ago(&mut self, holds: &Holds) -> Offset {
+        self.day_ago.take_if(|(_, searched)| searched.elapsed() >= SEARCH_INTERVAL);
+        if self.day_ago.is_none() && holds.overdue_users_end > holds.start {
+            let searching = self.service.cleaner().log.offset_at_on_nodes(SystemTime::now() - DAY);
+            self.day_ago = Some((searching.await.unwrap_or_default(), Instant::now()));
+        }
+        self.day_ago.map_or(Offset::ZERO, |(offset, _)| offset)
     }
 
     /// Takes the checkpoint at the cursor, unless this gateway has written a newer one.
@@ -329,132 +332,60 @@ impl<S: Tenant> Worker<S> {
         Ok(())
     }
 
-    async fn save_hold(&mut self, Look { held, plan, .. }: &Look) -> Result<(), Setback> {
-        let cleaner = self.service.cleaner();
-        let (hold, cursor) = (Offset::new(plan.hold), self.checkpoint.map(|(it, _)| it.first));
-        let held = HeldCursor::new(cleaner.name, hold, cursor.unwrap_or(held.cursor), plan.live);
-        cleaner.set_hold(held).await.inspect(|()| self.hold_saved = Instant::now())
-    }
-
-    async fn write_checkpoint(&mut self) -> Result<(), Setback> {
-        let cleaner = self.service.cleaner();
-        self.checkpoint = Some((self.service.write_checkpoint().await?, 0));
-        *cleaner.own_work_end.lock() = cleaner.log.end().await?;
-        Ok(())
-    }
-
-    fn is_checkpoint_due(&self, look: &Look, copy_before: u64) -> bool {
-        let Some((Checkpoint { at, first }, bytes)) = self.checkpoint else {
-            return !look.survey.has_inherited;
-        };
-        // Otherwise the services' checkpoints would cause each other.
-        let of_checkpoints = self.service.cleaner().observed.lock().checkpoint_bytes_since;
-        let distance = look.holds.end.get().saturating_sub(at.get()).saturating_sub(of_checkpoints);
-        let is_due = distance >= look.sizes.checkpoint_distance(bytes)
-            || look.replay_from < copy_before
-            || self.wishes.iter().any(|(_, end)| look.replay_from < *end);
-        let fits = look.budget.allows(Purpose::Freeing, look.holds.end.get().saturating_add(bytes));
-        // While the cursor cannot be saved, each would be in vain.
-        is_due && fits && first <= look.held.cursor && !look.survey.has_inherited
-    }
-
-    /// With less free space than this, a round of copies or a checkpoint does not fit.
-    fn room_to_work(&self, Look { sizes, budget, .. }: &Look) -> u64 {
-        let checkpoint = self.checkpoint.map_or(0, |(_, bytes)| bytes);
-        sizes.round().max(budget.left_by(Purpose::Freeing).saturating_add(checkpoint + 1))
-    }
-
-    fn is_hold_due(&self, Look { held, plan, sizes, is_full, .. }: &Look) -> bool {
-        let moved = plan.hold - held.hold.get();
-        let tolerated = if *is_full { 0 } else { plan.live / 8 }.max(sizes.step());
-        let is_live_stale = plan.live.abs_diff(held.live_bytes) > tolerated;
-        let may_save = self.hold_saved.elapsed() >= HOLD_INTERVAL || !self.wishes.is_empty();
-        self.checkpoint.is_some_and(|(it, _)| it.first > held.cursor)
-            || moved > sizes.step()
-            || is_live_stale
-            || (moved > 0 && may_save)
-    }
-
-    /// Adds to the plan what depends on earlier rounds: wishes, full disks and the nodes'
-    /// retention.
-    fn copy_before(&mut self, Look { holds, plan, sizes, survey, is_full, .. }: &Look) -> u64 {
-        // What is left of a disk that another program has filled is for deleting.
-        if survey.has_inherited || holds.free_bytes < sizes.round() {
-            return 0;
-        }
-        let (end, mut before) = (holds.end.get(), plan.copy_before);
-        let lowest = holds.holds.first().map_or(holds.start, |it| it.hold);
-        let (dead, live) =
-            (end.saturating_sub(lowest.get()).saturating_sub(plan.all_live), plan.all_live);
-        self.sweep = match self.sweep {
-            _ if !is_full => Sweep::Idle,
-            Sweep::Idle if dead < sizes.round() / 2 => Sweep::Idle,
-            Sweep::Until(until) if plan.hold >= until.min(end.saturating_sub(sizes.margin())) => {
-                Sweep::Done { dead, live }
-            }
-            until @ Sweep::Until(_) => until,
-            // A round of another service's copies looks like dead space until its hold has moved.
-            Sweep::Done { dead: least, live: most }
-                if dead < least + 2 * sizes.round() && most < live + sizes.round() / 2 =>
-            {
-                Sweep::Done { dead: least.min(dead), live: most.max(live) }
-            }
-            Sweep::Idle | Sweep::Done { .. } => Sweep::Until(end),
-        };
-        if let Sweep::Until(until) = self.sweep {
-            before = before.max(until.min(plan.copy_limit));
-        }
-        if plan.overdue_before > before {
-            self.overdue_pass.take_if(|(_, began)| began.elapsed() >= OVERDUE_INTERVAL);
-            let (until, _) = self.overdue_pass.get_or_insert((end, Instant::now()));
-            before = before.max(plan.overdue_before.min(*until));
-        }
-        self.wishes
-            .iter()
-            .filter(|(wish, _)| wish.copies)
-            .map(|(_, end)| *end)
-            .fold(before, u64::max)
-    }
-
-    fn answer_wishes(
-        &mut self,
-        Look { holds, held, plan, sizes, survey, .. }: &Look,
-    ) -> Result<(), Setback> {
-        self.wishes.retain(|(wish, _)| !wish.answer.is_closed());
-        if survey.has_inherited && !self.wishes.is_empty() {
+    fn answer_wishes(&mut self, Look { facts, plan, .. }: &Look) -> Result<(), Setback> {
+        let Facts { holds, held, sizes, .. } = facts;
+        self.wishes.retain(|it| !it.wish.answer.is_closed());
+        if facts.has_inherited && !self.wishes.is_empty() {
             return Err(Setback::passing(
                 "the gateways still move their old data into blocks: try again",
             ));
         }
-        let saved = self
-            .checkpoint
-            .filter(|(it, _)| it.first <= held.cursor && plan.hold == held.hold.get());
-        let is_done = |(wish, end): &mut (Wish, u64)| {
-            saved.is_some_and(|(it, _)| it.at.get() >= *end) && (!wish.copies || plan.hold >= *end)
+        let saved =
+            self.checkpoint.filter(|(it, _)| it.first <= held.cursor && plan.hold == held.hold);
+        let outcome = |Granted { wish, end, since }: &Granted| {
+            let is_copied = !wish.copies || plan.hold >= *end;
+            let waits_for_trims = plan.hold >= plan.copy_limit && !plan.fits(*end, holds.end);
+            if is_copied && saved.is_some_and(|(it, _)| it.at >= *end) {
+                Some(Ok(held.hold))
+            } else if is_stuck(facts, plan) {
+                Some(Err(Setback::lasting("the nodes' disks are full: add space")))
+            } else if !is_copied && waits_for_trims && self.obstacles.has_stalled(*since, *sizes) {
+                let needed = (plan.bytes_before(*end) + plan.budget.left_by(Purpose::Data)) >> 20;
+                Some(Err(Setback::lasting(format!(
+                    "the log's start is not trimmed, so a copy of all live data needs {needed} MiB \
+                     of free space on the nodes"
+                ))))
+            } else {
+                None
+            }
         };
-        self.wishes
-            .extract_if(.., is_done)
-            .for_each(|(wish, _)| drop(wish.answer.send(Ok(held.hold))));
-        let lacks_room = |(wish, end): &mut (Wish, u64)| {
-            wish.copies
-                && plan.bytes_before(*end).saturating_add(sizes.reserve(0)) > holds.free_bytes
-        };
-        for (wish, end) in self.wishes.extract_if(.., lacks_room) {
-            let needed = (plan.bytes_before(end) + sizes.reserve(0)) >> 20;
-            let why =
-                format!("a copy of all live data needs {needed} MiB of free space on the nodes");
-            drop(wish.answer.send(Err(Setback::lasting(why))));
+        for granted in std::mem::take(&mut self.wishes) {
+            match outcome(&granted) {
+                Some(outcome) => drop(granted.wish.answer.send(outcome)),
+                None => self.wishes.push(granted),
+            }
         }
         Ok(())
     }
 
-    fn publish(&self, look: &Look, copy_before: u64) -> Report {
-        let Look { holds, held, plan, sizes, survey, budget, .. } = look;
-        let is_short = budget.is_short(holds.end.get());
-        let describe = |topic| self.service.describe(topic);
-        let largest = is_short.then(|| largest(plan)).flatten().and_then(describe);
-        let lost_in_archive = look.lost_in_archive.and_then(describe);
-        let report = &mut *self.service.cleaner().report.lock();
+    fn publish(&self, Look { facts, survey, plan, lost_in_archive }: &Look) -> Report {
+        let (Facts { holds, held, sizes, .. }, service) = (facts, &self.service);
+        let (budget, cleaner) = (plan.budget, service.cleaner());
+        let is_hindered = !cleaner.report.lock().obstacles.is_empty();
+        // The cleaner lets dead bytes take most of the disks, since that saves copies.
+        let is_short = budget.is_low(holds.end)
+            && (budget.is_low_with(plan.all_live)
+                || is_hindered
+                || plan.pace.is_cramped(budget.room(holds.end)));
+        let is_largest = is_short && plan.live >= plan.all_live / 2;
+        let largest = is_largest.then(|| service.sequences(survey::largest_topic)).flatten();
+        let [largest, lost_in_archive] =
+            [largest, *lost_in_archive].map(|topic| service.describe(topic?));
+        let has_copied =
+            self.copied_at.is_some_and(|at| at.elapsed() < sizes.scaled(COST_TOLD_FOR));
+        let produced = cleaner.observed.lock().produced_bytes;
+        let report = &mut *cleaner.report.lock();
+        report.throttle.update(plan.front, plan.share, produced, *sizes);
         let obstacles = std::mem::take(&mut report.obstacles);
         *report = Report {
             sizes: *sizes,
@@ -464,16 +395,16 @@ impl<S: Tenant> Worker<S> {
             live_bytes: plan.live,
             dead_bytes: plan.dead,
             overdue_before: Some(holds.retention_start).filter(|at| *at > holds.start),
-            lost: plan.lost,
+            lost: survey.oldest.filter(|(oldest, _)| *oldest < holds.start).map(|(_, id)| id),
             is_inheriting: survey.has_inherited
                 || (report.is_inheriting && self.checkpoint.is_none()),
             is_short,
-            budget: *budget,
+            budget,
             largest,
             lost_in_archive,
-            is_behind: plan.hold < copy_before
-                && plan.dead > sizes.overdue_dead(plan.all_live)
-                && obstacles.is_empty(),
+            is_behind: report.throttle.is_active(),
+            throttle: report.throttle,
+            is_costly: has_copied && budget.is_half_taken_by(plan.all_live),
             obstacles,
         };
         report.clone()
@@ -488,12 +419,12 @@ impl<S: Tenant> Worker<S> {
             self.takeover = None;
             return true;
         }
-        let signs = [work_at, look.held.hold, look.holds.start];
+        let signs = [work_at, look.facts.held.hold, look.facts.holds.start];
         self.takeover.take_if(|(_, before)| !is_due || *before != signs);
         let (since, _) = self.takeover.get_or_insert((Instant::now(), signs));
         let patience = match look.survey.is_crowded {
             true => REST,
-            false => look.sizes.scaled(self.patience).max(2 * REST),
+            false => look.facts.sizes.scaled(self.patience).max(2 * REST),
         };
         let takes_over = is_due && since.elapsed() >= patience;
         if takes_over {
@@ -502,39 +433,8 @@ impl<S: Tenant> Worker<S> {
         takes_over
     }
 
-    fn tell_obstacles(&self, look: &Look) {
-        let mut obstacles = self.obstacles(look);
-        obstacles.iter_mut().for_each(|it| it.problem = format!("{NOT_FREED}: {}", it.problem));
+    fn tell_obstacles(&self, Look { facts, plan, .. }: &Look) {
+        let obstacles = self.obstacles.all(facts, plan, self.trimmer.trouble());
         self.service.cleaner().report.lock().obstacles = obstacles;
-    }
-
-    /// What keeps dead space in the log, if that is much.
-    fn obstacles(&self, look: &Look) -> Vec<Trouble> {
-        let Look { holds, plan, sizes, budget, .. } = look;
-        let name = self.service.cleaner().name;
-        let no_room = (holds.free_bytes < self.room_to_work(look)).then(|| {
-            Trouble::error(
-                "no_room_to_clean",
-                "disks",
-                "moving live data needs more space beyond data.free_min on the nodes",
-                "add space. Deleting helps only with the data that lies first in the log",
-            )
-        });
-        let is_blocked = plan.hold >= holds.start.get().saturating_add(sizes.ahead());
-        let other = holds.holds.first().filter(|it| it.name != name && is_blocked);
-        let other = other.filter(|_| plan.is_overdue_for_all(*sizes)).map(|it| {
-            let problem = format!(
-                "{:?} holds the log from offset {} on, and has not moved its data",
-                it.name, it.hold
-            );
-            let cure = "start that service, or see its health";
-            Trouble::warning("hold_stops_trims", &it.name, problem, cure)
-        });
-        let is_short = budget.is_short(holds.end.get());
-        let matters = is_short || plan.dead > sizes.dead();
-        // The nodes' retention frees the space where the cleaner may not.
-        let is_kept = holds.retention_start > Offset::ZERO && !is_short;
-        let of_trims = self.trimmer.trouble().filter(|_| !is_kept).cloned();
-        no_room.into_iter().chain(of_trims.into_iter().chain(other).filter(|_| matters)).collect()
     }
 }

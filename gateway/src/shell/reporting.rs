@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use loglog_client::{Client, Offset, PartReport, Trouble};
+use loglog_client::{Client, Offset, PartReport, SpaceReport, Trouble};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -16,6 +16,7 @@ const UNREADY_MAX: Duration = Duration::from_secs(20);
 pub struct Health {
     pub applied: Offset,
     pub summary: String,
+    pub space: SpaceReport,
     pub troubles: Vec<Trouble>,
 }
 
@@ -39,9 +40,9 @@ pub async fn run<F: Future<Output = Result<Health, String>>>(
     let report = || async {
         let mut report = own.clone();
         match check().await {
-            Ok(Health { applied, summary, troubles }) => {
+            Ok(Health { applied, summary, space, troubles }) => {
                 *ready_at.lock() = Instant::now();
-                (report.offset, report.summary) = (applied, summary);
+                (report.offset, report.summary, report.space) = (applied, summary, Some(space));
                 report.set_troubles(troubles);
             }
             Err(why) => {

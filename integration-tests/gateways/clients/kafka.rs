@@ -38,6 +38,8 @@ pub(crate) struct Link {
     socket: Option<Socket>,
     /// The gateway of the last request.
     pub(crate) at: u32,
+    /// How often a request was repeated after an error.
+    pub(crate) refusals: u64,
 }
 
 pub(crate) fn topic(name: &str) -> TopicName {
@@ -80,7 +82,8 @@ async fn exchange<R: Request>(
 
 impl Link {
     pub(crate) const fn new(caller: Caller, target: Target, patience_s: u64) -> Self {
-        Self { caller, target, patience: Duration::from_secs(patience_s), socket: None, at: 0 }
+        let patience = Duration::from_secs(patience_s);
+        Self { caller, target, patience, socket: None, at: 0, refusals: 0 }
     }
 
     async fn open(&mut self) -> Option<Socket> {
@@ -137,6 +140,7 @@ impl Link {
                 if !is_passing(code) {
                     return Err(code);
                 }
+                self.refusals += 1;
             }
             self.back_off().await;
         }

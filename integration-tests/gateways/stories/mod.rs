@@ -1,5 +1,6 @@
 //! What happens in a run.
 
+mod pace;
 mod space;
 mod storm;
 mod thaw;
@@ -12,7 +13,7 @@ use loglog_sim::World;
 use crate::clients::records::Producer;
 use crate::model::{Checked, Lifetime, Partition, Progress};
 use crate::scene::Scene;
-use crate::shape::{Shape, UNIT};
+use crate::shape::Shape;
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub(crate) enum Story {
@@ -26,18 +27,15 @@ pub(crate) enum Story {
     ColdData,
     /// The disk is full for Kafka's gateways alone, and a topic is deleted
     FullForOne,
+    /// A busy topic lies beside cold data of 10, 25, 50 or 80 % of the smallest disk
+    Pace,
+    /// A follower is stopped while the cleaner copies all, and then restarted
+    Absent,
+    /// The daemons restart beside [keep], with an endless topic that exceeds it
+    Keep,
 }
 
 impl Story {
-    /// The kind of violation with which it ends, as long as the cleaner has its present policy.
-    pub(crate) const fn known_failure(self) -> Option<&'static str> {
-        match self {
-            Self::Storm | Self::Thaw | Self::Compaction => None,
-            Self::ColdData => Some("waited"),
-            Self::FullForOne => Some("full"),
-        }
-    }
-
     /// Returns a summary. Faults, if it has any, strike for so much `time`.
     pub(crate) async fn tell(self, world: World, time: Duration) -> Checked<String> {
         match self {
@@ -45,6 +43,9 @@ impl Story {
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,
+            Self::Pace => pace::tell(world).await,
+            Self::Absent => pace::absent(world).await,
+            Self::Keep => space::keep(world).await,
             Self::FullForOne => space::full_for_one(world).await,
         }
     }
@@ -61,8 +62,7 @@ fn partition(
 }
 
 async fn begin(world: World, disk_units: u64) -> Checked<Scene> {
-    let disks = [disk_units * UNIT; 3];
-    Scene::begin(world, Shape { cold_topic: 0, cold_stream: 0, disks, has_archive: false }).await
+    Scene::begin(world, Shape::empty([disk_units; 3])).await
 }
 
 /// Creates a topic, and returns its producer.

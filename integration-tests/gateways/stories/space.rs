@@ -14,10 +14,10 @@ use crate::clients::streams;
 use crate::daemons::KAFKA_PORT;
 use crate::model::{Checked, Lifetime, Progress, Stream, require};
 use crate::scene::{CALM_MAX, Scene};
-use crate::shape::{HOT_BYTES, UNIT};
+use crate::shape::{HOT_BYTES, Shape, UNIT};
 
 /// Fails unless the gateways take so many units.
-async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
+pub(super) async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
     for _ in 0..units {
         let Ok(sent) = timeout(CALM_MAX, producer.fill(UNIT)).await else {
             return Err(format!("full: records are refused. {}", scene.describe().await));
@@ -76,10 +76,10 @@ pub(super) async fn cold_data(world: World) -> Checked<String> {
     Ok(summary)
 }
 
-/// Each kind of gateway keeps room for its own checkpoints, so Kafka's is full first. Deleting a
-/// topic must bring the disk back, although the log begins with the data of a stream.
+/// Kafka's checkpoints need much more room than those of streams. Deleting a topic must bring the
+/// disk back, although the log begins with the data of a stream.
 pub(super) async fn full_for_one(world: World) -> Checked<String> {
-    let scratch_units = world.chance("shape").random_range(3..5);
+    let scratch_units = world.chance("shape").random_range(6..9);
     let scene = begin(world, 100).await?;
     let (mut writer, progress) = (scene.caller("writer"), Progress::default());
     let files =
@@ -98,4 +98,40 @@ pub(super) async fn full_for_one(world: World) -> Checked<String> {
     require!(fill(&scene, &mut orders, 40).await.is_err(), "untried: the disk never fills");
     delete(&scene, "scratch").await?;
     fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
+}
+
+/// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free
+/// users' old entries must push no young ones out of the log.
+pub(super) async fn keep(world: World) -> Checked<String> {
+    const KEEP_UNITS: u64 = 16;
+    let cold = world.chance("shape").random_range(24..40);
+    let shape = Shape { keep: Some(KEEP_UNITS * UNIT), ..Shape::empty([400; 3]) };
+    let mut scene = Scene::begin(world, shape).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 16_000), &ENDLESS).await?;
+    fill(&scene, &mut orders, cold).await?;
+    let before = scene.holds().await?;
+    for at in 0..scene.cluster.nodes.len() {
+        scene.cluster.nodes[at].stop().await?;
+    }
+    scene.heal().await;
+    scene.until_healthy().await?;
+    scene.pass(Duration::from_secs(30)).await?;
+    let written = (scene.holds().await?.end - before.end).get() / UNIT;
+    require!(written < 2, "wasted: a restart has written {written} units");
+
+    let mut entries = Vec::new();
+    for _ in 0..4 * 4 * cold {
+        let appended = scene.log.append(vec![7; usize::try_from(UNIT / 4).unwrap()]).await;
+        entries.push(appended.map_err(|it| format!("refused: {it}"))?.offset);
+        scene.pass(Duration::from_millis(300)).await?;
+        // Commands and checkpoints count towards the limit, too.
+        let young = entries[entries.len().saturating_sub(3 * usize::try_from(KEEP_UNITS).unwrap())];
+        let holds = scene.holds().await?;
+        scene.tell(&Scene::describe_log(&holds));
+        let start = holds.start;
+        require!(start <= young, "lost: the log begins at {start}, behind the entry at {young}");
+    }
+    let length = scene.holds().await.map(|it| (it.end - it.start).get() / UNIT)?;
+    require!(length < 2 * cold + 8, "swollen: the log has {length} units for {cold} live ones");
+    Ok(format!("the log has {length} units for {cold} live ones"))
 }

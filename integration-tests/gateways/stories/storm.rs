@@ -30,7 +30,6 @@ struct Data {
 pub(super) async fn tell(world: World, time: Duration) -> Checked<String> {
     let shape = Shape::draw(&mut world.chance("shape"));
     let mut scene = Scene::begin(world, shape).await?;
-    scene.may_grow = shape.is_tight();
     let data = Rc::new(Data::draw(&scene));
     data.create(&mut scene).await?;
     data.start_clients(&mut scene);
@@ -213,10 +212,9 @@ async fn summary(scene: &Scene, data: &Data, weather: &Weather) -> Checked<Strin
         scene.bucket.bytes() as u64,
     ]
     .map(|bytes| bytes / UNIT);
-    let remark = if scene.has_grown { "; known failure: the disks had to grow" } else { "" };
     Ok(format!(
         "{} faults, {records} records, {commits} transactions, {} states compared; in units: \
-         {live} live, disk {disk}, log {start}..{end}, {archived} archived{remark}",
+         {live} live, disk {disk}, log {start}..{end}, {archived} archived",
         weather.strokes,
         model.digests_compared.get(),
     ))

@@ -65,6 +65,7 @@ impl Tenant for Gateway {
         inherit::next(self).is_some()
             || self.must_announce_archive(report)
             || (self.cleaner.may_write(Purpose::Tidying)
+                && !report.is_behind
                 && jobs.compactor.is_due(&self.replica().state, report.sizes, report.is_short))
     }
 

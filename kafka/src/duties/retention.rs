@@ -106,13 +106,13 @@ pub(crate) async fn follow_trims(
         false => gateway.log.known_ends().await.map_err(|_| timed_out())?.start,
     };
     // An archive's loss may be mended, and must hide no row that the nodes have.
-    let end_of_lost = match gateway.log.has_archive() {
-        true => Sequence::end_of_first_rows_before,
-        false => Sequence::end_of_rows_before,
-    };
-    let lost_in = |replica: &Replica| -> Vec<_> {
-        let sequences = replica.state.sequences.iter();
-        sequences.filter_map(|(id, it)| Some((id, end_of_lost(it, start.get())?))).collect()
+    let lost_in = |Replica { state, .. }: &Replica| -> Vec<_> {
+        let first_rows =
+            |(id, it): (_, &Sequence)| Some((id, it.end_of_first_rows_before(start.get())?));
+        match gateway.log.has_archive() {
+            true => state.sequences.iter().filter_map(first_rows).collect(),
+            false => state.sequences.ends_of_rows_before(start.get()).into_iter().collect(),
+        }
     };
     // Rule 5: the copies that have made way for that start lie far behind it. A follower may trim
     // before it has them, so only the leader's end proves that the state knows them.
@@ -142,6 +142,9 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
         let (report, replica) = (gateway.cleaner.report(), gateway.replica());
         let state = &replica.state;
         let has_archive = gateway.log.has_archive() || state.cleaning.uses_archive();
+        // Without an archive, what the log has lost never comes back.
+        let lost = (!has_archive).then(|| state.sequences.ends_of_rows_before(report.start.get()));
+        let lost = lost.unwrap_or_default();
         searched.retain(|id, _| state.sequences.get(*id).is_some());
         for (name, topic) in state.topics.all() {
             // The nodes' retention stands for the broker's default.
@@ -156,9 +159,7 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
                 else {
                     continue;
                 };
-                // Without an archive, what the log has lost never comes back.
-                let lost = sequence.end_of_rows_before(report.start.get());
-                let lost = lost.filter(|_| !has_archive).map(Cut::At);
+                let lost = lost.get(&id).copied().map(Cut::At);
                 let by_size = topic.settings.retention_bytes().map(|max| by_size(sequence, max));
                 let by_age = by_age(sequence, at, searched.get(&id) != Some(&at));
                 let is_due =
@@ -239,13 +240,12 @@ fn by_age(sequence: &Sequence, at: u64, may_read: bool) -> Cut {
 
 /// Whole blocks and loose rows go for as long as `bytes_min` stay.
 fn by_size(sequence: &Sequence, bytes_min: u64) -> Cut {
-    let blocks =
-        || sequence.blocks(0).map(|it| (it.summary.last, u64::from(it.summary.body_bytes)));
-    let mut left = blocks().map(|(_, bytes)| bytes).sum::<u64>() + sequence.loose_bytes();
+    let blocks = sequence.blocks(0).map(|it| (it.summary.last, u64::from(it.summary.body_bytes)));
+    let mut left = sequence.body_bytes();
     let loose = sequence.loose(0).map(|row| (row.last, row.body.len() as u64));
     let goes = |(_, bytes): &(i64, u64)| {
         left -= bytes;
         left >= bytes_min
     };
-    Cut::At(blocks().chain(loose).take_while(goes).last().map_or(0, |(last, _)| last + 1))
+    Cut::At(blocks.chain(loose).take_while(goes).last().map_or(0, |(last, _)| last + 1))
 }

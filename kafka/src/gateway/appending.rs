@@ -86,7 +86,12 @@ impl Gateway {
 
     /// As [`Presence::admit`](crate::gateway::presence::Presence::admit), unless the command is urgent.
     pub(crate) fn admit(&self, command: &Command) -> Verdict<Option<Tenure>> {
-        if self.is_urgent(command) { Ok(None) } else { self.presence.admit() }
+        if self.is_urgent(command) {
+            return Ok(None);
+        }
+        let tenure = self.presence.admit()?;
+        self.cleaner.admit_command().map_err(|why| Refusal::new(Code::NotEnoughReplicas, why))?;
+        Ok(tenure)
     }
 
     pub(super) fn encode(

@@ -43,6 +43,7 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     troubles.extend(loss(&survey, may_know));
     troubles.extend(service.rollouts.troubles(&replica.state.groups, may_know));
     Ok(Health {
+        space: gateway.cleaner.space(),
         applied: gateway.progress.applied(),
         summary: format!(
             "topics {}, groups {}{lag}",

@@ -83,6 +83,7 @@ impl Gateway {
         let until = Instant::now() + ADMISSION_WAIT;
         if !self.is_urgent(command) {
             self.appender.admit().await?;
+            self.cleaner.admit_command().map_err(Failure::unavailable)?;
         }
         let late = |_| Failure::unavailable("this gateway still reads the log: try again");
         let settled = self.progress.unless_ended(timeout_at(until, self.settled())).await;

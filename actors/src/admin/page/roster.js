@@ -1,13 +1,17 @@
 // The gateways, archivers and services of the log, and how far each archive lags.
 
 import { make, say } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, count, span } from "./format.js";
 import { fillTable, table } from "./table.js";
 import { name } from "./text.js";
 
 /**
+ * @typedef {{live_bytes: number, dead_bytes: number, pinned_bytes: number, copied_bytes: number,
+ *   waits: number, waited_ms: number}} Space
+ *
  * @typedef {object} Reported
- * @property {{cursor: string, instance: string, summary: string, trouble: string | null}} report
+ * @property {{cursor: string, instance: string, summary: string, trouble: string | null,
+ *   space?: Space}} report
  * @property {string} host
  * @property {boolean} is_silent
  * @property {number} lag_bytes
@@ -22,6 +26,7 @@ import { name } from "./text.js";
  * @property {string} key
  * @property {string} title
  * @property {string} [summary]
+ * @property {Space} [space]
  * @property {string} words
  * @property {string} kind The colour of `words`.
  * @property {number} [lag]
@@ -39,6 +44,7 @@ const SERVICE_SUFFIX = "/snapshot";
 const COLUMNS = [
   { title: "Part", kind: "name", cell: (it) => name(it.title) },
   { title: "Serves", kind: "words", cell: (it) => (it.summary ? name(it.summary) : "") },
+  { title: "Space", kind: "words", cell: (it) => (it.space ? spaceWords(it.space) : "") },
   {
     title: "State",
     kind: "words",
@@ -72,6 +78,21 @@ export function roster({ parts }) {
   fillTable(rows, COLUMNS, lines, (it) => it.key);
 }
 
+/**
+ * What pins dead bytes stands beside this, as the gateway's state.
+ * @type {(space: Space) => string}
+ */
+function spaceWords(space) {
+  const words = [
+    `${bytes(space.live_bytes)} live`,
+    `${bytes(space.dead_bytes)} dead`,
+    space.pinned_bytes && `${bytes(space.pinned_bytes)} pinned`,
+    space.copied_bytes && `${bytes(space.copied_bytes)} copied`,
+    space.waits && `${count(space.waits)} waits of ${span(space.waited_ms)} in all`,
+  ];
+  return words.filter(Boolean).join(", ");
+}
+
 /** @type {(part: {name: string, trouble: string | null}) => Line} */
 function ownLine({ name: key, trouble }) {
   const title = `${TITLES.get(key) ?? key} of this node`;
@@ -86,7 +107,7 @@ function idleLine({ name: service }) {
 
 /** @type {(part: Reported, lags: Record<string, number>) => Line} */
 function reportedLine({ report, host, is_silent: isSilent, lag_bytes: lag }, lags) {
-  const { cursor, instance, summary, trouble } = report;
+  const { cursor, instance, summary, space, trouble } = report;
   const isReplica = cursor.endsWith(SERVICE_SUFFIX);
   const title = isReplica
     ? `Service ${cursor.slice(0, -SERVICE_SUFFIX.length)}, replica`
@@ -95,6 +116,7 @@ function reportedLine({ report, host, is_silent: isSilent, lag_bytes: lag }, lag
     key: JSON.stringify([cursor, instance, host]),
     title: `${title} ${instance}${host && ` on ${host}`}`,
     summary,
+    space,
     words: isSilent && !isReplica ? "silent" : (trouble ?? "running"),
     kind: isSilent ? "bad" : trouble ? "fair" : "good",
     lag: Object.hasOwn(lags, cursor) ? lags[cursor] : lag,

@@ -79,7 +79,7 @@ fn a_block_that_was_copied_ends_the_first_old_rows() {
         apply(&mut sequences, entry_at, rewrite);
     }
     let sequence = sequences.get(ID).unwrap();
-    assert_eq!(sequence.end_of_rows_before(500), Some(6));
+    assert_eq!(sequences.ends_of_rows_before(500)[&ID], 6);
     assert_eq!(sequence.end_of_first_rows_before(500), Some(2));
     assert_eq!(sequence.end_of_first_rows_before(50), None);
 }

@@ -1,122 +1,260 @@
-use super::*;
+//! The tests of the policy's six rules begin with `policy_1_` and so on.
 
-/// The unit is 100: 200 dead bytes are tolerated, and the cleaner works 400 ahead.
+use std::collections::VecDeque;
+
+use super::*;
+use crate::blocks::SequenceId;
+
+const OWN: &str = "own";
+/// 2,000 dead bytes are tolerated, a round has 500, and the cleaner works 4,000 ahead.
+const SIZES: Sizes = Sizes::new(1000, 1000);
+const MIB: u64 = 1 << 20;
+
+const fn at(offset: u64) -> Offset {
+    Offset::new(offset)
+}
+
+fn saved(offset: u64) -> Option<Saved> {
+    let checkpoint = Checkpoint { at: at(offset), first: at(offset) };
+    Some(Saved { checkpoint, bytes: 0, replay_from: at(offset), checkpoint_bytes_since: 0 })
+}
+
+/// A log on a vast disk, with a checkpoint at its end.
 fn facts(end: u64) -> Facts {
-    let sizes = Sizes::new(100, 100);
-    Facts { sizes, log: 0..end, applied: end, least_free: u64::MAX, ..Facts::default() }
+    let (held, mut holds) = (HeldCursor::new(OWN, at(0), at(end), 0), Holds::default());
+    (holds.end, holds.holds, holds.level) = (at(end), vec![held.clone()], CLAIMS);
+    let facts = Facts { holds, held, applied: at(end), saved: saved(end), ..Facts::default() };
+    Facts { sizes: SIZES, ..facts }.with_free(1 << 50, 1 << 50)
+}
+
+impl Facts {
+    fn with_free(mut self, of_majority: u64, least: u64) -> Self {
+        (self.holds.free_bytes, self.holds.least_free_bytes) = (of_majority, least);
+        self
+    }
+
+    fn with_hold(mut self, hold: u64) -> Self {
+        self.held.hold = at(hold);
+        self
+    }
+
+    fn with_other(mut self, hold: u64, live: u64) -> Self {
+        self.holds.holds.push(HeldCursor::new("other", at(hold), at(hold), live));
+        self
+    }
+
+    fn with_retention(mut self, start: u64) -> Self {
+        self.holds.retention_start = at(start);
+        self
+    }
 }
 
 fn piece(extent: Range<u64>) -> Piece {
     let (bytes, place) = (extent.end - extent.start, Some((SequenceId::default(), 0)));
-    Piece { extent, bytes, place, ..Piece::default() }
+    Piece { extent: at(extent.start)..at(extent.end), bytes, place, is_archivable: false }
 }
 
-/// Pieces of 10 bytes, of which the given part is live, from `range.start` on.
+/// A piece in each 100 bytes of the range, of which so many tenths are live.
 fn spread(range: Range<u64>, live_tenths: u64) -> Vec<Piece> {
-    range.step_by(10).map(|at| piece(at..at + live_tenths)).collect()
+    range.step_by(100).map(|at| piece(at..at + 10 * live_tenths)).collect()
+}
+
+fn copies_before(facts: &Facts, pieces: Vec<Piece>) -> u64 {
+    plan(facts, pieces).copies.before.get()
+}
+
+/// The plan with real sizes, for a log and a disk whose figures are in MiB.
+fn real(end: u64, disk: u64, live: &[Range<u64>]) -> Plan {
+    let sizes = Sizes::new(256 * MIB, 64 * MIB);
+    let facts =
+        Facts { sizes, ..facts(end * MIB) }.with_free((disk - end) * MIB, (disk - end) * MIB);
+    let starts = live.iter().flat_map(|it| it.clone().step_by(4));
+    plan(&facts, starts.map(|it| piece(it * MIB..(it + 4) * MIB)).collect())
 }
 
 #[test]
 fn rule_2_the_hold_is_the_oldest_live_byte_but_never_beyond_what_is_applied() {
     let pieces = || vec![piece(700..710), piece(300..310)];
-    assert_eq!(plan(&facts(1000), pieces()).hold, 300);
-    // Rule 2: the checkpoint may be newer than the state, which then lacks pieces before it.
-    assert_eq!(plan(&Facts { applied: 200, ..facts(1000) }, pieces()).hold, 200);
+    assert_eq!(plan(&facts(1000), pieces()).hold, at(300));
+    // The checkpoint may be newer than the state, which then lacks pieces before it.
+    assert_eq!(plan(&Facts { applied: at(200), ..facts(1000) }, pieces()).hold, at(200));
+    assert_eq!(plan(&Facts { saved: saved(100), ..facts(1000) }, pieces()).hold, at(100));
+    assert_eq!(plan(&Facts { saved: None, ..facts(1000) }, pieces()).hold, at(0));
 }
 
 #[test]
 fn a_piece_that_reaches_across_the_hold_keeps_it_there() {
-    let facts = Facts { hold: 305, ..facts(1000) };
-    assert_eq!(plan(&facts, vec![piece(300..310), piece(700..710)]).hold, 305);
-    assert_eq!(plan(&facts, vec![piece(300..305), piece(700..710)]).hold, 700);
+    let facts = facts(1000).with_hold(305);
+    assert_eq!(plan(&facts, vec![piece(300..310), piece(700..710)]).hold, at(305));
+    assert_eq!(plan(&facts, vec![piece(300..305), piece(700..710)]).hold, at(700));
+}
+
+/// Plays a busy topic beside so many percent of cold data, on a disk of 100 GiB. Returns the bytes
+/// written for each produced one, and the most that was copied while 64 MiB were produced.
+fn play(percent: u64) -> (f64, u64) {
+    const STEP: u64 = 64;
+    let disk = 100 << 10;
+    let mut cold: VecDeque<u64> =
+        (0..disk * percent / 100).step_by(STEP.try_into().unwrap()).collect();
+    let (mut end, mut produced, mut most) = (disk * percent / 100, 0, 0);
+    let mut measured_from = None;
+    while end < 4 * disk {
+        (end, produced) = (end + STEP, produced + STEP);
+        let before = end;
+        loop {
+            let free = (disk - (end - cold[0])) * MIB;
+            let mut facts = facts(end * MIB).with_free(free, free).with_hold(cold[0] * MIB);
+            (facts.sizes, facts.holds.start) = (Sizes::new(256 * MIB, 64 * MIB), facts.held.hold);
+            let plan =
+                plan(&facts, cold.iter().map(|it| piece(it * MIB..(it + STEP) * MIB)).collect());
+            assert!(plan.budget.allows(Purpose::Data, facts.holds.end) && plan.share.is_none());
+            if plan.copies.bytes < facts.sizes.round() {
+                break;
+            }
+            cold.pop_front();
+            cold.push_back(end);
+            end += STEP;
+        }
+        most = most.max(end - before);
+        measured_from = measured_from.or((end >= 2 * disk).then_some((end, produced)));
+    }
+    let (first_end, first_produced) = measured_from.unwrap();
+    ((end - first_end) as f64 / (produced - first_produced) as f64, most)
+}
+
+#[test]
+fn policy_2_cold_data_is_copied_in_time_and_evenly() {
+    for (percent, by_model, most) in [(25, 1.4, 64), (50, 2.4, 128), (80, 4.9, 8 * 64)] {
+        let played = play(percent);
+        assert!(played.0 <= 1.2 * by_model && played.1 <= most, "{percent} %: {played:?}");
+    }
+}
+
+#[test]
+fn policy_3_producers_are_slowed_only_if_the_copies_would_be_too_late() {
+    let share = |end| real(end, 25_000, &[0..10_000, end - 100..end]).share;
+    assert_eq!(share(18_000), None, "the cleaner is late, but can still catch up");
+    // 10,000 MiB must be copied while 1,976 are produced, less a margin of 347.
+    assert_eq!(share(22_000).map(|it| (1.0 / it).round()), Some(8.0));
+    assert_eq!(real(90_000, 1 << 20, &[0..10_000, 89_900..90_000]).share, None, "a vast disk");
+    assert_eq!(real(23_900, 25_000, &[0..10_000, 10_000..23_900]).share, None, "nothing is dead");
+}
+
+#[test]
+fn policy_5_nothing_is_copied_unless_enough_is_dead_behind_it() {
+    let copies =
+        |end, dead: u64| real(end, 25_000, &[0..20_000, 20_000 + dead..end]).copies.bytes / MIB;
+    assert_eq!([0, 200, 400].map(|dead| copies(23_900, dead)), [0, 0, 32]);
+    assert_eq!([32, 40].map(|dead| copies(24_000, dead)), [0, 32], "data is refused");
 }
 
 #[test]
 fn evenly_dead_space_is_copied_from_two_thirds_on_and_only_so_far_ahead() {
-    assert_eq!(plan(&facts(3000), spread(0..3000, 4)).copy_before, 0);
-    assert_eq!(plan(&facts(3000), spread(0..3000, 3)).copy_before, 400);
-    assert_eq!(plan(&facts(280), spread(0..280, 3)).copy_before, 0, "too little is dead");
-    assert_eq!(plan(&facts(350), spread(0..350, 3)).copy_before, 250, "the end is never trimmed");
-}
-
-#[test]
-fn another_service_is_blamed_only_if_its_own_figures_call_for_copies() {
-    let blames = |dead| {
-        Plan { dead, all_live: 7000, ..Plan::default() }.is_overdue_for_all(Sizes::new(100, 100))
+    let sized = |tenths| {
+        let pieces = (0..3000).map(|it| piece(it * 10 * MIB..(it * 10 + tenths) * MIB));
+        let facts = Facts { sizes: Sizes::new(256 * MIB, 64 * MIB), ..facts(30_000 * MIB) };
+        copies_before(&facts, pieces.collect()) / MIB
     };
-    // With 8,000 live bytes in its books, less than two thirds of 23,000 are dead.
-    assert_eq!([16_000, 17_400, 17_401].map(blames), [false, false, true]);
+    assert_eq!([4, 3].map(sized), [0, 256]);
+    assert_eq!(copies_before(&facts(1900), vec![piece(0..5)]), 0, "too little is dead");
+    assert_eq!(copies_before(&facts(3500), vec![piece(0..5)]), 2500, "the end is never trimmed");
 }
 
 #[test]
 fn a_stretched_segment_is_copied_to_its_end() {
-    let facts = Facts { hold: 450, last_segment_end: 600, ..facts(3000) };
-    assert_eq!(plan(&facts, spread(450..3000, 3)).copy_before, 600);
+    let facts = Facts { last_segment_end: at(6000), ..facts(30_000).with_hold(4500) };
+    assert_eq!(copies_before(&facts, spread(4500..30_000, 1)), 6000);
 }
 
 #[test]
-fn a_sixth_of_dead_space_is_copied_on_a_tight_disk() {
-    let tight = |least_free| Facts { least_free, ..facts(3000) };
-    assert_eq!(plan(&tight(750), spread(0..3000, 8)).copy_before, 0);
-    assert_eq!(plan(&tight(749), spread(0..3000, 8)).copy_before, 400);
-    assert_eq!(plan(&tight(0), spread(0..3000, 9)).copy_before, 0);
+fn the_fullest_disk_sets_the_pace_for_as_long_as_it_can_keep_up() {
+    let copies = |least_free, live_tenths| {
+        let pieces = (0..3000).map(|it| piece(it * 10 * MIB..(it * 10 + live_tenths) * MIB));
+        let facts = Facts { sizes: Sizes::new(256 * MIB, 64 * MIB), ..facts(30_000 * MIB) };
+        let plan = plan(&facts.with_free(1 << 50, least_free * MIB), pieces.collect());
+        (plan.copies.bytes > 0, plan.share.is_some())
+    };
+    assert_eq!([copies(9000, 8), copies(1100, 8)], [(false, false), (true, true)]);
+    assert_eq!([copies(0, 8), copies(0, 9)], [(true, false), (false, false)]);
 }
 
 #[test]
 fn a_small_topic_pins_no_large_log() {
-    let pieces = [vec![piece(0..5)], spread(300..3000, 10)].concat();
-    assert_eq!(plan(&facts(3000), pieces).copy_before, 320);
+    let pieces = [vec![piece(0..50)], spread(3000..30_000, 10)].concat();
+    assert_eq!(copies_before(&facts(30_000), pieces), 3200);
 }
 
 #[test]
 fn dead_space_before_the_hold_causes_no_copy() {
-    assert_eq!(plan(&facts(3000), spread(300..3000, 10)).copy_before, 0);
+    assert_eq!(copies_before(&facts(30_000), spread(3000..30_000, 10)), 0);
 }
 
 #[test]
 fn the_live_data_of_other_services_is_not_taken_for_dead() {
-    let own = || vec![piece(0..5)];
-    assert_eq!(plan(&facts(3000), own()).copy_before, 400);
-    assert_eq!(plan(&Facts { others: vec![(0, 2000)], ..facts(3000) }, own()).copy_before, 0);
-}
-
-#[test]
-fn overdue_pieces_are_copied_at_once_only_if_that_is_cheap() {
-    let facts = Facts { retention_start: 150, ..facts(200) };
-    let cheap = plan(&facts, vec![piece(0..15)]);
-    assert_eq!((cheap.copy_before, cheap.overdue_before), (150, 150));
-    let costly = plan(&facts, vec![piece(0..16)]);
-    assert_eq!((costly.copy_before, costly.overdue_before), (0, 150));
-}
-
-#[test]
-fn the_hold_passes_an_archivable_piece_once_it_is_overdue_and_archived() {
-    let hold = |retention_start, archived, is_archivable| {
-        let pieces = vec![Piece { is_archivable, ..piece(10..20) }, piece(190..195)];
-        let plan = plan(&Facts { retention_start, archived, ..facts(200) }, pieces);
-        (plan.hold, plan.copy_before)
-    };
-    assert_eq!(hold(150, 0..20, true), (190, 0));
-    assert_eq!(hold(150, 0..19, true), (10, 0), "it waits for the archiver");
-    assert_eq!(hold(150, 11..200, true), (10, 150), "the archive has lost it");
-    assert_eq!(hold(0, 0..200, true), (10, 0));
-    assert_eq!(hold(150, 0..200, false), (10, 150));
+    let own = || vec![piece(0..50)];
+    assert_eq!(copies_before(&facts(30_000), own()), 4000);
+    assert_eq!(copies_before(&facts(30_000).with_other(0, 20_000), own()), 0);
 }
 
 #[test]
 fn a_small_service_pins_no_log_before_the_hold_of_a_large_one() {
-    let facts = Facts { others: vec![(300, 2700)], ..facts(3000) };
-    assert_eq!(plan(&facts, vec![piece(0..5)]).copy_before, 300);
+    assert_eq!(copies_before(&facts(30_000).with_other(3000, 27_000), vec![piece(0..50)]), 3000);
 }
 
 #[test]
-fn a_new_block_does_not_bring_its_archived_bodies_back() {
-    let inherited = |bodies: Range<u64>| {
-        let own = Pointing { bodies_end: bodies.end, extent: 900..910, bytes: 10 };
-        Piece { is_archivable: true, pointing: Some(own), ..piece(bodies.start..910) }
+fn a_service_makes_way_for_another_that_must_begin_to_copy() {
+    let copies = |other_hold| {
+        let sizes = Sizes::new(256 * MIB, 64 * MIB);
+        let facts = Facts { sizes, ..facts(20_000 * MIB) }.with_free(5000 * MIB, 5000 * MIB);
+        let facts = facts.with_other(other_hold * MIB, 10_000 * MIB);
+        copies_before(&facts, vec![piece(0..100 * MIB)]) / MIB
     };
-    let facts =
-        Facts { log: 500..1000, hold: 500, retention_start: 700, archived: 0..800, ..facts(1000) };
-    let plan = plan(&facts, vec![inherited(0..400), inherited(400..600)]);
-    assert_eq!((plan.hold, plan.live, plan.overdue_before), (900, 20, 0));
+    assert_eq!([100, 256].map(copies), [0, 128]);
+}
+
+#[test]
+fn policy_5_retention_causes_a_costly_copy_only_for_a_users_entry_and_once_a_day() {
+    let copies = |live, users_end, day_ago| {
+        let mut facts = Facts { day_ago: at(day_ago), ..facts(2000).with_retention(1500) };
+        facts.holds.overdue_users_end = at(users_end);
+        copies_before(&facts, vec![piece(0..live)])
+    };
+    assert_eq!(copies(150, 0, 0), 1500, "it is cheap");
+    assert_eq!([copies(160, 0, 2000), copies(160, 900, 0), copies(160, 900, 700)], [0, 0, 700]);
+}
+
+#[test]
+fn the_hold_passes_an_archivable_piece_once_it_is_overdue_and_archived() {
+    let hold = |retention_start, archived: Range<u64>, is_archivable| {
+        let pieces = vec![Piece { is_archivable, ..piece(100..200) }, piece(1900..1950)];
+        let archived = at(archived.start)..at(archived.end);
+        let plan = plan(&Facts { archived, ..facts(2000).with_retention(retention_start) }, pieces);
+        (plan.hold.get(), plan.copies.before.get())
+    };
+    assert_eq!(hold(1500, 0..200, true), (1900, 0));
+    assert_eq!(hold(1500, 0..199, true), (100, 0), "it waits for the archiver");
+    assert_eq!(hold(1500, 101..2000, true), (100, 1500), "the archive has lost it");
+    assert_eq!(hold(0, 0..2000, true), (100, 0));
+    assert_eq!(hold(1500, 0..2000, false), (100, 1500));
+}
+
+#[test]
+fn a_wish_that_does_not_fit_is_copied_as_far_as_trims_follow() {
+    let copies = |free| {
+        let wished = Wished { checkpoint: at(30_000), copy_before: at(30_000) };
+        copies_before(
+            &Facts { wished, ..facts(30_000).with_free(free, free) },
+            spread(0..30_000, 10),
+        )
+    };
+    assert_eq!([40_000, 20_000].map(copies), [30_000, 4000]);
+}
+
+#[test]
+fn the_hold_announces_the_reserve_and_the_moved_bytes_from_level_5_on() {
+    let mut facts = Facts { moved_bytes: 70, ..facts(1000) };
+    let saves = plan(&facts, vec![piece(0..10)]).saves.unwrap();
+    assert_eq!((saves.live_bytes, saves.reserve_bytes, saves.moved_bytes), (10, 4000, 70));
+    facts.holds.level = CLAIMS - 1;
+    assert_eq!(plan(&facts, vec![piece(0..10)]).saves, None, "the nodes would never keep them");
 }

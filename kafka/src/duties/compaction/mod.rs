@@ -23,7 +23,7 @@ const INTERVAL: Duration = Duration::from_secs(600);
 /// While space is short, a pass is due as soon as this share of a partition is new. With less, it
 /// might write much more than it frees.
 const SHORT_RATIO: f64 = 0.1;
-/// Each look passes the directories of all compacted partitions.
+/// Each look passes the blocks of all compacted partitions that are new since their last pass.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Runs that one step reads, so that gathering does not wait long.
 const RUNS_PER_STEP: usize = 8;
@@ -80,19 +80,18 @@ impl Terms {
     }
 
     fn dirt(&self, sequence: &Sequence, seen_end: i64) -> Option<Dirt> {
-        let blocks = sequence.blocks(0).map(|it| &it.summary);
-        let blocks = blocks.map(|it| (it.base..it.last + 1, it.first_at, it.body_bytes as usize));
-        let loose = sequence.loose(0).map(|it| (it.base..it.last + 1, it.at, it.body.len()));
-        let (mut clean, mut dirty, mut oldest) = (0, 0, None);
-        for (offsets, at, bytes) in blocks.chain(loose) {
-            if offsets.end <= seen_end {
-                clean += bytes;
-            } else if offsets.start < self.stable_end && at < self.records_before {
+        let blocks = sequence.blocks(seen_end).map(|it| &it.summary);
+        let blocks = blocks.map(|it| (it.base, it.first_at, u64::from(it.body_bytes)));
+        let loose = sequence.loose(seen_end).map(|it| (it.base, it.at, it.body.len() as u64));
+        let (mut clean, mut dirty, mut oldest) = (sequence.body_bytes(), 0, None);
+        for (base, at, bytes) in blocks.chain(loose) {
+            clean -= bytes;
+            if base < self.stable_end && at < self.records_before {
                 (dirty, oldest) = (dirty + bytes, oldest.or(Some(at)));
             }
         }
         oldest.filter(|_| seen_end < self.stable_end).map(|oldest| Dirt {
-            bytes: dirty as u64,
+            bytes: dirty,
             share: dirty as f64 / (clean + dirty) as f64,
             oldest,
         })
