@@ -13,7 +13,9 @@ from confluent_kafka import KafkaException
 
 MIB = 1 << 20
 VALUE = "v" * 16_384
-needs_root = unittest.skipUnless(os.environ.get("LOGLOG_ROOT_TESTS") == "1", "mounts a tmpfs")
+needs_root = unittest.skipUnless(
+    os.environ.get("LOGLOG_ROOT_TESTS") == "1", "mounts a tmpfs"
+)
 
 
 def status(cluster):
@@ -30,7 +32,9 @@ def await_status(cluster, *words, seconds=SECONDS):
     try:
         return until(words, says, seconds, pause=0.3)
     except TimeoutError:
-        raise AssertionError(f"no {words} in: {status(cluster) or 'all is well'}") from None
+        raise AssertionError(
+            f"no {words} in: {status(cluster) or 'all is well'}"
+        ) from None
 
 
 def await_well(cluster, seconds=SECONDS):
@@ -60,7 +64,9 @@ class QuickTrims(Case):
         web = cluster.add_http_gateway("--cleaner-unit=262144")
         self.start(cluster)
         tag = ask(web, "PUT", "cart", "one").getheader("ETag")
-        self.assertEqual(ask(web, "POST", "cart", "two", **{"If-Match": tag}).status, 204)
+        self.assertEqual(
+            ask(web, "POST", "cart", "two", **{"If-Match": tag}).status, 204
+        )
         end = int(cluster.loglog("end").stdout)
 
         def is_trimmed():
@@ -71,13 +77,113 @@ class QuickTrims(Case):
         until("the trim", is_trimmed)
 
 
+class Pins(Case):
+    """What keeps dead bytes in the log, and what no longer does."""
+
+    def setUp(self):
+        cluster = Cluster(settings=["segment.bytes_max=64 KiB"])
+        cluster.gateways[0].command.append("--cleaner-unit=262144")
+        self.web = cluster.add_http_gateway("--cleaner-unit=262144")
+        self.start(cluster)
+
+    def end(self):
+        return int(self.cluster.loglog("end").stdout)
+
+    def pass_records(self):
+        send(self.user.producer(), "clicks", [(None, VALUE)] * 16)
+
+    def pass_a_stream(self):
+        ask(self.web, "PUT", "scratch", VALUE * 8)
+        ask(self.web, "DELETE", "scratch")
+
+    def turn_over(self, pass_data):
+        end = self.end() + 2 * MIB
+        until(
+            "the trim",
+            lambda: pass_data() or node_metric(self.cluster, "start_offset") >= end,
+        )
+
+    def files_have(self, text):
+        segments = self.cluster.nodes[0].data.glob("*.seg")
+        return any(text.encode() in it.read_bytes() for it in segments)
+
+    def test_an_http_gateway_that_was_only_tried_pins_nothing_and_starts_again(self):
+        until("its checkpoint", lambda: metrics(self.web)["loglog_streams_live_bytes"])
+        self.web.stop()
+        self.user.create("clicks", retention_bytes=1)
+        self.turn_over(self.pass_records)
+        self.web.start().ready()
+        self.assertEqual(ask(self.web, "PUT", "first", "one").status, 201)
+
+    def test_a_kafka_gateway_that_was_only_tried_pins_nothing_and_starts_again(self):
+        self.gateway.stop()
+        self.turn_over(self.pass_a_stream)
+        self.gateway.start().ready()
+        self.user.write("orders", ["tea"])
+        self.assertEqual(self.user.read("orders"), {0: "tea"})
+
+    def test_a_stopped_gateway_with_data_keeps_it_until_its_hold_is_released(self):
+        ask(self.web, "PUT", "ledger", "small")
+        self.web.stop()
+        self.user.create("clicks", retention_bytes=1)
+        pinned = 'loglog_kafka_pinned_bytes{by="hold_stops_trims"}'
+        until(
+            "the pin",
+            lambda: self.pass_records() or metrics(self.gateway)[pinned] > 2 * MIB,
+        )
+        self.web.start().ready()
+        self.assertEqual(
+            ask(self.web, "GET", "ledger").getheader("content-length"), "5"
+        )
+        ask(self.web, "POST", "ledger", " more")
+        self.web.stop()
+        self.cluster.loglog("names", "release", "streams/checkpoint", "--accept-loss")
+        self.turn_over(self.pass_records)
+
+    def test_a_users_entry_is_told_with_the_time_left_and_three_cures(self):
+        self.cluster.loglog("append", input="mine\n")
+        self.user.create("clicks", retention_bytes=1)
+        until(
+            "the warning",
+            lambda: self.pass_records() or "another" in status(self.cluster),
+        )
+        await_status(
+            self.cluster, "full within", "[keep]", "loglog trim", "second cluster"
+        )
+
+    def test_policy_6_clean_erases_deleted_data_up_to_a_users_entry(self):
+        for name in "kept", "secret":
+            self.user.write(name, [f"a {name} record" + VALUE])
+            ask(self.web, "PUT", name, f"a {name} chunk" + VALUE)
+        self.user.admin("delete_topics", ["secret"])
+        ask(self.web, "DELETE", "secret")
+        self.assertTrue(
+            self.files_have("a secret record") and self.files_have("a secret chunk")
+        )
+        self.cluster.loglog("topics", "clean")
+        self.assertFalse(self.files_have("a secret"))
+        self.assertEqual(self.user.read("kept"), {0: "a kept record" + VALUE})
+        self.assertEqual(
+            ask(self.web, "GET", "kept").getheader("content-length"), "16396"
+        )
+
+        self.cluster.loglog("append", input="mine\n")
+        done = self.cluster.loglog("streams", "clean", check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("is another program's", done.stderr)
+        self.assertEqual(self.cluster.loglog("read").stdout, "mine\n")
+
+
 @needs_root
 class SmallDisk(Case):
     """The log has 48 MiB, of which the cleaner keeps 12. The gateways' stores lie elsewhere."""
 
     def setUp(self):
         cluster = Cluster(settings=["segment.bytes_max=256 KiB", "data.free_min=8 MiB"])
-        self.web, self.disk = cluster.add_http_gateway(), cluster.folder.with_suffix(".disk")
+        self.web, self.disk = (
+            cluster.add_http_gateway(),
+            cluster.folder.with_suffix(".disk"),
+        )
         self.disk.mkdir()
         self.addCleanup(self.disk.rmdir)
         run("mount", "-t", "tmpfs", "-o", "size=56m", "none", self.disk)
@@ -88,11 +194,17 @@ class SmallDisk(Case):
 
     def fill(self, topic, mib, key=str):
         for first in range(0, int(mib * 64), 16):
-            send(self.producer, topic, [(key(it), VALUE) for it in range(first, first + 16)])
+            send(
+                self.producer,
+                topic,
+                [(key(it), VALUE) for it in range(first, first + 16)],
+            )
 
     def test_compaction_leaves_the_space_that_freeing_needs(self):
         self.user.create("orders", retention_ms=-1)
-        self.user.create("profiles", cleanup_policy="compact", min_compaction_lag_ms=3_600_000)
+        self.user.create(
+            "profiles", cleanup_policy="compact", min_compaction_lag_ms=3_600_000
+        )
         self.fill("orders", 11)
         # Each block loses a little, so a pass writes more than the disk has left.
         self.fill("profiles", 22, key=lambda number: str(number if number % 4 else 0))
@@ -112,7 +224,9 @@ class SmallDisk(Case):
     def test_updates_of_few_keys_pass_through_with_the_default_settings(self):
         self.user.create("prices", cleanup_policy="compact")
         self.fill("prices", 60, key=lambda number: str(number % 16))
-        self.assertLessEqual(set(range(60 * 64 - 16, 60 * 64)), self.user.read("prices").keys())
+        self.assertLessEqual(
+            set(range(60 * 64 - 16, 60 * 64)), self.user.read("prices").keys()
+        )
 
     def test_a_warning_comes_before_the_refusal_and_both_name_the_topic(self):
         for topic in "small", "ledger":
@@ -131,22 +245,35 @@ class SmallDisk(Case):
         await_well(self.cluster)
         self.assertEqual(len(self.user.read("small")), 2 * 64)
 
-    def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(self):
+    def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(
+        self,
+    ):
         self.assertEqual(ask(self.web, "PUT", "old", "small").status, 201)
         self.user.create("old", retention_ms=-1)
         self.user.create("other")
         second = self.cluster.add_gateway().start().ready()
         self.fill("old", 24)
-        until("its move", lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB)
-        (self.disk / "ballast").write_bytes(bytes(shutil.disk_usage(self.disk).free - 7 * MIB))
+        until(
+            "its move",
+            lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB,
+        )
+        (self.disk / "ballast").write_bytes(
+            bytes(shutil.disk_usage(self.disk).free - 7 * MIB)
+        )
         await_status(self.cluster, "moving live data needs")
         for gateway in self.gateway, second:
-            until("its refusals", lambda it=gateway: "the log takes no appends" in it.output())
+            until(
+                "its refusals",
+                lambda it=gateway: "the log takes no appends" in it.output(),
+            )
         self.user.admin("delete_topics", ["other"])
         self.assertEqual(ask(self.web, "DELETE", "old").status, 204)
         self.gateway.stop(signal.SIGKILL)
         self.gateway.start().ready()
-        until("the cleaner's look", lambda: metrics(self.gateway)["loglog_kafka_disks_full"])
+        until(
+            "the cleaner's look",
+            lambda: metrics(self.gateway)["loglog_kafka_disks_full"],
+        )
         self.cluster.loglog("topics", "delete", "old", "--yes")
         until("room", lambda: shutil.disk_usage(self.disk).free > 20 * MIB)
         self.user.write("new", ["taken"])

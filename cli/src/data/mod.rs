@@ -1,6 +1,7 @@
 //! What `loglog topics`, `loglog groups` and `loglog streams` share: they ask a gateway, which the
 //! leader names.
 
+mod clean;
 pub mod groups;
 pub(crate) mod streams;
 pub mod topics;

@@ -44,6 +44,8 @@ enum What {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Erase deleted records and streams from the nodes now. It takes no entry of another program
+    Clean,
 }
 
 #[derive(clap::Args)]
@@ -89,6 +91,7 @@ impl Wanted {
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Kafka, at).await?;
     match args.what {
+        What::Clean => super::clean::run(&gateway, PartKind::Kafka, at).await,
         What::List => gateway.print(&gateway.get("/topics", &Query::default()).await?, list),
         What::Describe { name } => {
             gateway.print(&gateway.get("/topic", &Query::named(&name)).await?, describe)

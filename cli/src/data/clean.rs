@@ -1,0 +1,101 @@
+//! `loglog topics clean` and `loglog streams clean`: erases deleted data from the nodes now.
+//!
+//! Both do the same, since a trim needs the holds of both kinds of gateway out of its way.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use loglog_cli_common::connect::{Endpoints, stop, stop_append};
+use loglog_cli_common::exit::{Outcome, Stop};
+use loglog_cli_common::output::after_change;
+use loglog_cli_common::tell;
+use loglog_client::checkpoint::{KAFKA, Named, Owners, STREAMS, Trimmer};
+use loglog_client::{Client, Offset, PartKind};
+use serde_json::json;
+use tokio::time::{Instant, sleep_until};
+
+use super::{Asking, Gateway};
+
+/// A copy of a terabyte takes hours.
+const COPY_WAIT: Duration = Duration::from_secs(7 * 24 * 3600);
+/// For so long clients repeat an append. The log knows a repeat only while it has the first try.
+const REPEAT_TIME: Duration = Duration::from_secs(30);
+/// A kind of service entry that means nothing.
+const PADDING: u8 = 0xfe;
+const PADDING_BYTES_MAX: u64 = 1 << 20;
+
+/// The `first` gateway is of the kind `own`.
+pub(super) async fn run(first: &Gateway, own: PartKind, at: &Endpoints) -> Outcome {
+    let log = at.nodes().connect().await?.as_service();
+    let holds = log.holds().await.map_err(|it| stop(&it))?;
+    let kinds = [(PartKind::Kafka, KAFKA), (PartKind::Streams, STREAMS)];
+    let [(_, name), (other, other_name)] =
+        if own == PartKind::Kafka { kinds } else { [kinds[1], kinds[0]] };
+    let other = match holds.get(other_name) {
+        // If none runs, its hold may still be out of the way.
+        Some(_) => Asking { gateway: None, json: false }.find(other, at).await.ok(),
+        None => None,
+    };
+
+    let end = close_segments(&log, name, holds.end, holds.segment_bytes_max).await?;
+    let may_trim_at = Instant::now() + REPEAT_TIME;
+    tell!("loglog: copying all live data before offset {end} to the end of the log");
+    let gateways = [first].into_iter().chain(&other);
+    try_join_all(gateways.map(|it| it.at.ask("POST", "/clean", COPY_WAIT))).await?;
+    sleep_until(may_trim_at).await;
+    let start = trim(&log, name, holds.end, end).await?;
+    let told = format!("the nodes have erased what was deleted before offset {}", holds.end);
+    after_change(first.print(&json!({ "erased_before": holds.end, "start": start }), |_| told))
+}
+
+/// Pads the log until a trim can take all before `offset`, and returns the offset for that trim.
+/// That takes two new segments, since a trim may leave the one before it (S36).
+async fn close_segments(
+    log: &Client,
+    name: &str,
+    offset: Offset,
+    segment_bytes: u64,
+) -> Outcome<Offset> {
+    let mut padding = Named::header(name, PADDING);
+    padding.resize((segment_bytes / 4).clamp(1024, PADDING_BYTES_MAX) as usize, 0);
+    let mut base = offset;
+    for _ in 0..2 {
+        let before = base;
+        while base <= before {
+            let appended = log.append(padding.clone()).await.map_err(|it| stop_append(&it))?;
+            let segment = log.segment_at(appended.offset).await.map_err(|it| stop(&it))?.segment;
+            base = segment.map_or(appended.end, |it| it.base_offset);
+        }
+    }
+    Ok(base)
+}
+
+/// Trims towards `target` as the gateways do, and fails unless the log then begins at `wanted` or
+/// later.
+async fn trim(log: &Client, name: &str, wanted: Offset, target: Offset) -> Outcome<Offset> {
+    let mut trimmer = Trimmer::default();
+    loop {
+        let holds = log.holds().await.map_err(|it| stop(&it))?;
+        if holds.start >= wanted {
+            return Ok(holds.start);
+        }
+        let lowest = holds.holds.first().filter(|it| it.hold < target);
+        let (target, unseen) = (lowest.map_or(target, |it| it.hold), Owners::since(holds.end));
+        let stepped = match trimmer.step(log, name, &holds, target, &unseen).await {
+            // A gateway has trimmed what this was reading.
+            Err(loglog_client::Error::Trimmed { .. }) => true,
+            stepped => stepped.map_err(|it| stop(&it))?,
+        };
+        if !stepped && log.holds().await.map_err(|it| stop(&it))?.start == holds.start {
+            let of_hold = lowest.map(|it| {
+                format!("{:?} holds it: start that service, or have it write a snapshot", it.name)
+            });
+            let why = trimmer.obstacle().map(str::to_owned).or(of_hold);
+            return Err(Stop::failed(format!(
+                "deleted data stays in the log from offset {} on, since {}",
+                holds.start,
+                why.as_deref().unwrap_or("the nodes trim no further: try again"),
+            )));
+        }
+    }
+}
