@@ -9,31 +9,34 @@ case ${1-} in
     --restore) [ -f restore-from ] || { echo "this host has no archive to restore" >&2 && exit 2; } ;;
     *) echo "$0 takes only --join or --restore" >&2 && exit 2 ;;
 esac
-install -D -o loglog -m 600 -t /etc/loglog/tls tls/ca.crt tls/tls.crt tls/tls.key
-install -o loglog -m 600 -t /etc/loglog loglogd.toml access.toml
+etc=/etc/loglog unit=loglogd
+[ ! -f second ] || etc=/etc/loglog/second unit=loglogd-second
+install -D -o loglog -m 600 -t "$etc/tls" tls/ca.crt tls/tls.crt tls/tls.key
+install -o loglog -m 600 -t "$etc" loglogd.toml access.toml
 if [ -f environment ]; then
-    install -o loglog -m 600 -t /etc/loglog environment
+    install -o loglog -m 600 -t "$etc" environment
 fi
 install -d -o loglog -m 700 /var/lib/loglog
 if [ -f archive-folder ]; then
     folder=$(cat archive-folder)
     install -d -o loglog -m 700 "$folder"
-    mkdir -p /etc/systemd/system/loglogd.service.d
+    mkdir -p "/etc/systemd/system/$unit.service.d"
     printf '[Unit]\nRequiresMountsFor=%s\n[Service]\nReadWritePaths=%s\n' "$folder" "$folder" \
-        >/etc/systemd/system/loglogd.service.d/archive.conf
+        >"/etc/systemd/system/$unit.service.d/archive.conf"
     systemctl daemon-reload
 fi
 if [ "${1-}" = --join ]; then
-    sed -i 's/^join = false/join = true/' /etc/loglog/loglogd.toml
+    sed -i 's/^join = false/join = true/' "$etc/loglogd.toml"
 elif [ "${1-}" = --restore ]; then
     shift
     (
         set -a
         # shellcheck source=/dev/null
         [ ! -f environment ] || . ./environment
-        runuser -u loglog -- loglog restore --config /etc/loglog/loglogd.toml "$@" \
+        runuser -u loglog -- loglog restore --config "$etc/loglogd.toml" "$@" \
             "$(cat restore-from)"
     )
 fi
-systemctl restart --no-block loglogd
-echo "The node starts. See how with: journalctl -fu loglogd"
+[ ! -f second ] || systemctl enable "$unit"
+systemctl restart --no-block "$unit"
+echo "The node starts. See how with: journalctl -fu $unit"

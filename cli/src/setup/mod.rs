@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use loglog_actors::settings::units::parse_age;
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
@@ -24,6 +25,9 @@ const ACCESS: &str = "\
 may = [\"read\", \"append\", \"trim\", \"manage\"]
 ";
 
+const UNLIMITED: &str = "Topics have no limit unless they set one, so they can fill the disks. For a \
+    default, add --retention 7d, or set kafka.topic_defaults.\n\n";
+
 #[derive(clap::Args)]
 #[command(after_help = "The steps after it: docs/operations/cluster.md.")]
 pub(crate) struct Args {
@@ -38,6 +42,10 @@ pub(crate) struct Args {
     /// Serve Kafka's clients at port 9092
     #[arg(long)]
     kafka: bool,
+
+    /// How long new topics keep their records unless they set retention.ms, such as 7d
+    #[arg(long, value_name = "AGE", requires = "kafka", value_parser = parse_retention)]
+    retention: Option<u128>,
 
     /// Serve streams over HTTPS at port 4437
     #[arg(long)]
@@ -54,6 +62,25 @@ pub(crate) struct Args {
     /// The cluster begins with the log in this archive, which the first host restores
     #[arg(long, value_name = "URL")]
     restore: Option<String>,
+
+    /// Run beside another cluster on the same hosts, as loglogd-second, with all ports 10 higher
+    #[arg(long)]
+    second: bool,
+}
+
+/// In milliseconds.
+fn parse_retention(text: &str) -> Result<u128, String> {
+    let millis = parse_age(text)?.as_millis();
+    let is_allowed = millis > 0 && i64::try_from(millis).is_ok();
+    is_allowed.then_some(millis).ok_or_else(|| "write an age such as 7d".to_owned())
+}
+
+struct Ports {
+    client: u16,
+    peer: u16,
+    admin: u16,
+    kafka: u16,
+    streams: u16,
 }
 
 pub(crate) async fn run(args: Args) -> Outcome {
@@ -90,6 +117,9 @@ pub(crate) async fn run(args: Args) -> Outcome {
         certs::write(&dir.join("loglogd.toml"), &args.configuration(cluster, &hosts, node), 0o644)?;
         certs::write(&dir.join("access.toml"), ACCESS, 0o600)?;
         certs::write(&dir.join("install"), include_str!("install.sh"), 0o755)?;
+        if args.second {
+            certs::write(&dir.join("second"), "", 0o644)?;
+        }
         if let Some(environment) = &environment {
             certs::write(&dir.join("environment"), &environment.text(), 0o600)?;
         }
@@ -143,13 +173,23 @@ impl Args {
         Ok(())
     }
 
+    fn ports(&self) -> Ports {
+        let [client, peer, admin, kafka, streams] =
+            [19194, 19195, 19196, 9092, 4437].map(|it| if self.second { it + 10 } else { it });
+        Ports { client, peer, admin, kafka, streams }
+    }
+
     /// The files of two hosts differ only in `node.id`.
     fn configuration(&self, cluster: ClusterId, hosts: &[String], node: NodeId) -> String {
         let is_v6 = hosts.iter().any(|it| it.parse::<Ipv6Addr>().is_ok());
         let (all, joins) = (if is_v6 { "[::]" } else { "0.0.0.0" }, self.restore.is_some());
+        let Ports { client, peer, admin, kafka, streams } = self.ports();
+        let etc = if self.second { "/etc/loglog/second" } else { "/etc/loglog" };
         let member = |(id, host): (u32, &String)| {
             let host = in_address(host);
-            format!("    {{ id = {id}, peer = \"{host}:19195\", client = \"{host}:19194\" }},\n")
+            format!(
+                "    {{ id = {id}, peer = \"{host}:{peer}\", client = \"{host}:{client}\" }},\n"
+            )
         };
         let nodes: String = (1..).zip(hosts).map(member).collect();
         let mut text = format!(
@@ -157,19 +197,23 @@ impl Args {
              [cluster]\nid = \"{cluster}\"\nnodes = [\n{nodes}]\njoin = {joins}\n\n\
              [node]\nid = {node}\n\n\
              [data]\ndir = \"/var/lib/loglog/{cluster}\"\n\n\
-             [listen]\nclient = \"{all}:19194\"\npeer = \"{all}:19195\"\nadmin = \"{all}:19196\"\n\n\
-             [tls]\ndir = \"/etc/loglog/tls\"\n\n\
-             [access]\nfile = \"/etc/loglog/access.toml\"\n"
+             [listen]\nclient = \"{all}:{client}\"\npeer = \"{all}:{peer}\"\nadmin = \"{all}:{admin}\"\n\n\
+             [tls]\ndir = \"{etc}/tls\"\n\n\
+             [access]\nfile = \"{etc}/access.toml\"\n"
         );
         if let [host] = hosts {
             let host = in_address(host);
-            text += &format!("\n[advertise]\nclient = \"{host}:19194\"\npeer = \"{host}:19195\"\n");
+            text +=
+                &format!("\n[advertise]\nclient = \"{host}:{client}\"\npeer = \"{host}:{peer}\"\n");
         }
         if self.kafka {
-            text += &format!("\n[kafka]\nlisten = \"{all}:9092\"\n");
+            text += &format!("\n[kafka]\nlisten = \"{all}:{kafka}\"\n");
+        }
+        if let Some(millis) = self.retention {
+            text += &format!("topic_defaults = [\"retention.ms={millis}\"]\n");
         }
         if self.streams {
-            text += &format!("\n[streams]\nlisten = \"{all}:4437\"\n");
+            text += &format!("\n[streams]\nlisten = \"{all}:{streams}\"\n");
         }
         if let Some(url) = &self.archive {
             // A string of JSON is one of TOML, too.
@@ -187,10 +231,15 @@ impl Args {
                 in_address(host)
             )
         };
-        let endpoints: Vec<_> = hosts.iter().map(|it| in_address(it)).collect();
+        let port = if self.second { format!(":{}", self.ports().client) } else { String::new() };
+        let endpoints: Vec<_> = hosts.iter().map(|it| in_address(it) + &port).collect();
+        let unlimited = match self.kafka && self.retention.is_none() {
+            true => UNLIMITED,
+            false => "",
+        };
         format!(
             "{dir} has the files of cluster {cluster}. Keep it, and keep it secret: it has the keys.\n\n\
-             Install the package on each host, and run:\n\n{}\n\
+             {unlimited}Install the package on each host, and run:\n\n{}\n\
              Then check the cluster from here:\n\n  \
              export LOGLOG_ENDPOINTS={} LOGLOG_TLS={dir}/certs/admin\n  loglog status",
             hosts.iter().map(install).collect::<String>(),
