@@ -25,8 +25,8 @@ const ACCESS: &str = "\
 may = [\"read\", \"append\", \"trim\", \"manage\"]
 ";
 
-const UNLIMITED: &str = "Topics have no limit unless they set one, so they can fill the disks. For a \
-    default, add --retention 7d, or set kafka.topic_defaults.\n\n";
+const UNLIMITED: &str = "Topics have no limit unless they set one, so they can fill the disks. \
+    For a default, add --retention 7d, or set kafka.topic_defaults.\n\n";
 
 #[derive(clap::Args)]
 #[command(after_help = "The steps after it: docs/operations/cluster.md.")]
@@ -109,7 +109,8 @@ pub(crate) async fn run(args: Args) -> Outcome {
         let names = [host.as_str(), "localhost", "127.0.0.1"].map(str::to_owned);
         let names: Vec<_> = BTreeSet::from(names).into_iter().collect();
         certs::issue_node(&certs_dir, node, None, &names, DAYS)?;
-        let (dir, own) = (args.dir.join(host), certs_dir.join(format!("node-{node}")));
+        let (dir, own) =
+            (args.dir.join(args.folder_of(host)), certs_dir.join(format!("node-{node}")));
         fs::create_dir_all(dir.join("tls")).map_err(|it| failed(&dir, &it))?;
         for file in ["ca.crt", "tls.crt", "tls.key"] {
             fs::copy(own.join(file), dir.join("tls").join(file)).map_err(|it| failed(&dir, &it))?;
@@ -173,6 +174,11 @@ impl Args {
         Ok(())
     }
 
+    /// The folders of both clusters are copied to the same place on a host.
+    fn folder_of(&self, host: &str) -> String {
+        if self.second { format!("{host}-second") } else { host.to_owned() }
+    }
+
     fn ports(&self) -> Ports {
         let [client, peer, admin, kafka, streams] =
             [19194, 19195, 19196, 9092, 4437].map(|it| if self.second { it + 10 } else { it });
@@ -197,7 +203,8 @@ impl Args {
              [cluster]\nid = \"{cluster}\"\nnodes = [\n{nodes}]\njoin = {joins}\n\n\
              [node]\nid = {node}\n\n\
              [data]\ndir = \"/var/lib/loglog/{cluster}\"\n\n\
-             [listen]\nclient = \"{all}:{client}\"\npeer = \"{all}:{peer}\"\nadmin = \"{all}:{admin}\"\n\n\
+             [listen]\nclient = \"{all}:{client}\"\npeer = \"{all}:{peer}\"\n\
+             admin = \"{all}:{admin}\"\n\n\
              [tls]\ndir = \"{etc}/tls\"\n\n\
              [access]\nfile = \"{etc}/access.toml\"\n"
         );
@@ -226,8 +233,9 @@ impl Args {
         let dir = self.dir.display();
         let install = |host: &String| {
             let flag = if self.restore.is_some() && *host == hosts[0] { " --restore" } else { "" };
+            let folder = self.folder_of(host);
             format!(
-                "  scp -r {dir}/{host} root@{}: && ssh root@{host} ./{host}/install{flag}\n",
+                "  scp -r {dir}/{folder} root@{}: && ssh root@{host} ./{folder}/install{flag}\n",
                 in_address(host)
             )
         };
