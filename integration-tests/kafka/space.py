@@ -199,12 +199,13 @@ def volume_at(folder, size):
         run("umount", "--lazy", folder, check=False)
         run("losetup", "--detach", device)
         image.unlink()
+        folder.rmdir()
 
 
 def cold(gib):
     cluster = Cluster()
     node, gateway = cluster.nodes[0], cluster.gateways[0]
-    volume = node.data.with_name("volume")
+    volume = cluster.folder.with_suffix(".volume")
     node.command.append(f"--set=data.dir={volume}/log")
     with volume_at(volume, int(2.5 * gib * GIB)), cluster:
         user = User(cluster.bootstrap)
@@ -215,18 +216,25 @@ def cold(gib):
         alone = paced(user, "busy", rate, lambda: time.monotonic() < until_)
         produce(user, "endless", bulk(gib * GIB))
         latencies, peak = [], Peak(volume)
-        for cycle in 1, 2:
-            end = log_end(cluster)
-            is_left = lambda end=end: metrics(gateway)["loglog_kafka_hold_offset"] < end
-            latencies += (own := paced(user, "busy", rate, is_left))
-            copied = metrics(gateway)["loglog_kafka_copied_bytes_total"] / GIB
-            print(
-                f"cycle {cycle}: {len(own) * len(VALUE) / GIB:.1f} GiB, {copied:.1f} GiB copied"
-            )
-            gateway.stop()
-            node.stop()
-            node.start()
-            gateway.start().ready()
+
+        def until_hold(offset):
+            def is_left():
+                return metrics(gateway)["loglog_kafka_hold_offset"] < offset
+
+            latencies.extend(paced(user, "busy", rate, is_left))
+            return metrics(gateway)["loglog_kafka_copied_bytes_total"] / GIB
+
+        end = log_end(cluster)
+        copied = until_hold(end - gib * GIB / 2)
+        gateway.stop()
+        node.stop()
+        node.start()
+        gateway.start().ready()
+        first = until_hold(end)
+        second = until_hold(log_end(cluster)) - first
+        print(
+            f"copied: {copied + first:.2f} GiB with kill -9 halfway, and then {second:.2f} GiB"
+        )
         peak.stopping.set()
     print(f"{rate / 1e6:.0f} MB/s, and the disk peaks at {peak.bytes / GIB:.1f} GiB")
     for name, each in ("without cold data", alone), ("with it", latencies):

@@ -1,16 +1,17 @@
 //! The jobs that write blocks for every service: gathering, copying and merging.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::future::ready;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{Either, try_join_all};
 use loglog_client::Offset;
 use loglog_platform::machine;
 
 use super::plan::Plan;
 use super::runs::Run;
 use super::sizes::Sizes;
-use super::{Purpose, Setback, Tenant};
-use crate::blocks::{Draft, Sequence, SequenceId};
+use super::{Cleaner, Purpose, Setback, Tenant};
+use crate::blocks::{Draft, Rewrite, Row, Sequence, SequenceId};
 
 /// With so many more entries, one sequence can fill a round.
 const FURTHER_TURNS: usize = 7;
@@ -73,8 +74,31 @@ pub(super) async fn merge(
     rewrite(service, small.iter().copied().collect(), run, job, sizes).await
 }
 
+/// Where in a sequence a job looks for a run.
+trait Wanted: Copy {
+    /// Whether `run` of the same sequence leaves nothing to do there.
+    fn is_done_by(self, run: &Run) -> bool;
+}
+
+/// A position.
+impl Wanted for i64 {
+    fn is_done_by(self, run: &Run) -> bool {
+        self < run.range().end
+    }
+}
+
+/// The first loose rows, and whether even those that fill no block.
+impl Wanted for bool {
+    fn is_done_by(self, _: &Run) -> bool {
+        true
+    }
+}
+
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
-async fn rewrite<P: Copy>(
+///
+/// A run is chosen only once the one before it is applied (rule 1). But its rows are read while
+/// that one is appended, and are used if the same run is then chosen.
+async fn rewrite<P: Wanted>(
     service: &impl Tenant,
     mut wanted: VecDeque<(SequenceId, P)>,
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
@@ -82,36 +106,74 @@ async fn rewrite<P: Copy>(
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
+    let read = async |run: &Run| match bodies {
+        Bodies::Copied { from } if archivable.contains(&run.id().topic) => {
+            cleaner.read_from(run, from).await
+        }
+        Bodies::Copied { .. } => cleaner.read(run).await,
+        Bodies::Left => Ok(run.loose.clone()),
+    };
+    let mut ahead = BTreeMap::<SequenceId, (Run, Vec<Row>)>::new();
     while written < bytes_max && cleaner.may_write(purpose) {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
         if runs.is_empty() {
             break;
         }
-        let rewrites: Vec<_> = runs.iter().map(Run::rewrite).collect();
-        let reading = runs.into_iter().map(async |run| match bodies {
-            Bodies::Copied { from } if archivable.contains(&run.id().topic) => {
-                cleaner.read_from(&run, from).await
-            }
-            Bodies::Copied { .. } => cleaner.read(&run).await,
-            Bodies::Left => Ok(run.loose),
-        });
-        let (rows, name) = (try_join_all(reading).await?, cleaner.name);
-        // This copies megabytes, for which apply must not wait.
-        let encoding = machine::blocking(move || {
-            let mut draft = Draft::default();
-            for (rewrite, rows) in rewrites.into_iter().zip(rows) {
-                draft.add(rewrite, &rows, sizes.block());
-            }
-            (draft.bytes(), draft.encode(name))
-        });
-        let (bytes, payload) = encoding.await.ok_or_else(Setback::of_panic)?;
-        written += bytes as u64;
-        cleaner.append_encoded(payload).await?;
-        if purpose == Purpose::Freeing {
-            cleaner.totals.lock().copied_bytes += bytes as u64;
+        let mut reading = Vec::new();
+        for run in &runs {
+            let known = ahead.remove(&run.id()).filter(|(it, _)| it.has_rows_of(run));
+            reading.push(match known {
+                Some((_, rows)) => Either::Left(ready(Ok(rows))),
+                None => Either::Right(read(run)),
+            });
         }
+        let rows = try_join_all(reading).await?;
+        let is_last = written + runs.iter().map(|it| it.bytes() as u64).sum::<u64>() >= bytes_max;
+        let mut next = Vec::new();
+        if !is_last && bodies != Bodies::Left {
+            next = next_runs(service, &mut left_by(&runs, &wanted), &choose, sizes);
+        }
+        let rewrites = runs.iter().map(Run::rewrite).collect();
+        let reading = try_join_all(next.iter().map(&read).collect::<Vec<_>>());
+        let (bytes, next_rows) = tokio::join!(append(cleaner, rewrites, rows, sizes), reading);
+        let bytes = bytes?;
+        written += bytes;
+        if purpose == Purpose::Freeing {
+            cleaner.totals.lock().copied_bytes += bytes;
+        }
+        ahead = next.into_iter().zip(next_rows?).map(|it| (it.0.id(), it)).collect();
     }
     Ok(())
+}
+
+/// The places that are still `wanted` once the `runs` are rewritten.
+fn left_by<P: Wanted>(
+    runs: &[Run],
+    wanted: &VecDeque<(SequenceId, P)>,
+) -> VecDeque<(SequenceId, P)> {
+    let runs: BTreeMap<_, _> = runs.iter().map(|it| (it.id(), it)).collect();
+    let is_left = |(id, place): &(_, P)| runs.get(id).is_none_or(|run| !place.is_done_by(run));
+    wanted.iter().copied().filter(is_left).collect()
+}
+
+/// Appends one entry with the `rows` of each rewrite. Returns its size once it is applied.
+async fn append(
+    cleaner: &Cleaner,
+    rewrites: Vec<Rewrite>,
+    rows: Vec<Vec<Row>>,
+    sizes: Sizes,
+) -> Result<u64, Setback> {
+    let name = cleaner.name;
+    // This copies megabytes, for which apply must not wait.
+    let encoding = machine::blocking(move || {
+        let mut draft = Draft::default();
+        for (rewrite, rows) in rewrites.into_iter().zip(rows) {
+            draft.add(rewrite, &rows, sizes.block());
+        }
+        (draft.bytes(), draft.encode(name))
+    });
+    let (bytes, payload) = encoding.await.ok_or_else(Setback::of_panic)?;
+    cleaner.append_encoded(payload).await.map(|_| bytes as u64)
 }
 
 /// The runs for one entry, which has at most one rewrite of each sequence.

@@ -153,6 +153,13 @@ impl Run {
         self.bytes
     }
 
+    /// Whether a read of it gives the same rows as one of `other`.
+    pub(super) fn has_rows_of(&self, other: &Self) -> bool {
+        (self.id, self.range()) == (other.id, other.range())
+            && self.blocks == other.blocks
+            && self.loose == other.loose
+    }
+
     /// The oldest offset of the log that it needs.
     pub(super) fn oldest(&self) -> u64 {
         let pointers = self.loose.iter().filter_map(Row::pointer);
