@@ -7,7 +7,7 @@ use loglog_client::checkpoint::{self, Checkpoint, KAFKA, Owners, Reader, STREAMS
 use loglog_client::{HeldCursor, Length, Offset};
 
 use super::plan::Facts;
-use super::{Cleaner, Purpose, Setback};
+use super::{Cleaner, Setback};
 
 /// The state of gateways that never had data is far smaller.
 const STATE_BYTES_MAX: u64 = 64 << 10;
@@ -40,6 +40,7 @@ impl Idle {
         held: &HeldCursor,
         facts: &Facts,
     ) -> Result<(), Setback> {
+        cleaner.check_room(held.live_bytes).map_err(Setback::passing)?;
         match carry(cleaner, held, facts).await {
             Ok(true) => {}
             Err(setback) if setback.is_passing => return Err(setback),
@@ -55,7 +56,7 @@ async fn carry(cleaner: &Cleaner, held: &HeldCursor, facts: &Facts) -> Result<bo
     let (log, name) = (&cleaner.log, held.name.as_str());
     // The hold lies before its checkpoint's state if that points at anything.
     let old = checkpoint::at(log, name, held.cursor).await?.filter(|it| it.at == held.hold);
-    let Some(old) = old.filter(|_| cleaner.may_write(Purpose::Freeing)) else { return Ok(false) };
+    let Some(old) = old else { return Ok(false) };
     let Some(at) = quiet_until(cleaner, name, old, facts).await? else { return Ok(false) };
     let (mut reader, mut writer) = (Reader::new(log, name, old), Writer::new(log, name, at));
     while let Some(piece) = reader.next().await.map_err(|error| match error {
