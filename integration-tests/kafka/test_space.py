@@ -172,6 +172,9 @@ class Pins(Case):
         self.assertEqual(done.returncode, 1)
         self.assertIn("is another program's", done.stderr)
         self.assertEqual(self.cluster.loglog("read").stdout, "mine\n")
+        self.cluster.loglog("streams", "clean", "--accept-loss")
+        self.assertEqual(self.cluster.loglog("read").stdout, "")
+        self.assertEqual(len(self.user.read("kept")), 1)
 
 
 @needs_root

@@ -228,7 +228,9 @@ impl Routes {
                 known()?.caller()?.may(Right::Manage)?;
                 let gateway = self.started().await?;
                 if !gateway.store.is_switched() {
-                    return Err(Failure::unavailable("first run `loglog upgrade`"));
+                    return Err(Failure::unavailable(
+                        "the streams lie in the stores alone: /health/ready says why",
+                    ));
                 }
                 let hold = gateway.progress.unless_ended(gateway.cleaner.wish(true)).await;
                 let hold = hold.map_err(Failure::unavailable)?.map_err(Failure::unavailable)?;

@@ -5,12 +5,14 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use loglog::units::about_bytes;
 use loglog_cli_common::connect::{Endpoints, stop, stop_append};
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::output::after_change;
 use loglog_cli_common::tell;
 use loglog_client::checkpoint::{KAFKA, Named, Owners, STREAMS, Trimmer};
-use loglog_client::{Client, Offset, PartKind};
+use loglog_client::{Client, Error, Holds, Offset, PartKind};
+use loglog_proto::versions::CLAIMS;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
@@ -20,43 +22,78 @@ use super::{Asking, Gateway};
 const COPY_WAIT: Duration = Duration::from_secs(7 * 24 * 3600);
 /// For so long clients repeat an append. The log knows a repeat only while it has the first try.
 const REPEAT_TIME: Duration = Duration::from_secs(30);
-/// A kind of service entry that means nothing.
-const PADDING: u8 = 0xfe;
+/// Padding belongs to a service without a hold, so it is dead at once. Under a gateway's name it
+/// would look like proof of that gateway's switch.
+const PADDING: (&str, u8) = ("padding", 1);
 const PADDING_BYTES_MAX: u64 = 1 << 20;
 
+#[derive(clap::Args)]
+pub(super) struct Args {
+    /// Also remove all entries of other programs so far, and the history of services
+    #[arg(long)]
+    accept_loss: bool,
+}
+
 /// The `first` gateway is of the kind `own`.
-pub(super) async fn run(first: &Gateway, own: PartKind, at: &Endpoints) -> Outcome {
+pub(super) async fn run(args: Args, first: &Gateway, own: PartKind, at: &Endpoints) -> Outcome {
     let log = at.nodes().connect().await?.as_service();
-    let holds = log.holds().await.map_err(|it| stop(&it))?;
     let kinds = [(PartKind::Kafka, KAFKA), (PartKind::Streams, STREAMS)];
     let [(_, name), (other, other_name)] =
         if own == PartKind::Kafka { kinds } else { [kinds[1], kinds[0]] };
+    let holds = check(&log, name, args.accept_loss).await?;
     let other = match holds.get(other_name) {
         // If none runs, its hold may still be out of the way.
         Some(_) => Asking { gateway: None, json: false }.find(other, at).await.ok(),
         None => None,
     };
 
-    let end = close_segments(&log, name, holds.end, holds.segment_bytes_max).await?;
+    let end = close_segments(&log, holds.end, holds.segment_bytes_max).await?;
     let may_trim_at = Instant::now() + REPEAT_TIME;
     tell!("loglog: copying all live data before offset {end} to the end of the log");
     let gateways = [first].into_iter().chain(&other);
     try_join_all(gateways.map(|it| it.at.ask("POST", "/clean", COPY_WAIT))).await?;
     sleep_until(may_trim_at).await;
+    if args.accept_loss {
+        log.trim(end).await.map_err(|it| stop(&it))?;
+    }
     let start = trim(&log, name, holds.end, end).await?;
     let told = format!("the nodes have erased what was deleted before offset {}", holds.end);
     after_change(first.print(&json!({ "erased_before": holds.end, "start": start }), |_| told))
 }
 
+/// Fails before anything is written, if the rest would fail. Returns the holds before the check.
+async fn check(log: &Client, name: &str, accepts_loss: bool) -> Outcome<Holds> {
+    loop {
+        let holds = log.holds().await.map_err(|it| stop(&it))?;
+        let reserve = holds.holds.iter().map(|it| it.reserve_bytes).max().unwrap_or(0);
+        let padding = 2 * holds.segment_bytes_max;
+        let why = if holds.level < CLAIMS {
+            "update all nodes and gateways, and run `loglog upgrade`".to_owned()
+        } else if holds.get(name).is_none() {
+            format!("the gateways have not set their hold {name}: see `loglog status`")
+        } else if holds.free_bytes < reserve.saturating_add(padding) {
+            format!("the disks must have room for {} more: add space", about_bytes(padding))
+        } else if accepts_loss {
+            return Ok(holds);
+        } else {
+            match Trimmer::entry_in_the_way(log, name, &holds).await {
+                Ok(None) => return Ok(holds),
+                Ok(Some(it)) => {
+                    format!("{}. To remove all such entries, add --accept-loss", it.problem)
+                }
+                // A gateway has trimmed what this was reading.
+                Err(Error::Trimmed { .. }) => continue,
+                Err(error) => return Err(stop(&error)),
+            }
+        };
+        return Err(Stop::failed(format!("nothing was erased: {why}")));
+    }
+}
+
 /// Pads the log until a trim can take all before `offset`, and returns the offset for that trim.
 /// That takes two new segments, since a trim may leave the one before it (S36).
-async fn close_segments(
-    log: &Client,
-    name: &str,
-    offset: Offset,
-    segment_bytes: u64,
-) -> Outcome<Offset> {
-    let mut padding = Named::header(name, PADDING);
+async fn close_segments(log: &Client, offset: Offset, segment_bytes: u64) -> Outcome<Offset> {
+    let mut padding = Named::header(PADDING.0, PADDING.1);
     padding.resize((segment_bytes / 4).clamp(1024, PADDING_BYTES_MAX) as usize, 0);
     let mut base = offset;
     for _ in 0..2 {
@@ -83,7 +120,7 @@ async fn trim(log: &Client, name: &str, wanted: Offset, target: Offset) -> Outco
         let (target, unseen) = (lowest.map_or(target, |it| it.hold), Owners::since(holds.end));
         let stepped = match trimmer.step(log, name, &holds, target, &unseen).await {
             // A gateway has trimmed what this was reading.
-            Err(loglog_client::Error::Trimmed { .. }) => true,
+            Err(Error::Trimmed { .. }) => true,
             stepped => stepped.map_err(|it| stop(&it))?,
         };
         if !stepped && log.holds().await.map_err(|it| stop(&it))?.start == holds.start {

@@ -32,14 +32,14 @@ enum What {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Erase deleted records and streams from the nodes now. It takes no entry of another program
-    Clean,
+    /// Erase deleted records and streams from the nodes now, but no entry of another program
+    Clean(super::clean::Args),
 }
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Streams, at).await?;
     match args.what {
-        What::Clean => super::clean::run(&gateway, PartKind::Streams, at).await,
+        What::Clean(clean) => super::clean::run(clean, &gateway, PartKind::Streams, at).await,
         What::List { prefix } => gateway.print(&all(&gateway, prefix).await?, list),
         What::Delete { name, consent } => {
             let stream = gateway.get("/stream", &Query::named(&name)).await?;

@@ -44,8 +44,8 @@ enum What {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Erase deleted records and streams from the nodes now. It takes no entry of another program
-    Clean,
+    /// Erase deleted records and streams from the nodes now, but no entry of another program
+    Clean(super::clean::Args),
 }
 
 #[derive(clap::Args)]
@@ -91,7 +91,7 @@ impl Wanted {
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Kafka, at).await?;
     match args.what {
-        What::Clean => super::clean::run(&gateway, PartKind::Kafka, at).await,
+        What::Clean(clean) => super::clean::run(clean, &gateway, PartKind::Kafka, at).await,
         What::List => gateway.print(&gateway.get("/topics", &Query::default()).await?, list),
         What::Describe { name } => {
             gateway.print(&gateway.get("/topic", &Query::named(&name)).await?, describe)

@@ -171,6 +171,24 @@ impl Trimmer {
         Ok(false)
     }
 
+    /// The entry that would stop a trim of the whole log, whatever the holds. It reads all before.
+    ///
+    /// # Errors
+    /// The log fails.
+    pub async fn entry_in_the_way(
+        log: &Client,
+        own: &str,
+        holds: &Holds,
+    ) -> Result<Option<Trouble>, Error> {
+        let (mut trimmer, unseen) = (Self::default(), Owners::since(holds.end));
+        while trimmer.check(log, own, holds, holds.end, &unseen).await? < holds.end {
+            if let Some(obstacle) = trimmer.obstacle.take() {
+                return Ok(Some(obstacle.trouble));
+            }
+        }
+        Ok(None)
+    }
+
     /// An archiver needs every byte, and saves its cursor at the base of a segment. Other readers
     /// lose nothing here, since no user's entry is trimmed.
     async fn spare_archivers(
