@@ -68,7 +68,7 @@ struct Look {
     lost_in_archive: Option<u64>,
 }
 
-/// Cleans for ever. The gateway must have caught up, and each new trouble goes to `tell`.
+/// Cleans for ever. Each new trouble goes to `tell`.
 pub async fn run<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infallible {
     let cleaner = service.cleaner();
     tokio::select! {
@@ -94,7 +94,9 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         idle: Idle::default(),
     };
     let (cleaner, mut told) = (service.cleaner(), None);
-    // It works until it sees that another gateway does.
+    // It works until it sees that another gateway does. After a crash it applies its own last
+    // blocks again, which must not count as another's.
+    let _ = cleaner.progress.catch_up().await;
     *cleaner.own_work_end.lock() = cleaner.progress.applied();
     loop {
         let began_at = cleaner.progress.applied();
