@@ -32,9 +32,7 @@ VALUE = random.Random(0).randbytes(64 << 10)
 
 def size_of(folder):
     """The blocks that its files take, of which some may go meanwhile."""
-    listed = subprocess.run(
-        ["du", "-s", "-B1", folder], capture_output=True, check=False
-    )
+    listed = subprocess.run(["du", "-s", "-B1", folder], capture_output=True, check=False)
     return int(listed.stdout.split()[0])
 
 
@@ -43,9 +41,7 @@ def produce(user, topic, records):
     errors, total, began = [], 0, time.monotonic()
     producer = user.producer(enable_idempotence=True, delivery_report_only_error=True)
     for number, (key, value) in enumerate(records):
-        producer.produce(
-            topic, value, key, on_delivery=lambda error, _: errors.append(error)
-        )
+        producer.produce(topic, value, key, on_delivery=lambda error, _: errors.append(error))
         total += len(value)
         if number % 256 == 0:
             producer.poll(0)
@@ -74,15 +70,11 @@ class Peak(threading.Thread):
 
 def each_stream(gateway, count, method, body):
     def ask(numbers):
-        with closing(
-            http.client.HTTPConnection(gateway.address, timeout=SECONDS)
-        ) as to:
+        with closing(http.client.HTTPConnection(gateway.address, timeout=SECONDS)) as to:
             for number in numbers:
                 text = f"{number:01000}"
                 headers = {"Content-Type": "text/plain"}
-                to.request(
-                    method, f"/v1/stream/{number}", text if body else "", headers
-                )
+                to.request(method, f"/v1/stream/{number}", text if body else "", headers)
                 answer = to.getresponse()
                 assert answer.read().decode() == ("" if body else text), answer.status
 
@@ -96,10 +88,7 @@ def log_end(cluster):
 
 def mixed(gib):
     with Cluster() as cluster:
-        user, streams = (
-            User(cluster.bootstrap),
-            cluster.add_http_gateway().start().ready(),
-        )
+        user, streams = (User(cluster.bootstrap), cluster.add_http_gateway().start().ready())
         user.create("endless", 4, retention_ms=-1)
         user.create("compacted", 4, cleanup_policy="compact", min_compaction_lag_ms=0)
         user.create("busy", 4, retention_bytes=GIB // 4)
@@ -118,21 +107,15 @@ def mixed(gib):
         each_stream(streams.start().ready(), 10_000, "GET", body=False)
         peak.stopping.set()
     print(f"live {live / GIB:.2f} GiB, peak of the disk {peak.bytes / GIB:.2f} GiB")
-    print(
-        f"{written / total:.2f} bytes of log for each of {total / GIB:.0f} GiB produced"
-    )
+    print(f"{written / total:.2f} bytes of log for each of {total / GIB:.0f} GiB produced")
     rate, alone = total / busy_seconds / 1e6, first / seconds / 1e6
-    print(
-        f"{rate:.0f} MB/s, and {alone:.0f} before anything was dead: {rate / alone:.2f}"
-    )
+    print(f"{rate:.0f} MB/s, and {alone:.0f} before anything was dead: {rate / alone:.2f}")
 
 
 def small(gib):
     cluster = Cluster()
     (volume := cluster.nodes[0].data).mkdir(mode=0o700)
-    subprocess.run(
-        ["mount", "-t", "tmpfs", "-o", "size=1G,mode=700", "none", volume], check=True
-    )
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1G,mode=700", "none", volume], check=True)
     with cluster:
         try:
             user, peak = User(cluster.bootstrap), Peak(volume)
@@ -141,18 +124,12 @@ def small(gib):
             peak.stopping.set()
         finally:
             subprocess.run(["umount", "--lazy", volume], check=True)
-    print(
-        f"{total / GIB:.0f} GiB at {total / seconds / 1e6:.0f} MB/s, peak {peak.bytes >> 20} MiB"
-    )
+    print(f"{total / GIB:.0f} GiB at {total / seconds / 1e6:.0f} MB/s, peak {peak.bytes >> 20} MiB")
 
 
 def paced(user, topic, rate, goes_on):
     """Sends so many bytes a second. Returns when each record was sent, and its latency."""
-    producer, latencies, began = (
-        user.producer(enable_idempotence=True),
-        [],
-        time.monotonic(),
-    )
+    producer, latencies, began = (user.producer(enable_idempotence=True), [], time.monotonic())
 
     def note(error, record):
         assert not error, error
@@ -174,9 +151,7 @@ def worst_p99(latencies):
     minutes = defaultdict(list)
     for at, latency in latencies:
         minutes[(at - latencies[0][0]) // 60].append(latency)
-    return max(
-        statistics.quantiles(it, n=100)[98] for it in minutes.values() if len(it) > 1000
-    )
+    return max(statistics.quantiles(it, n=100)[98] for it in minutes.values() if len(it) > 1000)
 
 
 @contextmanager
@@ -184,13 +159,7 @@ def volume_at(folder, size):
     image = folder.with_suffix(".image")
     folder.mkdir(mode=0o700)
     run("fallocate", "--length", str(size), image)
-    run(
-        "mkfs.ext4",
-        "-q",
-        "-m0",
-        "-Enodiscard,lazy_itable_init=0,lazy_journal_init=0",
-        image,
-    )
+    run("mkfs.ext4", "-q", "-m0", "-Enodiscard,lazy_itable_init=0,lazy_journal_init=0", image)
     device = run("losetup", "--find", "--show", "--direct-io=on", image).stdout.strip()
     try:
         run("mount", device, folder)
@@ -232,16 +201,12 @@ def cold(gib):
         gateway.start().ready()
         first = until_hold(end)
         second = until_hold(log_end(cluster)) - first
-        print(
-            f"copied: {copied + first:.2f} GiB with kill -9 halfway, and then {second:.2f} GiB"
-        )
+        print(f"copied: {copied + first:.2f} GiB with kill -9 halfway, and then {second:.2f} GiB")
         peak.stopping.set()
     print(f"{rate / 1e6:.0f} MB/s, and the disk peaks at {peak.bytes / GIB:.1f} GiB")
     for name, each in ("without cold data", alone), ("with it", latencies):
         longest = max(latency for _, latency in each)
-        print(
-            f"{name}: worst p99 {worst_p99(each) * 1000:.0f} ms, longest {longest * 1000:.0f} ms"
-        )
+        print(f"{name}: worst p99 {worst_p99(each) * 1000:.0f} ms, longest {longest * 1000:.0f} ms")
 
 
 def each_second(seconds, step):
@@ -265,9 +230,7 @@ def steady(gib):
 
         def send():
             while len(producer) * len(VALUE) < 32 * MIB:
-                producer.produce(
-                    "busy", VALUE, on_delivery=lambda error, _: done.append(not error)
-                )
+                producer.produce("busy", VALUE, on_delivery=lambda error, _: done.append(not error))
             done.clear()
             producer.poll(0.005)
             return sum(done) * len(VALUE)
@@ -300,11 +263,7 @@ def start(gib):
                 times.append(time.monotonic() - began)
                 status = f"/proc/{gateway.process.pid}/status"
                 with open(status) as lines:
-                    peaks += [
-                        int(it.split()[1]) >> 10
-                        for it in lines
-                        if it.startswith("VmHWM")
-                    ]
+                    peaks += [int(it.split()[1]) >> 10 for it in lines if it.startswith("VmHWM")]
             until("the gateway", lambda: gateway.http("/health/ready")[0] == 200)
             live = json.loads(gateway.http("/topics")[1])[0]["bytes"]
             folder = size_of(gateway.data) >> 10
@@ -326,9 +285,7 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("part", choices=parts)
-    parser.add_argument(
-        "--gib", type=float, help="to produce; by default 30, 5, 10, 0.25 and 10"
-    )
+    parser.add_argument("--gib", type=float, help="to produce; by default 30, 5, 10, 0.25 and 10")
     options = parser.parse_args()
     if options.part in ("small", "cold") and os.geteuid() != 0:
         parser.error("mounting a volume needs root")

@@ -33,8 +33,7 @@ HOST_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 ETC = {
     "passwd": "root:x:0:0::/root:/bin/sh\nloglog:x:990:990::/var/lib/loglog:/usr/sbin/nologin\n",
     "group": "root:x:0:\nloglog:x:990:\n",
-    "hosts": "127.0.0.1 localhost\n"
-    + "".join(f"10.0.0.{it} node-{it}\n" for it in (1, 2, 3)),
+    "hosts": "127.0.0.1 localhost\n" + "".join(f"10.0.0.{it} node-{it}\n" for it in (1, 2, 3)),
     "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
     "pam.d/runuser": "auth sufficient pam_rootok.so\nsession required pam_permit.so\n",
     "loglog/loglogd.toml": (ROOT / "packaging/loglogd.toml").read_text(),
@@ -93,46 +92,29 @@ class Machine:
 
     def __init__(self, prepare="true"):
         first = f"{prepare} && ip link set lo up && echo up && read -r"
-        unshare = [
-            "unshare",
-            "--net",
-            "--mount",
-            "--pid",
-            "--mount-proc",
-            "--kill-child",
-        ]
+        unshare = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         self.holder = subprocess.Popen([*unshare, "bash", "-c", first], **pipes)
         assert self.holder.stdout.readline() == b"up\n", first
         own = f"/proc/{self.holder.pid}/ns"
         self.network = ["nsenter", f"--net={own}/net"]
-        self.enter = [
-            *self.network,
-            f"--mount={own}/mnt",
-            f"--pid={own}/pid_for_children",
-        ]
+        self.enter = [*self.network, f"--mount={own}/mnt", f"--pid={own}/pid_for_children"]
 
     def stop(self):
         if self.holder.returncode is None:
             self.holder.communicate()
 
 
-@unittest.skipUnless(
-    os.environ.get("LOGLOG_ROOT_TESTS") == "1", "needs LOGLOG_ROOT_TESTS=1"
-)
+@unittest.skipUnless(os.environ.get("LOGLOG_ROOT_TESTS") == "1", "needs LOGLOG_ROOT_TESTS=1")
 class Hosts(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(
-            self.enterContext(tempfile.TemporaryDirectory(prefix="loglog-setup-"))
-        )
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="loglog-setup-")))
         self.operator, self.hosts, self.exports = Machine(), {}, []
         self.addCleanup(self.operator.stop)
         script(self.folder / "bin/ssh", SSH)
         script(self.folder / "bin/scp", SCP)
         script(self.folder / "sbin/systemctl", SYSTEMCTL)
-        self.shell(
-            f"ip link add lan up type bridge && ip address add {OPERATOR}/24 dev lan"
-        )
+        self.shell(f"ip link add lan up type bridge && ip address add {OPERATOR}/24 dev lan")
 
     def shell(self, line, check=True, **more):
         """Runs a line on the operator's machine, after the `export` lines so far."""
@@ -149,20 +131,13 @@ class Hosts(unittest.TestCase):
 
     def journals(self):
         files = sorted(self.folder.glob("hosts/*/root/journal"))
-        texts = (
-            re.sub('.*"a connection ended".*\n', "", it.read_text()) for it in files
-        )
+        texts = (re.sub('.*"a connection ended".*\n', "", it.read_text()) for it in files)
         return "".join(f"\n--- {it}\n{text[-2500:]}" for it, text in zip(files, texts))
 
     def repeat(self, line):
         """Until it succeeds."""
         try:
-            until(
-                line,
-                lambda: self.shell(line, check=False).returncode == 0,
-                90,
-                pause=0.5,
-            )
+            until(line, lambda: self.shell(line, check=False).returncode == 0, 90, pause=0.5)
         except TimeoutError:
             self.shell(line)
 
@@ -178,25 +153,15 @@ class Hosts(unittest.TestCase):
         (home / "lib").mkdir()
         (home / "root").mkdir(0o700)
         mounts = {PROGRAMS: "/usr/local/bin", self.folder / "sbin": "/usr/local/sbin"}
-        mounts |= {
-            home / "etc": "/etc",
-            home / "lib": "/var/lib",
-            home / "root": "/root",
-        }
-        binds = [
-            shlex.join(["mount", "--bind", str(it), at]) for it, at in mounts.items()
-        ]
+        mounts |= {home / "etc": "/etc", home / "lib": "/var/lib", home / "root": "/root"}
+        binds = [shlex.join(["mount", "--bind", str(it), at]) for it, at in mounts.items()]
         host = self.hosts[address] = Machine(" && ".join(binds))
         self.addCleanup(host.stop)
-        enter = shlex.join(
-            [*host.enter, "env", "-i", "-C", "/root", f"PATH={HOST_PATH}"]
-        )
+        enter = shlex.join([*host.enter, "env", "-i", "-C", "/root", f"PATH={HOST_PATH}"])
         script(home / "enter", f'exec {enter} "$@"')
         peer = f"eth0 address 02:00:00:00:00:{number:02} netns {host.holder.pid}"
         self.shell(f"ip link add host{number} up master lan type veth peer name {peer}")
-        self.shell(
-            f"ssh {address} 'ip address add {address}/24 dev eth0 && ip link set eth0 up'"
-        )
+        self.shell(f"ssh {address} 'ip address add {address}/24 dev eth0 && ip link set eth0 up'")
 
 
 class Manual(Hosts):
@@ -204,24 +169,13 @@ class Manual(Hosts):
         if not shutil.which("weed"):
             self.skipTest("needs SeaweedFS's weed")
         super().setUp()
-        write(
-            self.folder / "s3.env",
-            "".join(f"{key}={value}\n" for key, value in S3.items()),
-        )
+        write(self.folder / "s3.env", "".join(f"{key}={value}\n" for key, value in S3.items()))
         (data := self.folder / "s3").mkdir()
         keys = [f"{key}={value}" for key, value in S3.items() if "KEY" in key]
         flags = [f"-dir={data}", f"-ip={OPERATOR}", "-s3", "-s3.port.iceberg=0"]
         flags += ["-master.raftHashicorp", "-master.volumeSizeLimitMB=256"]
         flags += ["-volume.max=50", "-volume.minFreeSpace=0"]
-        command = [
-            *self.operator.network,
-            "env",
-            *keys,
-            "weed",
-            "-logtostderr",
-            "server",
-            *flags,
-        ]
+        command = [*self.operator.network, "env", *keys, "weed", "-logtostderr", "server", *flags]
         self.store = Server(None, data, command).start()
         self.addCleanup(self.store.stop)
         first = self.s3("PUT", "/first", "-H content-type:text/plain -d x")
@@ -256,12 +210,8 @@ class Manual(Hosts):
 
     def kcat(self, address, flags, **more):
         files = {"ca": "ca.crt", "certificate": "tls.crt", "key": "tls.key"}
-        tls = " ".join(
-            f"-Xssl.{kind}.location=$LOGLOG_TLS/{it}" for kind, it in files.items()
-        )
-        return self.out(
-            f"kcat -m 60 -b {address} -Xsecurity.protocol=SSL {tls} {flags}", **more
-        )
+        tls = " ".join(f"-Xssl.{kind}.location=$LOGLOG_TLS/{it}" for kind, it in files.items())
+        return self.out(f"kcat -m 60 -b {address} -Xsecurity.protocol=SSL {tls} {flags}", **more)
 
     def curl(self, address, flags=""):
         tls = "--cacert $LOGLOG_TLS/ca.crt --cert $LOGLOG_TLS/tls.crt --key $LOGLOG_TLS/tls.key"
@@ -277,28 +227,20 @@ class Manual(Hosts):
             self.assertEqual(self.kcat(address, "-C -e -t greetings"), "hello\nagain\n")
             self.assertEqual(self.out(f"ssh {address} pgrep -c loglog"), "1\n")
         told = json.loads(self.kcat(addresses[-1], "-L -J"))["brokers"]
-        self.assertEqual(
-            sorted(it["name"] for it in told), [f"{it}:9092" for it in addresses]
-        )
+        self.assertEqual(sorted(it["name"] for it in told), [f"{it}:9092" for it in addresses])
         (group,) = json.loads(self.out("loglog groups list --json"))
         self.assertEqual((group["name"], group["lag"]), ("mail", {"greetings": 1}))
 
     def archived(self, url):
-        return self.shell(
-            f"env $(cat s3.env) loglog read --endpoints {url}", check=False
-        ).stdout
+        return self.shell(f"env $(cat s3.env) loglog read --endpoints {url}", check=False).stdout
 
     def wait_for_archive(self, url, entries):
         until(f"all entries in {url}", lambda: self.archived(url) == entries, pause=0.5)
         self.repeat("loglog status --node --json | grep '\"start\": [1-9]'")
 
-    def test_a_second_cluster_runs_beside_the_first_and_topics_get_the_default_retention(
-        self,
-    ):
+    def test_a_second_cluster_runs_beside_the_first_and_topics_get_the_default_retention(self):
         self.install(*ADDRESSES)
-        self.assertIn(
-            "Topics have no limit", self.out("loglog setup one --kafka --dir unlimited")
-        )
+        self.assertIn("Topics have no limit", self.out("loglog setup one --kafka --dir unlimited"))
         self.follow("## Three machines", 10 - 3)
         first = list(self.exports)
         self.follow("## A second cluster on the same hosts", 6)
@@ -342,31 +284,19 @@ class Manual(Hosts):
         self.install(*ADDRESSES)
         self.follow("## Three machines", 7)
         self.install("10.0.0.4")
-        own = shutil.copytree(
-            self.folder / "cluster/10.0.0.3", self.folder / "cluster/10.0.0.4"
-        )
+        own = shutil.copytree(self.folder / "cluster/10.0.0.3", self.folder / "cluster/10.0.0.4")
         text = (own / "loglogd.toml").read_text().replace("\nid = 3\n", "\nid = 4\n")
-        (own / "loglogd.toml").write_text(
-            text + '[advertise]\nclient = "10.0.0.4:19194"\n'
-        )
+        (own / "loglogd.toml").write_text(text + '[advertise]\nclient = "10.0.0.4:19194"\n')
         for address in ADDRESSES:
-            self.shell(
-                f"ssh {address} nft insert rule inet loglog input ip saddr 10.0.0.4 accept"
-            )
+            self.shell(f"ssh {address} nft insert rule inet loglog input ip saddr 10.0.0.4 accept")
         self.follow("### Add a member", 4)
-        until(
-            "its gateway",
-            lambda: "10.0.0.4:9092" in self.kcat("10.0.0.1", "-L"),
-            pause=0.5,
-        )
+        until("its gateway", lambda: "10.0.0.4:9092" in self.kcat("10.0.0.1", "-L"), pause=0.5)
         self.assertEqual(self.kcat("10.0.0.4", "-C -e -t greetings"), "hello\n")
 
         def is_named():
             self.shell("loglog append --timeout 10s -m meanwhile")
             done = self.shell("loglog status --check", check=False)
-            return (
-                done.returncode == 1 and "check the store" in done.stdout + done.stderr
-            )
+            return done.returncode == 1 and "check the store" in done.stdout + done.stderr
 
         def is_archived():
             return self.archived("s3://backups/orders") == self.out("loglog read")
@@ -388,10 +318,7 @@ class Compose(Hosts):
     def test_its_settings_serve_the_host_and_containers(self):
         def settings(text):
             found = re.findall(r"(LOGLOGD_\w+)(?:: '([^']*)'|=(\S+))", text)
-            return [
-                f"{name}={' '.join((quoted or bare).split())}"
-                for name, quoted, bare in found
-            ]
+            return [f"{name}={' '.join((quoted or bare).split())}" for name, quoted, bare in found]
 
         image = (ROOT / "packaging/Containerfile").read_text().partition("\nENV")[2]
         compose = (ROOT / "packaging/compose.yaml").read_text()
@@ -400,21 +327,15 @@ class Compose(Hosts):
         for address, node in zip(ADDRESSES, nodes, strict=True):
             self.boot(address)
             start = ["env", *settings(image + shared + node), "loglogd"]
-            start = (
-                f"{shlex.join(start)} --config /etc/loglog/loglogd.toml >journal 2>&1 &"
-            )
+            start = f"{shlex.join(start)} --config /etc/loglog/loglogd.toml >journal 2>&1 &"
             self.shell(f"ssh {address} {shlex.quote(start)}")
             for outer, inner in re.findall(r"'127\.0\.0\.1:(\d+):(\d+)'", node):
-                rules.append(
-                    f"ip daddr 127.0.0.1 tcp dport {outer} dnat to {address}:{inner};"
-                )
+                rules.append(f"ip daddr 127.0.0.1 tcp dport {outer} dnat to {address}:{inner};")
         self.shell("sysctl net.ipv4.conf.lan.route_localnet=1")
         self.shell("nft -f -", input=PUBLISHED % "".join(rules))
 
         def brokers(kcat):
-            return sorted(
-                it["name"] for it in json.loads(self.out(f"{kcat} -L -J"))["brokers"]
-            )
+            return sorted(it["name"] for it in json.loads(self.out(f"{kcat} -L -J"))["brokers"])
 
         self.repeat("ssh 10.0.0.1 loglog status --check")
         host, container = (
@@ -422,20 +343,12 @@ class Compose(Hosts):
             "ssh 10.0.0.3 kcat -m 60 -b node-1:19092",
         )
         until("three gateways", lambda: len(brokers(host)) == 3, pause=0.5)
-        self.assertEqual(
-            brokers(host), [f"127.0.0.1:{it}" for it in (9092, 9093, 9094)]
-        )
+        self.assertEqual(brokers(host), [f"127.0.0.1:{it}" for it in (9092, 9093, 9094)])
         self.assertEqual(brokers(container), [f"node-{it}:19092" for it in (1, 2, 3)])
         self.shell("ssh 10.0.0.2 loglog topics create t --partitions 3")
         for partition in range(3):
             self.shell(f"{host} -P -t t -p {partition}", input=f"{partition}\n")
-        self.assertEqual(
-            sorted(self.out(f"{container} -C -e -t t").split()), ["0", "1", "2"]
-        )
-        self.repeat(
-            "curl -sSf -XPUT -H content-type:text/plain -d hi 127.0.0.1:4438/v1/stream/s"
-        )
-        self.assertEqual(
-            self.out("ssh 10.0.0.3 curl -sSf node-1:4437/v1/stream/s"), "hi"
-        )
+        self.assertEqual(sorted(self.out(f"{container} -C -e -t t").split()), ["0", "1", "2"])
+        self.repeat("curl -sSf -XPUT -H content-type:text/plain -d hi 127.0.0.1:4438/v1/stream/s")
+        self.assertEqual(self.out("ssh 10.0.0.3 curl -sSf node-1:4437/v1/stream/s"), "hi")
         self.assertIn("<html", self.out("curl -sSf 127.0.0.1:19196/"))

@@ -13,9 +13,7 @@ from confluent_kafka import KafkaException
 
 MIB = 1 << 20
 VALUE = "v" * 16_384
-needs_root = unittest.skipUnless(
-    os.environ.get("LOGLOG_ROOT_TESTS") == "1", "mounts a tmpfs"
-)
+needs_root = unittest.skipUnless(os.environ.get("LOGLOG_ROOT_TESTS") == "1", "mounts a tmpfs")
 
 
 def status(cluster):
@@ -32,9 +30,7 @@ def await_status(cluster, *words, seconds=SECONDS):
     try:
         return until(words, says, seconds, pause=0.3)
     except TimeoutError:
-        raise AssertionError(
-            f"no {words} in: {status(cluster) or 'all is well'}"
-        ) from None
+        raise AssertionError(f"no {words} in: {status(cluster) or 'all is well'}") from None
 
 
 def await_well(cluster, seconds=SECONDS):
@@ -64,9 +60,7 @@ class QuickTrims(Case):
         web = cluster.add_http_gateway("--cleaner-unit=262144")
         self.start(cluster)
         tag = ask(web, "PUT", "cart", "one").getheader("ETag")
-        self.assertEqual(
-            ask(web, "POST", "cart", "two", **{"If-Match": tag}).status, 204
-        )
+        self.assertEqual(ask(web, "POST", "cart", "two", **{"If-Match": tag}).status, 204)
         end = int(cluster.loglog("end").stdout)
 
         def is_trimmed():
@@ -98,10 +92,7 @@ class Pins(Case):
 
     def turn_over(self, pass_data):
         end = self.end() + 2 * MIB
-        until(
-            "the trim",
-            lambda: pass_data() or node_metric(self.cluster, "start_offset") >= end,
-        )
+        until("the trim", lambda: pass_data() or node_metric(self.cluster, "start_offset") >= end)
 
     def files_have(self, text):
         segments = self.cluster.nodes[0].data.glob("*.seg")
@@ -116,7 +107,8 @@ class Pins(Case):
         self.assertEqual(ask(self.web, "PUT", "first", "one").status, 201)
 
     def test_a_kafka_gateway_that_was_only_tried_pins_nothing_and_starts_again(self):
-        self.gateway.stop()
+        until("its checkpoint", lambda: metrics(self.gateway)["loglog_kafka_live_bytes"])
+        self.gateway.stop(signal.SIGTERM)
         self.turn_over(self.pass_a_stream)
         self.gateway.start().ready()
         self.user.write("orders", ["tea"])
@@ -127,14 +119,9 @@ class Pins(Case):
         self.web.stop()
         self.user.create("clicks", retention_bytes=1)
         pinned = 'loglog_kafka_pinned_bytes{by="hold_stops_trims"}'
-        until(
-            "the pin",
-            lambda: self.pass_records() or metrics(self.gateway)[pinned] > 2 * MIB,
-        )
+        until("the pin", lambda: self.pass_records() or metrics(self.gateway)[pinned] > 2 * MIB)
         self.web.start().ready()
-        self.assertEqual(
-            ask(self.web, "GET", "ledger").getheader("content-length"), "5"
-        )
+        self.assertEqual(ask(self.web, "GET", "ledger").getheader("content-length"), "5")
         ask(self.web, "POST", "ledger", " more")
         self.web.stop()
         self.cluster.loglog("names", "release", "streams/checkpoint", "--accept-loss")
@@ -143,13 +130,8 @@ class Pins(Case):
     def test_a_users_entry_is_told_with_the_time_left_and_three_cures(self):
         self.cluster.loglog("append", input="mine\n")
         self.user.create("clicks", retention_bytes=1)
-        until(
-            "the warning",
-            lambda: self.pass_records() or "another" in status(self.cluster),
-        )
-        await_status(
-            self.cluster, "full within", "[keep]", "loglog trim", "second cluster"
-        )
+        until("the warning", lambda: self.pass_records() or "another" in status(self.cluster))
+        await_status(self.cluster, "full within", "[keep]", "loglog trim", "second cluster")
 
     def test_policy_6_clean_erases_deleted_data_up_to_a_users_entry(self):
         for name in "kept", "secret":
@@ -157,15 +139,11 @@ class Pins(Case):
             ask(self.web, "PUT", name, f"a {name} chunk" + VALUE)
         self.user.admin("delete_topics", ["secret"])
         ask(self.web, "DELETE", "secret")
-        self.assertTrue(
-            self.files_have("a secret record") and self.files_have("a secret chunk")
-        )
+        self.assertTrue(self.files_have("a secret record") and self.files_have("a secret chunk"))
         self.cluster.loglog("topics", "clean")
         self.assertFalse(self.files_have("a secret"))
         self.assertEqual(self.user.read("kept"), {0: "a kept record" + VALUE})
-        self.assertEqual(
-            ask(self.web, "GET", "kept").getheader("content-length"), "16396"
-        )
+        self.assertEqual(ask(self.web, "GET", "kept").getheader("content-length"), "16396")
 
         self.cluster.loglog("append", input="mine\n")
         done = self.cluster.loglog("streams", "clean", check=False)
@@ -183,10 +161,7 @@ class SmallDisk(Case):
 
     def setUp(self):
         cluster = Cluster(settings=["segment.bytes_max=256 KiB", "data.free_min=8 MiB"])
-        self.web, self.disk = (
-            cluster.add_http_gateway(),
-            cluster.folder.with_suffix(".disk"),
-        )
+        self.web, self.disk = (cluster.add_http_gateway(), cluster.folder.with_suffix(".disk"))
         self.disk.mkdir()
         self.addCleanup(self.disk.rmdir)
         run("mount", "-t", "tmpfs", "-o", "size=56m", "none", self.disk)
@@ -197,17 +172,11 @@ class SmallDisk(Case):
 
     def fill(self, topic, mib, key=str):
         for first in range(0, int(mib * 64), 16):
-            send(
-                self.producer,
-                topic,
-                [(key(it), VALUE) for it in range(first, first + 16)],
-            )
+            send(self.producer, topic, [(key(it), VALUE) for it in range(first, first + 16)])
 
     def test_compaction_leaves_the_space_that_freeing_needs(self):
         self.user.create("orders", retention_ms=-1)
-        self.user.create(
-            "profiles", cleanup_policy="compact", min_compaction_lag_ms=3_600_000
-        )
+        self.user.create("profiles", cleanup_policy="compact", min_compaction_lag_ms=3_600_000)
         self.fill("orders", 11)
         # Each block loses a little, so a pass writes more than the disk has left.
         self.fill("profiles", 22, key=lambda number: str(number if number % 4 else 0))
@@ -227,9 +196,7 @@ class SmallDisk(Case):
     def test_updates_of_few_keys_pass_through_with_the_default_settings(self):
         self.user.create("prices", cleanup_policy="compact")
         self.fill("prices", 60, key=lambda number: str(number % 16))
-        self.assertLessEqual(
-            set(range(60 * 64 - 16, 60 * 64)), self.user.read("prices").keys()
-        )
+        self.assertLessEqual(set(range(60 * 64 - 16, 60 * 64)), self.user.read("prices").keys())
 
     def test_a_warning_comes_before_the_refusal_and_both_name_the_topic(self):
         for topic in "small", "ledger":
@@ -248,35 +215,22 @@ class SmallDisk(Case):
         await_well(self.cluster)
         self.assertEqual(len(self.user.read("small")), 2 * 64)
 
-    def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(
-        self,
-    ):
+    def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(self):
         self.assertEqual(ask(self.web, "PUT", "old", "small").status, 201)
         self.user.create("old", retention_ms=-1)
         self.user.create("other")
         second = self.cluster.add_gateway().start().ready()
         self.fill("old", 24)
-        until(
-            "its move",
-            lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB,
-        )
-        (self.disk / "ballast").write_bytes(
-            bytes(shutil.disk_usage(self.disk).free - 7 * MIB)
-        )
+        until("its move", lambda: metrics(self.web)["loglog_streams_hold_offset"] > 18 * MIB)
+        (self.disk / "ballast").write_bytes(bytes(shutil.disk_usage(self.disk).free - 7 * MIB))
         await_status(self.cluster, "moving live data needs")
         for gateway in self.gateway, second:
-            until(
-                "its refusals",
-                lambda it=gateway: "the log takes no appends" in it.output(),
-            )
+            until("its refusals", lambda it=gateway: "the log takes no appends" in it.output())
         self.user.admin("delete_topics", ["other"])
         self.assertEqual(ask(self.web, "DELETE", "old").status, 204)
         self.gateway.stop(signal.SIGKILL)
         self.gateway.start().ready()
-        until(
-            "the cleaner's look",
-            lambda: metrics(self.gateway)["loglog_kafka_disks_full"],
-        )
+        until("the cleaner's look", lambda: metrics(self.gateway)["loglog_kafka_disks_full"])
         self.cluster.loglog("topics", "delete", "old", "--yes")
         until("room", lambda: shutil.disk_usage(self.disk).free > 20 * MIB)
         self.user.write("new", ["taken"])

@@ -225,19 +225,14 @@ fn close_waiting(incoming: &mut Incoming) {
 }
 
 /// Tells the other gateways of the stop, and gives clients the time to learn of those.
-async fn drain(service: &Service, gateway: &Gateway) {
+async fn drain(service: &Service, gateway: &Arc<Gateway>) {
     // If this fails, the others notice the silence.
     let gone = Command::Gone { id: gateway.presence.id, alive_at: None };
     let _ = timeout(GRACE, gateway.submit_apart(gone, &[])).await;
     gateway.presence.leave();
     let has_others = gateway.presence.has_others(&gateway.replica().state.brokers);
-    let is_unused = {
-        let replica = gateway.replica();
-        replica.has_switched() && replica.state.topics.all().is_empty()
-    };
-    // The HTTP gateways can move a hold whose checkpoint no command follows.
-    if is_unused && !has_others {
-        let _ = timeout(GRACE, gateway.cleaner.wish(false)).await;
+    if !has_others {
+        let _ = timeout(GRACE, crate::gateway::checkpoint::write_last(gateway)).await;
     }
     if has_others && service.port.table.count() > 0 {
         info!(gateway.logger, "stopping: sending clients to the other gateways");

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use loglog_client::HeldCursor;
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::checkpoint::{self, Cutter, Loadable, Row};
 use loglog_gateway::cleaner::{KAFKA, Setback};
@@ -24,6 +25,25 @@ pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback>
     .await?;
     info!(gateway.logger, "wrote a checkpoint"; "mark" => checkpoint.at.get());
     Ok(checkpoint)
+}
+
+/// If there are no topics, moves the hold to a new checkpoint. The HTTP gateways can move it
+/// further as long as no command follows, so that a gateway which was only tried pins nothing.
+pub(crate) async fn write_last(gateway: &Arc<Gateway>) -> Result<(), Setback> {
+    let is_unused = || {
+        let replica = gateway.replica();
+        replica.has_switched() && replica.state.topics.all().is_empty()
+    };
+    if !is_unused() {
+        return Ok(());
+    }
+    let Checkpoint { at, first } = write(gateway).await?;
+    // A topic that was created meanwhile may have records before `at` (rule 2).
+    if is_unused() {
+        let live_bytes = gateway.cleaner.report().live_bytes;
+        gateway.log.set_hold(HeldCursor::new(KAFKA, at, first, live_bytes)).await?;
+    }
+    Ok(())
 }
 
 /// Returns the last piece.
