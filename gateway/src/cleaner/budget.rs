@@ -82,7 +82,7 @@ impl Budget {
         self.room(end) < self.disk_bytes / LOW_PARTS
     }
 
-    /// Whether that is so even in a log of only so many `live` bytes.
+    /// Whether less than a tenth of the disks would be left even if the log had only `live` bytes.
     pub(super) const fn is_low_with(&self, live: u64) -> bool {
         let room = self.disk_bytes.saturating_sub(live).saturating_sub(self.reserve);
         room < self.disk_bytes / LOW_PARTS

@@ -80,14 +80,14 @@ trait Wanted: Copy {
     fn is_done_by(self, run: &Run) -> bool;
 }
 
-/// A position.
+/// Copying and merging want a position in the sequence.
 impl Wanted for i64 {
     fn is_done_by(self, run: &Run) -> bool {
         self < run.range().end
     }
 }
 
-/// The first loose rows, and whether even those that fill no block.
+/// Gathering wants the first loose rows. With `true`, it also takes those that fill no block.
 impl Wanted for bool {
     fn is_done_by(self, _: &Run) -> bool {
         true

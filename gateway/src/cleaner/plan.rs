@@ -63,9 +63,9 @@ pub(super) struct Wished {
 pub(super) struct Facts {
     pub(super) sizes: Sizes,
     pub(super) holds: Holds,
-    /// This service's among them.
+    /// This service's own hold.
     pub(super) held: HeldCursor,
-    /// Whether that may be saved again although it moves little.
+    /// Whether the hold was saved so long ago that even a small move is saved.
     pub(super) is_hold_old: bool,
     /// The pieces are those of a state that has applied the log at least so far.
     pub(super) applied: Offset,
@@ -200,7 +200,7 @@ impl Facts {
         disk.saturating_sub(budget.left_by(Purpose::Data))
     }
 
-    /// Those of the fullest disk for as long as that can keep up, and then those of a majority.
+    /// The free bytes of the fullest disk while it can hold the `live` ones, or else of a majority.
     fn free_bytes(&self, live: u64, budget: Budget) -> u64 {
         let Holds { free_bytes, least_free_bytes, .. } = self.holds;
         let keeps_up = live <= self.capacity(least_free_bytes, budget) / 8 * 7;
