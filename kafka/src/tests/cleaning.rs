@@ -189,7 +189,10 @@ fn an_endless_topic_outlives_a_busy_one_whose_space_comes_back() {
         });
     }
     until("the space to be freed", || {
-        block_on(log.client().ends()).unwrap().length().get() < 5 * UNIT
+        // The log may exceed its length by what the cleaner puts off: an entry, and a hold's step.
+        let report = first.gateway().cleaner.report();
+        let bound = 3 * report.live_bytes + report.sizes.dead() + UNIT / 4;
+        block_on(log.client().ends()).unwrap().length().get() < bound.min(6 * UNIT)
     });
     drop((first, second));
     // Rule 5: its checkpoint may point at what is trimmed by now.
