@@ -239,6 +239,19 @@ pub fn signal(process: u32, name: &str) {
     assert!(status.expect("the shell runs").success(), "signal {name} to {process}");
 }
 
+/// Stops a process, and returns once none of its threads runs or is in a system call.
+///
+/// # Panics
+/// If there is no such process.
+pub fn freeze(process: u32) {
+    signal(process, "STOP");
+    until("it stands", Duration::from_secs(30), || {
+        let threads = std::fs::read_dir(format!("/proc/{process}/task")).expect("it has threads");
+        let stats = threads.flatten().map(|it| std::fs::read_to_string(it.path().join("stat")));
+        stats.flatten().all(|it| it.contains(") T "))
+    });
+}
+
 /// The most memory that a process ever used, bytes.
 ///
 /// # Panics

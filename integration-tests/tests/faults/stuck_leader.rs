@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use loglog::{Client, block_on};
+use loglog_integration_tests::daemon::freeze;
 use loglog_integration_tests::{Cluster, RawClient, raw, until};
 use loglog_proto::manage::{Change, Manage};
 use loglog_proto::request::RequestBody;
@@ -74,11 +75,7 @@ fn s46_a_leader_without_a_majority_lists_no_names() {
     let leader = cluster.leader().0;
     let mut client = RawClient::connect(cluster.client(leader));
     let others: Vec<u32> = cluster.ids().filter(|id| *id != leader).collect();
-    for id in &others {
-        cluster.freeze(*id);
-        let stat = format!("/proc/{}/stat", cluster.process(*id));
-        until("it stands", DEADLINE, || std::fs::read_to_string(&stat).unwrap().contains(") T "));
-    }
+    others.iter().for_each(|id| freeze(cluster.process(*id)));
     let answer = client.ask(list());
     assert!(matches!(&answer, ResponseBody::Refused(it) if it.code.is_retryable()), "{answer:?}");
     others.iter().for_each(|id| cluster.thaw(*id));

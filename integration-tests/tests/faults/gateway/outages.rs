@@ -1,10 +1,11 @@
 //! A gateway does not write what its clients have given up, unless that was in flight.
 
 use std::io::Read as _;
+use std::net::Shutdown;
 use std::path::Path;
 use std::time::Duration;
 
-use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::daemon::{freeze, signal};
 use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::{Daemon, DaemonOptions, http, until};
 
@@ -28,6 +29,7 @@ fn give_up(gateway: &Gateway, method: &str, body: &str) {
     client.0.get_ref().set_read_timeout(Some(CLIENT_TIMEOUT)).unwrap();
     client.send(&Http::request(method, "s", TEXT, body)).unwrap();
     assert!(client.0.read(&mut [0]).is_err(), "{method} is answered");
+    client.0.get_ref().shutdown(Shutdown::Both).unwrap();
 }
 
 fn retry_and_give_up(gateway: &Gateway) {
@@ -81,13 +83,12 @@ fn a_gateway_that_was_frozen_drops_the_writes_of_clients_that_have_gone() {
     for round in 1..=10 {
         let mut known = Http::connect(gateway.address()).unwrap();
         assert_eq!(known.ask("GET", "s", "", "").unwrap().status, 200);
-        signal(process, "STOP");
-        until("it is frozen", DEADLINE, || {
-            std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap().contains(") T ")
-        });
+        freeze(process);
         let new = (0..20).map(|_| Http::connect(gateway.address()).unwrap());
         for mut client in new.chain([known]) {
             client.send(&Http::request("POST", "s", TEXT, " abandoned")).unwrap();
+            // Closing would not do: a child that another test starts has the socket until `exec`.
+            client.0.get_ref().shutdown(Shutdown::Both).unwrap();
         }
         signal(process, "CONT");
         assert_eq!(content(&gateway), format!("first{}", " last".repeat(round)));
