@@ -18,6 +18,7 @@ mod sizes;
 mod survey;
 mod throttle;
 mod troubles;
+mod waits;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -44,6 +45,7 @@ pub(crate) use self::obstacles::PINS;
 pub use self::runs::Run;
 pub use self::sizes::Sizes;
 use self::throttle::Throttle;
+use self::waits::Waits;
 pub use self::worker::run;
 use crate::blocks::{
     Draft, IsSound, ReadError, Row, SequenceId, Sequences, load_bodies, read_block,
@@ -53,8 +55,6 @@ use crate::{Behind, Progress};
 /// Reads of the cleaner that are in flight at once.
 const READS_MAX: usize = 8;
 const ROOM_POLL: Duration = Duration::from_millis(20);
-/// Health tells that a producer has waited so long for the cleaner.
-const LONG_WAIT: Duration = Duration::from_secs(5);
 /// After this time a read from the archive is given up as soon as a producer waits.
 const ARCHIVE_READ_GRACE: Duration = Duration::from_secs(1);
 
@@ -207,8 +207,7 @@ impl Report {
 #[derive(Clone, Copy, Debug, Default)]
 struct Totals {
     copied_bytes: u64,
-    waits: u64,
-    waited: Duration,
+    waits: Waits,
 }
 
 /// Whether clients may append data.
@@ -244,7 +243,6 @@ pub struct Cleaner {
     archive: ArchiveWatch,
     /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
     is_pressed: Notify,
-    waited_long_at: Mutex<Option<Instant>>,
     observed: Mutex<Observed>,
     /// The last block or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
@@ -276,7 +274,6 @@ impl Cleaner {
             reads: Quota::new(READS_MAX),
             archive: ArchiveWatch::default(),
             is_pressed: Notify::new(),
-            waited_long_at: Mutex::default(),
             own_work_end: Mutex::default(),
             report: Mutex::default(),
             totals: Mutex::default(),
@@ -299,8 +296,8 @@ impl Cleaner {
             (self.report(), *self.totals.lock(), SpaceReport::default());
         (space.live_bytes, space.dead_bytes) = (report.live_bytes, report.dead_bytes);
         space.pinned_bytes = report.pinned_by().map_or(0, |_| report.dead_bytes);
-        (space.copied_bytes, space.waits) = (totals.copied_bytes, totals.waits);
-        space.waited_ms = totals.waited.as_millis().try_into().unwrap_or(u64::MAX);
+        (space.copied_bytes, space.waits) = (totals.copied_bytes, totals.waits.count);
+        space.waited_ms = totals.waits.time.as_millis().try_into().unwrap_or(u64::MAX);
         space
     }
 
@@ -343,7 +340,8 @@ impl Cleaner {
     pub(crate) fn room(&self, loose_memory: usize) -> Room {
         let report = self.report.lock();
         if !report.budget.allows(Purpose::Data, self.progress.applied()) {
-            Room::None
+            // The copies take from the reserve what the next trim gives back.
+            if report.throttle.is_active() { Room::Soon } else { Room::None }
         } else if loose_memory >= 2 * report.sizes.loose()
             || report.throttle.holds_back(|| self.observed.lock().produced_bytes)
         {
@@ -374,15 +372,11 @@ impl Cleaner {
             match room {
                 Room::Enough => return Ok(()),
                 Room::Soon if may_wait() => {
-                    self.totals.lock().waits += u64::from(began.is_none());
-                    let (now, ()) = (Instant::now(), sleep(ROOM_POLL).await);
-                    self.totals.lock().waited += now.elapsed();
+                    let (since, ()) = (Instant::now(), sleep(ROOM_POLL).await);
+                    self.totals.lock().waits.note(*began.get_or_insert(since), since);
                 }
                 Room::Soon => return Err("the cleaner is behind: see the gateways' /health/ready"),
                 Room::None => return Err(FULL),
-            }
-            if began.get_or_insert_with(Instant::now).elapsed() >= LONG_WAIT {
-                *self.waited_long_at.lock() = Some(Instant::now());
             }
         }
     }

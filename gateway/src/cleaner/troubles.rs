@@ -1,13 +1,8 @@
 //! What an operator must know of the nodes' space, the cleaner and the archive.
 
-use std::time::Duration;
-
 use loglog_client::Trouble;
 
 use super::{Cleaner, REFUSED, Report, Room};
-
-/// A producer's long wait is told for so long, so that a status asked afterwards still shows it.
-const WAIT_TOLD_FOR: Duration = Duration::from_secs(15);
 
 const MAKE_ROOM: &str = "add space, or remove what `loglog status` names as an obstacle. Otherwise \
     lower the retention or min.compaction.lag.ms of topics, or delete topics or streams";
@@ -59,7 +54,7 @@ impl Cleaner {
     }
 
     fn waiting(&self) -> Option<Trouble> {
-        self.waited_long_at.lock().filter(|at| at.elapsed() < WAIT_TOLD_FOR).map(|_| {
+        self.totals.lock().waits.are_long().then(|| {
             Trouble::warning(
                 "cleaner_behind",
                 self.name,
