@@ -38,7 +38,7 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
         "network.threads=1".to_owned(),
         format!("kafka.listen={}", address(id, KAFKA_PORT)),
         format!("streams.listen={}", address(id, HTTP_PORT)),
-        format!("debug.cleaner_unit={UNIT}"),
+        format!("debug.cleaner_unit={}", shape.scale * UNIT),
     ];
     if shape.has_archive {
         set.extend([format!("archive.url={}", bucket::URL), "archive.serve=true".to_owned()]);
@@ -47,7 +47,7 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
     let sources = Sources { file: None, environment: Some(Default::default()), set };
     let mut effective = sources.load().unwrap();
     SimulatedNode::new(world, id, COUNT, |options| {
-        options.settings.segment.bytes_max = Length::new(SEGMENT);
+        options.settings.segment.bytes_max = Length::new(shape.scale * SEGMENT);
         options.settings.data.free_min = Length::new(FREE_MIN);
         options.settings.keep.bytes_max = shape.keep.map(Length::new);
         options.settings.network.threads = 1;

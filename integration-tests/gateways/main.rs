@@ -108,7 +108,7 @@ impl Args {
         let (story, seed, storm) = (self.story, self.seed, Duration::from_secs(self.seconds));
         let detail = details[usize::from(self.transcript.min(2))];
         let Run { result, panics, time, hash, transcript } =
-            loglog_sim::run(Seed(seed), detail, move |world| story.tell(world, storm));
+            loglog_sim::run(Seed(seed), detail, move |world| story.tell(world, seed, storm));
         transcript.iter().for_each(|line| println!("{line}"));
         let panic = panics.first().map(|text| format!("panic: {text}"));
         let run = format!("seed {seed}, {} s, transcript {hash:016x}", time.as_secs());

@@ -15,6 +15,8 @@ const BESIDE_COLD: u64 = 48;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shape {
+    /// The cleaner's unit, and the nodes' segments, are so many times [`UNIT`] and [`SEGMENT`].
+    pub(crate) scale: u64,
     /// The endless topic and the endless stream have so many bytes before the first fault.
     pub(crate) cold_topic: u64,
     pub(crate) cold_stream: u64,
@@ -29,7 +31,7 @@ impl Shape {
     /// For a story that writes its own data, on disks of so many units.
     pub(crate) fn empty(disks: [u64; 3]) -> Self {
         let disks = disks.map(|units| units * UNIT);
-        Self { cold_topic: 0, cold_stream: 0, disks, has_archive: false, keep: None }
+        Self { scale: 1, cold_topic: 0, cold_stream: 0, disks, has_archive: false, keep: None }
     }
 
     pub(crate) fn draw(chance: &mut StdRng) -> Self {
@@ -41,6 +43,7 @@ impl Shape {
         let needed = cold_topic + cold_stream + BESIDE_COLD;
         let least = if chance.random() { needed * 5 / 4 } else { needed * 6 };
         Self {
+            scale: 1,
             cold_topic: cold_topic * UNIT,
             cold_stream: cold_stream * UNIT,
             disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),

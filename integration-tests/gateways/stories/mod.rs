@@ -27,7 +27,7 @@ pub(crate) enum Story {
     ColdData,
     /// The disk is full for Kafka's gateways alone, and a topic is deleted
     FullForOne,
-    /// A busy topic lies beside cold data of 10, 25, 50 or 80 % of the smallest disk
+    /// A busy topic lies beside cold data of 10, 25, 50 or 80 % of the smallest disk, in turn
     Pace,
     /// A follower is stopped while the cleaner copies all, and then restarted
     Absent,
@@ -37,13 +37,13 @@ pub(crate) enum Story {
 
 impl Story {
     /// Returns a summary. Faults, if it has any, strike for so much `time`.
-    pub(crate) async fn tell(self, world: World, time: Duration) -> Checked<String> {
+    pub(crate) async fn tell(self, world: World, seed: u64, time: Duration) -> Checked<String> {
         match self {
             Self::Storm => storm::tell(world, time).await,
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,
-            Self::Pace => pace::tell(world).await,
+            Self::Pace => pace::tell(world, seed).await,
             Self::Absent => pace::absent(world).await,
             Self::Keep => space::keep(world).await,
             Self::FullForOne => space::full_for_one(world).await,

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use loglog_sim::World;
 use rand::Rng;
-use rand::seq::{IndexedRandom as _, SliceRandom as _};
+use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::space::fill;
 use super::{ENDLESS, create};
 use crate::clients::http;
 use crate::clients::kafka::{Link, Target};
@@ -23,18 +22,30 @@ use crate::shape::{HOT_BYTES, Shape, UNIT};
 const MODEL: [(u64, f64); 4] = [(10, 1.4), (25, 1.4), (50, 2.4), (80, 4.9)];
 /// As a disk of 200 GiB has.
 const DISK_UNITS: u64 = 800;
-/// Large, since an entry's headers and a block's row in the directory do not shrink with the unit.
-const VALUE_BYTES: usize = 32_000;
+/// Headers, holds and trims do not shrink with the unit. They take about 500 bytes for each round
+/// of copies, which are 1.5 % of a round of 32 KiB, and nothing of a real one of 32 MiB.
+const SCALE: u64 = 2;
+/// Nearly half a unit, which is a round of copies.
+const VALUE_BYTES: u64 = 32_000;
 
 /// Writes so many units of cold data. Returns its producer, and that of the busy topic.
 async fn begin(scene: &Scene, cold_units: u64) -> Checked<[Producer; 2]> {
-    let mut orders = create(scene, "orders", (Lifetime::Endless, VALUE_BYTES), &ENDLESS).await?;
-    let (lifetime, bytes) = (Lifetime::Bytes(HOT_BYTES), HOT_BYTES.to_string());
-    let limit = [("retention.bytes", bytes.as_str())];
-    let clicks = create(scene, "clicks", (lifetime, VALUE_BYTES), &limit).await?;
-    let units = cold_units * UNIT / (2 * orders.partition.record_bytes());
-    fill(scene, &mut orders, units).await?;
+    let scale = scene.shape.scale;
+    let (value_bytes, hot) = ((scale * VALUE_BYTES).try_into().unwrap(), scale * HOT_BYTES);
+    let mut orders = create(scene, "orders", (Lifetime::Endless, value_bytes), &ENDLESS).await?;
+    let limit = [("retention.bytes", &*hot.to_string())];
+    let clicks = create(scene, "clicks", (Lifetime::Bytes(hot), value_bytes), &limit).await?;
+    for _ in 0..cold_units * scale * UNIT / orders.partition.record_bytes() {
+        send(scene, &mut orders).await?;
+    }
     Ok([orders, clicks])
+}
+
+async fn send(scene: &Scene, producer: &mut Producer) -> Checked {
+    match timeout(CALM_MAX, producer.send(1)).await {
+        Ok(sent) => sent,
+        Err(_) => Err(format!("full: records are refused. {}", scene.describe().await)),
+    }
 }
 
 /// What a producer has met while the log was replaced once.
@@ -50,10 +61,7 @@ async fn cycle(scene: &Scene, clicks: &mut Producer, rest: Duration) -> Checked<
     let (mut holds, mut cycle) = (scene.holds().await?, Cycle::default());
     let first_end = holds.end;
     while holds.start < first_end {
-        let Ok(sent) = timeout(CALM_MAX, clicks.send(1)).await else {
-            return Err(format!("full: records are refused. {}", scene.describe().await));
-        };
-        sent?;
+        send(scene, clicks).await?;
         cycle.produced += clicks.partition.record_bytes();
         sleep(rest).await;
         let before = std::mem::replace(&mut holds, scene.holds().await?).end;
@@ -63,15 +71,14 @@ async fn cycle(scene: &Scene, clicks: &mut Producer, rest: Duration) -> Checked<
 }
 
 /// No Produce is refused or waits for long, no node runs out of space, and the log takes at most
-/// a fifth more than the model says.
-pub(super) async fn tell(world: World) -> Checked<String> {
-    let mut chance = world.chance("shape");
-    let (percent, by_model) = *MODEL.choose(&mut chance).unwrap();
-    let mut disks = [DISK_UNITS, DISK_UNITS * 11 / 10, 2 * DISK_UNITS];
-    disks.shuffle(&mut chance);
+/// a fifth more than the model says. Any eight seeds in a row have each share with both producers.
+pub(super) async fn tell(world: World, seed: u64) -> Checked<String> {
+    let (percent, by_model) = MODEL[(seed % 4) as usize];
+    let mut disks = [DISK_UNITS, DISK_UNITS * 11 / 10, 2 * DISK_UNITS].map(|it| SCALE * it);
+    disks.shuffle(&mut world.chance("shape"));
     // Without a rest, the producer is faster than the cleaner.
-    let rest = Duration::from_millis(if chance.random() { 0 } else { 80 });
-    let mut scene = Scene::begin(world, Shape::empty(disks)).await?;
+    let rest = Duration::from_millis(if seed % 8 < 4 { 0 } else { 80 });
+    let mut scene = Scene::begin(world, Shape { scale: SCALE, ..Shape::empty(disks) }).await?;
     let [_, mut clicks] = begin(&scene, DISK_UNITS * percent / 100).await?;
     let (mut cycles, mut least_free) = (Vec::new(), u64::MAX);
     let watching = async {
@@ -96,12 +103,12 @@ pub(super) async fn tell(world: World) -> Checked<String> {
     // The first two fill the disk.
     let sum = |of: fn(&Cycle) -> u64| cycles[2..].iter().map(of).sum::<u64>() as f64;
     let taken = sum(|it| it.written) / sum(|it| it.produced);
-    let longest = cycles.iter().map(|it| it.longest_wait).max().unwrap() / UNIT;
+    let longest = cycles.iter().map(|it| it.longest_wait).max().unwrap() / (SCALE * UNIT);
     let summary = format!(
         "{percent} % cold, rests of {rest:?}: {taken:.2} bytes for each produced one, {} refusals, \
          a Produce has waited for up to {longest} units, and {} units stayed free",
         clicks.link.refusals,
-        least_free / UNIT,
+        least_free / (SCALE * UNIT),
     );
     require!(clicks.link.refusals == 0 && least_free > 0, "full: {summary}");
     require!(longest < DISK_UNITS / 20, "waited: {summary}");

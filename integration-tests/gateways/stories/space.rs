@@ -17,7 +17,7 @@ use crate::scene::{CALM_MAX, Scene};
 use crate::shape::{HOT_BYTES, Shape, UNIT};
 
 /// Fails unless the gateways take so many units.
-pub(super) async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
+async fn fill(scene: &Scene, producer: &mut Producer, units: u64) -> Checked {
     for _ in 0..units {
         let Ok(sent) = timeout(CALM_MAX, producer.fill(UNIT)).await else {
             return Err(format!("full: records are refused. {}", scene.describe().await));
