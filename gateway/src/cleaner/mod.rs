@@ -472,3 +472,6 @@ impl Cleaner {
         Ok(appended.offset.get())
     }
 }
+
+#[cfg(test)]
+mod tests;
