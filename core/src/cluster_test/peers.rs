@@ -72,6 +72,19 @@ fn s23_a_leader_believes_a_peer_that_holds_as_many_batches_of_an_earlier_term() 
     assert_eq!(matched(&mut cluster, at)[&peer.node().get()], 0);
 }
 
+/// raft-rs gives this answer to an append of an earlier term.
+#[test]
+fn an_answer_with_index_0_does_not_send_a_probed_peer_back_to_the_beginning() {
+    let (mut cluster, at) = settled();
+    let (leader, peer) = (cluster.nodes[at].id, cluster.nodes[(at + 1) % 3].id);
+    let (core, index) = (&mut cluster.nodes[at].consensus, Index::new(u64::from(u32::MAX)));
+    // As after an election, the leader then knows nothing of that peer's log.
+    core.accepted(peer, holds(LogId { term: Term::new(1), index }));
+    let (next, term) = (core.next_for(peer), core.status().term);
+    core.step(99, RaftMessage::empty(RaftKind::AppendResponse, peer, leader, term)).unwrap();
+    assert!(next > Index::new(2) && core.next_for(peer) == next, "{}", core.next_for(peer));
+}
+
 /// The peer has trimmed all that the two logs could be compared by.
 #[test]
 fn s40_who_acknowledges_more_than_the_leader_has_is_not_believed() {

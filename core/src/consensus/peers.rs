@@ -109,10 +109,14 @@ impl<T> Consensus<T> {
     }
 
     /// Ends probing if the answer equals `matched`. raft-rs ends it only if `matched` grows.
+    ///
+    /// The index 0 tells nothing: a peer sends it for an append of an earlier term. To go on from
+    /// there would cost that peer a snapshot, although its log joins ours.
     fn end_probe(&mut self, answer: &RaftMessage) {
         let (raft, peer) = (&mut self.local.raw.raft, answer.from.get());
         if raft.state == StateRole::Leader
             && answer.term.get() == raft.term
+            && answer.index > Index::ZERO
             && let Some(progress) = raft.mut_prs().get_mut(peer)
             && progress.state == ProgressState::Probe
             && progress.matched == answer.index.get()
