@@ -27,6 +27,8 @@ pub(crate) enum Story {
     ColdData,
     /// The disk is full for Kafka's gateways alone, and a topic is deleted
     FullForOne,
+    /// The disks fill up while the archive's store is down
+    ArchiveDown,
     /// A busy topic lies beside cold data of 10, 25, 50 or 80 % of the smallest disk, in turn
     Pace,
     /// A follower is stopped while the cleaner copies all, and then restarted
@@ -45,6 +47,7 @@ impl Story {
             Self::ColdData => space::cold_data(world).await,
             Self::Pace => pace::tell(world, seed).await,
             Self::Absent => pace::absent(world).await,
+            Self::ArchiveDown => space::archive_down(world).await,
             Self::Keep => space::keep(world).await,
             Self::FullForOne => space::full_for_one(world).await,
         }

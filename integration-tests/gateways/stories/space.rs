@@ -100,6 +100,28 @@ pub(super) async fn full_for_one(world: World) -> Checked<String> {
     fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
 }
 
+/// The disks fill up to the last byte while the archive's store is down. Once that is back, the
+/// archiver's cursor must move, so that space comes back.
+pub(super) async fn archive_down(world: World) -> Checked<String> {
+    let cold = world.chance("shape").random_range(2..20);
+    let shape = Shape { has_archive: true, ..Shape::empty([50; 3]) };
+    let scene = Scene::begin(world, shape).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
+    let (lifetime, bytes) = (Lifetime::Bytes(HOT_BYTES), HOT_BYTES.to_string());
+    let mut clicks =
+        create(&scene, "clicks", (lifetime, 5000), &[("retention.bytes", &bytes)]).await?;
+    fill(&scene, &mut orders, cold).await?;
+    scene.bucket.machine.kill().await;
+    require!(fill(&scene, &mut clicks, 60).await.is_err(), "untried: the disk never fills");
+    let holds = scene.holds().await?;
+    // Heartbeats take as much in a long outage.
+    for at in (0..3).filter(|_| holds.free_bytes > 0) {
+        scene.resize_disk(at, shape.disks[at] - holds.free_bytes);
+    }
+    scene.bucket.start();
+    fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
+}
+
 /// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free
 /// users' old entries must push no young ones out of the log.
 pub(super) async fn keep(world: World) -> Checked<String> {

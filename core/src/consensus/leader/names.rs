@@ -184,8 +184,8 @@ impl<T> Consensus<T> {
         {
             return beyond_end(&self.local, *offset);
         }
-        // What is left is for the entry that trims the log.
-        if self.members.disk_full(&self.local, 0) {
+        // What is left is for the entries that free the disk.
+        if self.members.disk_full(&self.local, 0) && !self.passes_a_segment(change, changes) {
             return Err(self.leader.no_room(&self.local, &self.members, 0));
         }
         let mut change = change.clone();
@@ -197,6 +197,14 @@ impl<T> Consensus<T> {
         let uncommitted = changes.uncommitted(|| self.uncommitted_names());
         let control = Control::Names(self.writers.names.plan(uncommitted, &change)?);
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
+    }
+
+    /// Whether a cursor moves so far that a trim can follow it. Services trim nothing that an
+    /// archiver's cursor has not passed.
+    fn passes_a_segment(&self, change: &NameChange, changes: &mut NameChanges<T>) -> bool {
+        let NameChange::Cursor { name, offset } = change else { return false };
+        let before = self.named_at_end(name, changes).and_then(Named::cursor);
+        before.is_some_and(|it| it + self.local.meta.segment_bytes_max <= *offset)
     }
 
     /// Proposes the planned changes, and queues the answers that may rest on them.
