@@ -26,6 +26,7 @@
 mod archive;
 mod archiver;
 mod bucket;
+mod cache;
 mod contents;
 mod environment;
 mod error;

@@ -7,7 +7,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use loglog_client::{Client, ClientBuilder, LocalEndpoint, LocalNode, LocalSocket};
 use loglog_platform::machine;
-use loglog_proto::entry::OVERHEAD;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{PAYLOAD_BYTES_MAX, READ_WAIT_MS_MAX};
 use loglog_proto::manage::{Change, Managed};
@@ -20,8 +19,8 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::archive::Archive;
+use crate::cache::{Cache, STEP};
 use crate::error::ArchiveError;
-use crate::scan::READ_BYTES;
 use crate::source::LazyArchive;
 use crate::store::is_archive_url;
 
@@ -31,11 +30,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
 /// A client has asked again or given up by then.
 const FORGOTTEN_AFTER: Duration = REQUEST_TIMEOUT.saturating_mul(2);
-/// A request to the store is sized to take one to four times as long, so that only silence makes a
-/// client give up, and not a slow link.
-const STEP: Duration = Duration::from_secs(2);
-/// The least bytes that are asked for.
-const READ_BYTES_MIN: u64 = 64 << 10;
 
 /// Connects to `endpoints`, separated by commas: nodes, an archive, or both. With both, the archive
 /// serves what the nodes have trimmed.
@@ -120,8 +114,8 @@ impl Archive {
     /// refused. A hole reads as [`Error::Trimmed`](loglog_client::Error::Trimmed).
     #[must_use]
     pub fn client(&self) -> Client {
-        let server =
-            Server { archive: self.clone(), last_read: Arc::default(), searches: Arc::default() };
+        let cache = Cache::new(self.clone());
+        let server = Server { archive: self.clone(), cache, searches: Arc::default() };
         Client::builder().request_timeout(REQUEST_TIMEOUT).local(LocalEndpoint::new(server))
     }
 }
@@ -129,18 +123,9 @@ impl Archive {
 #[derive(Clone)]
 struct Server {
     archive: Archive,
-    /// Clients ask for less at a time than is worth a request to the store.
-    last_read: Arc<Mutex<LastRead>>,
+    cache: Arc<Cache<Archive>>,
     /// By the time that is looked for, and the end up to which.
     searches: Arc<Mutex<HashMap<(u64, Offset), Search>>>,
-}
-
-#[derive(Default)]
-struct LastRead {
-    at: Offset,
-    bytes: Bytes,
-    /// How many bytes to ask for next, by the speed of the link.
-    step_bytes: u64,
 }
 
 /// The result of a search by time, once it has one.
@@ -236,32 +221,12 @@ impl Server {
             return Err(Refusal::beyond_end(needed, end));
         }
         let mut bytes = if offset < end {
-            self.bytes_at(offset, Length::new(limit)).await?
+            self.cache.read(offset, Length::new(limit)).await.map_err(|it| self.refusal(it))?
         } else {
             Bytes::new()
         };
         bytes.truncate(Length::new(limit).min(end - offset).as_usize());
         Ok(Data { offset, end, bytes })
-    }
-
-    async fn bytes_at(&self, offset: Offset, limit: Length) -> Result<Bytes, Refusal> {
-        let LastRead { at, bytes, step_bytes } = &mut *self.last_read.lock().await;
-        // Callers expect the prefix or suffix of an entry in one piece.
-        let needed = offset + limit.min(Length::of(OVERHEAD));
-        if offset < *at || needed > *at + Length::of(bytes.len()) {
-            let wanted = Length::new((*step_bytes).max(READ_BYTES_MIN)).min(READ_BYTES);
-            let began = Instant::now();
-            // If this read fails or is given up, the next one is small.
-            *step_bytes = 0;
-            *bytes = self.archive.read(offset, wanted).await.map_err(|it| self.refusal(it))?.1;
-            *at = offset;
-            *step_bytes = match began.elapsed() {
-                took if took < STEP => wanted.get() * 4,
-                took if took < STEP * 4 => wanted.get(),
-                _ => wanted.get() / 4,
-            };
-        }
-        Ok(bytes.slice((offset - *at).as_usize()..))
     }
 
     fn welcome(&self) -> Welcome {
